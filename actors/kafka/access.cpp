@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "actors/kafka/acl_rules.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "actors/kafka/quota_entities.hpp"
-#include "actors/kafka/responses.hpp"
 #include "cluster/security/credentials.hpp"
 #include "runtime/scram.hpp"
 #include "wire/access_commands.hpp"
@@ -30,12 +30,12 @@ error_code code_of_access(errc why) noexcept {
   }
 }
 
-step<answered<wire::access_description>> describe(errand_host& host) {
+task<answered<wire::access_description>> describe(request_context& host) {
   return ask_for(host, command::describe_access, {}, wire::decode_access_description);
 }
 
 /// What the rules grant.
-step<answered<std::vector<acl_binding>>> list_bindings(errand_host& host) {
+task<answered<std::vector<acl_binding>>> list_bindings(request_context& host) {
   const auto access = co_await describe(host);
   if (!access)
     co_return tl::unexpected{access.error()};
@@ -46,7 +46,7 @@ step<answered<std::vector<acl_binding>>> list_bindings(errand_host& host) {
   co_return bindings_of(rules);
 }
 
-step<answered<bool>> change(errand_host& host, wire::access_change what) {
+task<answered<bool>> change(request_context& host, wire::access_change what) {
   const auto done = co_await host.ask(command::change_access, bytes_of(wire::encode(what)));
   if (!done)
     co_return tl::unexpected{done.error()};
@@ -58,15 +58,16 @@ wire::rule_facts facts_of(const cluster::access_rule& rule) {
 }
 
 /// Of Kafka's messages, which have the same fields for one filter.
-acl_filter filter_of(const auto& asked) {
-  return {asked.resource_type_filter, asked.resource_name_filter, asked.pattern_type_filter,
-          asked.principal_filter,     asked.host_filter,          asked.operation,
-          asked.permission_type};
+acl_filter filter_of(const auto& request) {
+  return {request.resource_type_filter, request.resource_name_filter, request.pattern_type_filter,
+          request.principal_filter,     request.host_filter,          request.operation,
+          request.permission_type};
 }
 
 } // namespace
 
-step<describe_acls_response> respond(errand_host& host, const describe_acls_request& asked) {
+task<describe_acls_response> handle_describe_acls(request_context& host,
+                                                  const describe_acls_request& request) {
   describe_acls_response answer;
   const auto bindings = co_await list_bindings(host);
   if (!bindings) {
@@ -76,7 +77,7 @@ step<describe_acls_response> respond(errand_host& host, const describe_acls_requ
   }
   std::map<std::tuple<acl_resource, acl_pattern, std::string>, std::size_t> places;
   for (const auto& each : *bindings) {
-    if (!matches(filter_of(asked), each))
+    if (!matches(filter_of(request), each))
       continue;
     const auto [at, fresh] =
         places.try_emplace({each.resource, each.pattern, each.name}, answer.resources.size());
@@ -93,15 +94,16 @@ step<describe_acls_response> respond(errand_host& host, const describe_acls_requ
   co_return answer;
 }
 
-step<create_acls_response> respond(errand_host& host, const create_acls_request& asked) {
+task<create_acls_response> handle_create_acls(request_context& host,
+                                              const create_acls_request& request) {
   create_acls_response answer;
-  answer.results.resize(asked.creations.size());
+  answer.results.resize(request.creations.size());
   const auto refuse = [&](std::size_t at, error_code why, std::string sentence) {
     answer.results[at] = {number_of(why), host.keep(std::move(sentence))};
   };
   const auto known = co_await list_bindings(host);
   if (!known) {
-    for (std::size_t at = 0; at < asked.creations.size(); ++at)
+    for (std::size_t at = 0; at < request.creations.size(); ++at)
       refuse(at, code_of_access(known.error().code), known.error().sentence);
     co_return answer;
   }
@@ -111,8 +113,8 @@ step<create_acls_response> respond(errand_host& host, const create_acls_request&
     std::vector<std::size_t> of;
   };
   std::vector<addition> additions;
-  for (std::size_t at = 0; at < asked.creations.size(); ++at) {
-    const auto& each = asked.creations[at];
+  for (std::size_t at = 0; at < request.creations.size(); ++at) {
+    const auto& each = request.creations[at];
     std::string_view why;
     const auto rule = rule_of({.resource = static_cast<acl_resource>(each.resource_type),
                                .name = each.resource_name,
@@ -152,10 +154,11 @@ step<create_acls_response> respond(errand_host& host, const create_acls_request&
   co_return answer;
 }
 
-step<delete_acls_response> respond(errand_host& host, const delete_acls_request& asked) {
+task<delete_acls_response> handle_delete_acls(request_context& host,
+                                              const delete_acls_request& request) {
   delete_acls_response answer;
   const auto known = co_await list_bindings(host);
-  for (const auto& filter : asked.filters) {
+  for (const auto& filter : request.filters) {
     auto& result = answer.filter_results.emplace_back();
     if (!known) {
       result.error_code = number_of(code_of_access(known.error().code));
@@ -199,15 +202,16 @@ step<delete_acls_response> respond(errand_host& host, const delete_acls_request&
 
 // -- quotas ----------------------------------------------------------------------------------
 
-step<describe_client_quotas_response> respond(errand_host& host,
-                                              const describe_client_quotas_request& asked) {
+task<describe_client_quotas_response>
+handle_describe_client_quotas(request_context& host,
+                              const describe_client_quotas_request& request) {
   describe_client_quotas_response answer;
   const auto refuse = [&](error_code why, std::string_view sentence) {
     answer.error_code = number_of(why);
     answer.error_message = sentence;
     answer.entries.reset();
   };
-  if (const auto why = why_no_filter(asked); !why.empty()) {
+  if (const auto why = why_no_filter(request); !why.empty()) {
     refuse(error_code::invalid_request, why);
     co_return answer;
   }
@@ -218,7 +222,7 @@ step<describe_client_quotas_response> respond(errand_host& host,
   }
   for (const auto& each : access->quotas) {
     const auto entity = entity_of(each.identity);
-    if (entity.empty() || !matches(asked, entity))
+    if (entity.empty() || !matches(request, entity))
       continue;
     auto& entry = answer.entries->emplace_back();
     for (const auto& [type, name] : entity)
@@ -230,15 +234,15 @@ step<describe_client_quotas_response> respond(errand_host& host,
   co_return answer;
 }
 
-step<alter_client_quotas_response> respond(errand_host& host,
-                                           const alter_client_quotas_request& asked) {
+task<alter_client_quotas_response>
+handle_alter_client_quotas(request_context& host, const alter_client_quotas_request& request) {
   alter_client_quotas_response answer;
   const auto access = co_await describe(host);
   std::map<std::string, wire::quota_facts> stored;
   if (access)
     for (const auto& each : access->quotas)
       stored[each.identity] = each;
-  for (const auto& each : asked.entries) {
+  for (const auto& each : request.entries) {
     auto& result = answer.entries.emplace_back();
     for (const auto& entity : each.entity)
       result.entity.push_back({entity.entity_type, entity.entity_name});
@@ -255,7 +259,7 @@ step<alter_client_quotas_response> respond(errand_host& host,
     }
     auto& before = stored.try_emplace(*subject, wire::quota_facts{*subject}).first->second;
     const auto wanted = altered(before, each);
-    if (asked.validate_only || wanted == before)
+    if (request.validate_only || wanted == before)
       continue;
     wire::access_change quota = wanted;
     if (const auto done = co_await change(host, std::move(quota)); !done) {
@@ -289,7 +293,7 @@ struct password_change {
 
 /// As in Kafka, a request changes each user once.
 std::map<std::string_view, password_change>
-password_changes(const alter_user_scram_credentials_request& asked) {
+password_changes(const alter_user_scram_credentials_request& request) {
   std::map<std::string_view, password_change> all;
   const auto add = [&](std::string_view user, std::int8_t mechanism) -> password_change& {
     const auto [at, fresh] = all.try_emplace(user);
@@ -306,9 +310,9 @@ password_changes(const alter_user_scram_credentials_request& asked) {
       one.wanted = {std::string{user}, mechanism == with_sha_512};
     return one;
   };
-  for (const auto& each : asked.deletions)
+  for (const auto& each : request.deletions)
     add(each.name, each.mechanism);
-  for (const auto& each : asked.upsertions) {
+  for (const auto& each : request.upsertions) {
     auto& one = add(each.name, each.mechanism);
     const auto password = runtime::make_scram_password(
         one.wanted.sha512 ? runtime::scram_hash::sha_512 : runtime::scram_hash::sha_256,
@@ -326,10 +330,11 @@ password_changes(const alter_user_scram_credentials_request& asked) {
 
 } // namespace
 
-step<alter_user_scram_credentials_response>
-respond(errand_host& host, const alter_user_scram_credentials_request& asked) {
+task<alter_user_scram_credentials_response>
+handle_alter_user_scram_credentials(request_context& host,
+                                    const alter_user_scram_credentials_request& request) {
   alter_user_scram_credentials_response answer;
-  const auto changes = password_changes(asked);
+  const auto changes = password_changes(request);
   for (const auto& [user, each] : changes) {
     auto& result = answer.results.emplace_back();
     result = {user, number_of(each.error), each.why};
@@ -352,8 +357,9 @@ respond(errand_host& host, const alter_user_scram_credentials_request& asked) {
   co_return answer;
 }
 
-step<describe_user_scram_credentials_response>
-respond(errand_host& host, const describe_user_scram_credentials_request& asked) {
+task<describe_user_scram_credentials_response>
+handle_describe_user_scram_credentials(request_context& host,
+                                       const describe_user_scram_credentials_request& request) {
   describe_user_scram_credentials_response answer;
   const auto access = co_await describe(host);
   if (!access) {
@@ -369,13 +375,13 @@ respond(errand_host& host, const describe_user_scram_credentials_request& asked)
       if (const auto iterations = std::max(token.scram_iterations, of_password); iterations != 0)
         result.credential_infos.push_back({mechanism, static_cast<std::int32_t>(iterations)});
   };
-  const bool all = !asked.users || asked.users->empty();
+  const bool all = !request.users || request.users->empty();
   if (all)
     for (const auto& each : access->tokens)
       if (uses_scram(each))
         add(each);
   if (!all)
-    for (const auto& user : *asked.users) {
+    for (const auto& user : *request.users) {
       const auto known = std::ranges::find(access->tokens, user.name, &wire::token_facts::name);
       if (known != access->tokens.end() && uses_scram(*known)) {
         add(*known);

@@ -1,5 +1,5 @@
 // Deletes what applications need no more: Kafka Streams does so behind its repartition topics.
-#include "actors/kafka/responses.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "wire/batch_commands.hpp"
 
 namespace lance::actors::kafka {
@@ -13,12 +13,12 @@ constexpr std::int64_t to_end = -1;
 using partition_result =
     delete_records_response::delete_records_topic_result::delete_records_partition_result;
 
-step<partition_result>
-delete_before(errand_host& host, std::string_view topic,
-              const delete_records_request::delete_records_topic::delete_records_partition& asked) {
-  partition_result result{.partition_index = asked.partition_index, .low_watermark = -1};
-  const auto log = log_of(host, topic, asked.partition_index);
-  if (!log || asked.offset < to_end) {
+task<partition_result> delete_before(
+    request_context& host, std::string_view topic,
+    const delete_records_request::delete_records_topic::delete_records_partition& request) {
+  partition_result result{.partition_index = request.partition_index, .low_watermark = -1};
+  const auto log = log_of(host, topic, request.partition_index);
+  if (!log || request.offset < to_end) {
     result.error_code =
         number_of(log ? error_code::offset_out_of_range : error_code::unknown_topic_or_partition);
     co_return result;
@@ -26,24 +26,25 @@ delete_before(errand_host& host, std::string_view topic,
   const auto wanted = wire::encode(wire::offset_lookup_request{
       .log = *log,
       .kind = wire::lookup_kind::record,
-      .value = static_cast<std::uint64_t>(asked.offset)}); // -1: the greatest
-  const auto told =
+      .value = static_cast<std::uint64_t>(request.offset)}); // -1: the greatest
+  const auto reply =
       co_await host.ask(wire::command::delete_records, {wanted.begin(), wanted.end()});
-  const auto begin = told ? wire::decode_offset_reply(*told) : fail(errc::internal);
+  const auto begin = reply ? wire::decode_offset_reply(*reply) : fail(errc::internal);
   if (begin)
     result.low_watermark = static_cast<std::int64_t>(begin->first_record.value);
   else
-    result.error_code = number_of(told ? error_code::unknown_server_error
-                                       : wire::kafka::code_of(told.error().code));
+    result.error_code = number_of(reply ? error_code::unknown_server_error
+                                        : wire::kafka::code_of(reply.error().code));
   co_return result;
 }
 
 } // namespace
 
 // The newest record of each key stays in a topic that is only compacted.
-step<delete_records_response> respond(errand_host& host, const delete_records_request& asked) {
+task<delete_records_response> handle_delete_records(request_context& host,
+                                                    const delete_records_request& request) {
   delete_records_response answer;
-  for (const auto& each : asked.topics) {
+  for (const auto& each : request.topics) {
     auto& topic = answer.topics.emplace_back();
     topic.name = each.name;
     const auto known = co_await find_topic(host, each.name);

@@ -30,7 +30,7 @@ std::int64_t record_as_offset(record_number record) noexcept {
 
 } // namespace
 
-fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_list& list,
+fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
                            fetched_partitions&& from, std::uint64_t max_bytes)
     : sources_(list.partitions().size()), left_(max_bytes) {
   for (auto& each : from.shards) {
@@ -46,7 +46,8 @@ fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_list& l
   cut_sections();
 }
 
-fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_list& list, error_code why)
+fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
+                           error_code why)
     : sources_(list.partitions().size()) {
   const bool session = why == error_code::fetch_session_id_not_found ||
                        why == error_code::invalid_fetch_session_epoch;
@@ -59,7 +60,8 @@ fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_list& l
   cut_sections();
 }
 
-void fetch_answer::add_shard(const fetch_list& list, const fetched_partitions::shard_answer& from) {
+void fetch_answer::add_shard(const fetch_session& list,
+                             const fetched_partitions::shard_answer& from) {
   auto& reply = *from.reply;
   for (const auto& part : reply.parts) {
     auto& to = sources_[list.place_of(from.parts[part.at])];
@@ -89,7 +91,7 @@ void fetch_answer::add_shard(const fetch_list& list, const fetched_partitions::s
   }
 }
 
-void fetch_answer::add_node(const fetch_list& list, const fetched_partitions::node_answer& from,
+void fetch_answer::add_node(const fetch_session& list, const fetched_partitions::node_answer& from,
                             std::vector<std::byte>& frame) {
   const auto reply =
       wire::partitions_view::decode(byte_view{frame}.subspan(wire::frame_header_bytes));
@@ -119,7 +121,7 @@ void fetch_answer::add_node(const fetch_list& list, const fetched_partitions::no
   }
 }
 
-void fetch_answer::add_refused(fetch_list& list, const fetched_partitions& from) {
+void fetch_answer::add_refused(fetch_session& list, const fetched_partitions& from) {
   for (const auto number : from.refused) {
     const auto place = list.place_of(number);
     const auto why = wire::parse_error(from.asked[number].refusal).code;
@@ -140,7 +142,8 @@ void fetch_answer::add_refused(fetch_list& list, const fetched_partitions& from)
   }
 }
 
-void fetch_answer::write(const wire::kafka::request_head& asked, fetch_list& list, error_code why) {
+void fetch_answer::write(const wire::kafka::request_head& asked, fetch_session& list,
+                         error_code why) {
   const bool flexible = asked.version >= fetch_response::api.flexible;
   auto& partitions = list.partitions();
   std::vector<std::size_t> named;
@@ -189,7 +192,7 @@ void fetch_answer::write(const wire::kafka::request_head& asked, fetch_list& lis
 
 // As fetch_response::fetchable_topic_response::partition_data, but for the records, which stay
 // where they are.
-void fetch_answer::write_partition(wire::kafka::writer& io, fetch_list::partition& to,
+void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::partition& to,
                                    const source& from) {
   if (from.came && from.high_watermark >= 0) {
     to.high_watermark = from.high_watermark;
@@ -221,9 +224,9 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_list::partitio
 }
 
 // As much as the client takes, in bytes of the log: the last batch may be cut, as Kafka cuts it.
-std::optional<fetch_answer::onward_records> fetch_answer::more_of(const fetch_list::partition& to,
-                                                                  const source& from,
-                                                                  std::uint64_t taken) const {
+std::optional<fetch_answer::onward_records>
+fetch_answer::more_of(const fetch_session::partition& to, const source& from,
+                      std::uint64_t taken) const {
   const auto there = from.end.value - std::min(from.next, from.end).value;
   const auto wanted = to.max_bytes - std::min<std::uint64_t>(to.max_bytes, taken);
   const auto bytes = std::min({there, wanted, left_});

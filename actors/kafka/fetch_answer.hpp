@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "actors/kafka/fetch_list.hpp"
+#include "actors/kafka/fetch_session.hpp"
 #include "actors/kafka/outgoing_records.hpp"
 #include "actors/net/partition_fetches.hpp"
 #include "wire/kafka/requests.hpp"
@@ -21,13 +21,13 @@ class fetch_answer {
   /// `from` was read with positions of records, with formats, and with room for a batches_head in
   /// front of each partition's batches. The list learns where its partitions end. `max_bytes`: of
   /// records, as the client says.
-  fetch_answer(const wire::kafka::request_head& asked, fetch_list& list, fetched_partitions&& from,
-               std::uint64_t max_bytes);
+  fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
+               fetched_partitions&& from, std::uint64_t max_bytes);
   /// Without any records.
-  fetch_answer(const wire::kafka::request_head& asked, fetch_list& list)
+  fetch_answer(const wire::kafka::request_head& asked, fetch_session& list)
       : fetch_answer(asked, list, fetched_partitions{}, 0) {}
   /// Refused: the session, or else each partition.
-  fetch_answer(const wire::kafka::request_head& asked, fetch_list& list,
+  fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
                wire::kafka::error_code why);
   fetch_answer(const fetch_answer&) = delete;
   fetch_answer& operator=(const fetch_answer&) = delete;
@@ -78,15 +78,15 @@ class fetch_answer {
     std::optional<onward_records> then{};
   };
 
-  void add_shard(const fetch_list& list, const fetched_partitions::shard_answer& from);
-  void add_node(const fetch_list& list, const fetched_partitions::node_answer& from,
+  void add_shard(const fetch_session& list, const fetched_partitions::shard_answer& from);
+  void add_node(const fetch_session& list, const fetched_partitions::node_answer& from,
                 std::vector<std::byte>& frame);
-  void add_refused(fetch_list& list, const fetched_partitions& from);
-  void write(const wire::kafka::request_head& asked, fetch_list& list,
+  void add_refused(fetch_session& list, const fetched_partitions& from);
+  void write(const wire::kafka::request_head& asked, fetch_session& list,
              wire::kafka::error_code why = {});
-  void write_partition(wire::kafka::writer& io, fetch_list::partition& to, const source& from);
+  void write_partition(wire::kafka::writer& io, fetch_session::partition& to, const source& from);
   [[nodiscard]] std::optional<onward_records>
-  more_of(const fetch_list::partition& to, const source& from, std::uint64_t taken) const;
+  more_of(const fetch_session::partition& to, const source& from, std::uint64_t taken) const;
   void put(byte_view records);
   void cut_sections();
 

@@ -2,7 +2,7 @@
 // another node; here it only gets its way there.
 #include <algorithm>
 
-#include "actors/kafka/responses.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "wire/group_commands.hpp"
@@ -14,7 +14,7 @@ using wire::command;
 
 namespace {
 
-wire::classic_group_request request_of(errand_host& host, std::string_view group,
+wire::classic_group_request request_of(request_context& host, std::string_view group,
                                        const request_head& head, byte_view body) {
   wire::classic_group_request request;
   request.group = group;
@@ -57,17 +57,17 @@ std::vector<std::byte> frame_around(const request_head& head, byte_view message)
 }
 
 template <class Request, class Response>
-step<std::vector<std::byte>> pass(errand_host& host, const request_head& head, byte_view body) {
+task<std::vector<std::byte>> pass(request_context& host, const request_head& head, byte_view body) {
   const auto asked = read_message<Request>(head, body);
   if (!asked)
     co_return refusal_frame<Response>(head, error_code::invalid_request);
   if (asked->group_id.empty() || !fits(asked->group_id))
     co_return refusal_frame<Response>(head, error_code::invalid_group_id);
-  const auto told = co_await host.ask(command::classic_group,
-                                      encode(request_of(host, asked->group_id, head, body)));
-  if (told)
-    co_return frame_around<Response>(head, *told);
-  auto why = wire::kafka::code_of(told.error().code, subject::group);
+  const auto reply = co_await host.ask(command::classic_group,
+                                       encode(request_of(host, asked->group_id, head, body)));
+  if (reply)
+    co_return frame_around<Response>(head, *reply);
+  auto why = wire::kafka::code_of(reply.error().code, subject::group);
   // A join may wait for longer than another node is waited for; it is simply repeated.
   if (head.key == join_group_request::api.key && why == error_code::request_timed_out)
     why = error_code::rebalance_in_progress;
@@ -76,7 +76,7 @@ step<std::vector<std::byte>> pass(errand_host& host, const request_head& head, b
 
 } // namespace
 
-step<std::vector<std::byte>> pass_to_group(errand_host& host, const request_head& head,
+task<std::vector<std::byte>> pass_to_group(request_context& host, const request_head& head,
                                            byte_view body) {
   switch (head.key) {
   case join_group_request::api.key:
@@ -95,8 +95,9 @@ namespace {
 // Asks the coordinator of each group for the description of this group alone: `one` with its name
 // in `names`.
 template <class Response, class Request>
-step<Response> describe(errand_host& host, std::span<const std::string_view> groups, Request one,
-                        std::vector<std::string_view> Request::*names, std::int16_t version) {
+task<Response> describe(request_context& host, std::span<const std::string_view> groups,
+                        Request one, std::vector<std::string_view> Request::*names,
+                        std::int16_t version) {
   Response answer;
   const request_head head{.key = Request::api.key, .version = version};
   for (const auto group : groups) {
@@ -107,10 +108,10 @@ step<Response> describe(errand_host& host, std::span<const std::string_view> gro
     }
     one.*names = {group};
     const auto body = body_of(one, version);
-    const auto told =
+    const auto reply =
         co_await host.ask(command::classic_group, encode(request_of(host, group, head, body)));
-    if (told) {
-      const auto kept = host.keep(std::string{as_text(*told)});
+    if (reply) {
+      const auto kept = host.keep(std::string{as_text(*reply)});
       auto described = read_message<Response>(head, as_bytes(kept));
       if (described && described->groups.size() == 1) {
         answer.groups.push_back(std::move(described->groups.front()));
@@ -119,16 +120,18 @@ step<Response> describe(errand_host& host, std::span<const std::string_view> gro
     }
     auto& refused = answer.groups.emplace_back();
     refused.group_id = group;
-    refused.error_code = number_of(told ? error_code::unknown_server_error
-                                        : wire::kafka::code_of(told.error().code, subject::group));
+    refused.error_code =
+        number_of(reply ? error_code::unknown_server_error
+                        : wire::kafka::code_of(reply.error().code, subject::group));
   }
   co_return answer;
 }
 
 } // namespace
 
-step<describe_groups_response> respond(errand_host& host, const describe_groups_request& asked,
-                                       std::int16_t version) {
+task<describe_groups_response> handle_describe_groups(request_context& host,
+                                                      const describe_groups_request& asked,
+                                                      std::int16_t version) {
   describe_groups_request one;
   one.include_authorized_operations = asked.include_authorized_operations;
   return describe<describe_groups_response>(host, asked.groups, std::move(one),
@@ -169,8 +172,9 @@ error_code code_of_heartbeat(errc why) noexcept {
 
 } // namespace
 
-step<consumer_group_heartbeat_response> respond(errand_host& host,
-                                                const consumer_group_heartbeat_request& asked) {
+task<consumer_group_heartbeat_response>
+handle_consumer_group_heartbeat(request_context& host,
+                                const consumer_group_heartbeat_request& asked) {
   const request_head head{.key = consumer_group_heartbeat_request::api.key};
   consumer_group_heartbeat_response answer;
   if (asked.group_id.empty() || !fits(asked.group_id)) {
@@ -184,11 +188,11 @@ step<consumer_group_heartbeat_response> respond(errand_host& host,
                            "set group.protocol=classic";
     co_return answer;
   }
-  auto told = asked;
+  auto reply = asked;
   const auto cluster = host.view().nodes.cluster;
-  if (told.topic_partitions)
-    change_ids(*told.topic_partitions, cluster, {});
-  const auto body = body_of(told, head.version);
+  if (reply.topic_partitions)
+    change_ids(*reply.topic_partitions, cluster, {});
+  const auto body = body_of(reply, head.version);
   const auto heard = co_await host.ask(command::classic_group,
                                        encode(request_of(host, asked.group_id, head, body)));
   if (!heard) {
@@ -206,8 +210,9 @@ step<consumer_group_heartbeat_response> respond(errand_host& host,
   co_return answer;
 }
 
-step<consumer_group_describe_response> respond(errand_host& host,
-                                               const consumer_group_describe_request& asked) {
+task<consumer_group_describe_response>
+handle_consumer_group_describe(request_context& host,
+                               const consumer_group_describe_request& asked) {
   auto answer = co_await describe<consumer_group_describe_response>(
       host, asked.group_ids, consumer_group_describe_request{},
       &consumer_group_describe_request::group_ids, request_head{}.version);
@@ -224,16 +229,18 @@ step<consumer_group_describe_response> respond(errand_host& host,
 // -- of all groups ---------------------------------------------------------------------------
 
 // Clients ask all nodes, and some count a group as often as it is named.
-step<list_groups_response> respond(errand_host& host, const list_groups_request& asked) {
+task<list_groups_response> handle_list_groups(request_context& host,
+                                              const list_groups_request& asked) {
   list_groups_response answer;
   for (std::uint32_t log = 0; log < host.view().group_logs; ++log) {
     if (leader_of(host, group_log_at(log)) != host.view().self)
       continue;
-    const auto told = co_await host.ask(command::list_groups, wire::encode_list_groups(log));
-    const auto groups = told ? wire::decode_group_list(*told) : fail(errc::invalid_request);
+    const auto reply = co_await host.ask(command::list_groups, wire::encode_list_groups(log));
+    const auto groups = reply ? wire::decode_group_list(*reply) : fail(errc::invalid_request);
     if (!groups) {
-      answer.error_code = number_of(told ? error_code::unknown_server_error
-                                         : wire::kafka::code_of(told.error().code, subject::group));
+      answer.error_code =
+          number_of(reply ? error_code::unknown_server_error
+                          : wire::kafka::code_of(reply.error().code, subject::group));
       continue;
     }
     for (const auto& each : groups->groups) {
@@ -254,7 +261,8 @@ step<list_groups_response> respond(errand_host& host, const list_groups_request&
   co_return answer;
 }
 
-step<delete_groups_response> respond(errand_host& host, const delete_groups_request& asked) {
+task<delete_groups_response> handle_delete_groups(request_context& host,
+                                                  const delete_groups_request& asked) {
   delete_groups_response answer;
   for (const auto group : asked.groups_names) {
     auto& to = answer.results.emplace_back();

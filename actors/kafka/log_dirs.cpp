@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <map>
 
-#include "actors/kafka/responses.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "wire/storage_commands.hpp"
 
 namespace lance::actors::kafka {
@@ -11,12 +11,12 @@ using namespace wire::kafka;
 
 namespace {
 
-step<answered<wire::node_storage>> storage_of(errand_host& host) {
+task<answered<wire::node_storage>> storage_of(request_context& host) {
   return ask_for(host, wire::command::describe_storage, {}, wire::decode_node_storage);
 }
 
-bool asks_for(const describe_log_dirs_request& asked, const wire::stored_partition& partition) {
-  return !asked.topics || std::ranges::any_of(*asked.topics, [&](const auto& each) {
+bool asks_for(const describe_log_dirs_request& request, const wire::stored_partition& partition) {
+  return !request.topics || std::ranges::any_of(*request.topics, [&](const auto& each) {
     return each.topic == partition.topic &&
            std::ranges::find(each.partitions, static_cast<std::int32_t>(partition.partition)) !=
                each.partitions.end();
@@ -25,8 +25,8 @@ bool asks_for(const describe_log_dirs_request& asked, const wire::stored_partiti
 
 } // namespace
 
-step<describe_log_dirs_response> respond(errand_host& host,
-                                         const describe_log_dirs_request& asked) {
+task<describe_log_dirs_response>
+handle_describe_log_dirs(request_context& host, const describe_log_dirs_request& request) {
   describe_log_dirs_response answer;
   const auto storage = co_await storage_of(host);
   if (!storage) {
@@ -39,7 +39,7 @@ step<describe_log_dirs_response> respond(errand_host& host,
   directory.usable_bytes = static_cast<std::int64_t>(storage->free_bytes);
   std::map<std::string_view, std::size_t> places;
   for (const auto& each : storage->partitions) {
-    if (!host.view().topics.find(each.topic) || !asks_for(asked, each))
+    if (!host.view().topics.find(each.topic) || !asks_for(request, each))
       continue;
     const auto [at, fresh] = places.try_emplace(each.topic, directory.topics.size());
     if (fresh)
@@ -52,8 +52,9 @@ step<describe_log_dirs_response> respond(errand_host& host,
 }
 
 // A node has one directory, so that its replicas are where they can be.
-step<alter_replica_log_dirs_response> respond(errand_host& host,
-                                              const alter_replica_log_dirs_request& asked) {
+task<alter_replica_log_dirs_response>
+handle_alter_replica_log_dirs(request_context& host,
+                              const alter_replica_log_dirs_request& request) {
   alter_replica_log_dirs_response answer;
   const auto storage = co_await storage_of(host);
   const auto judge = [&](std::string_view path, std::string_view topic, std::int32_t partition) {
@@ -66,7 +67,7 @@ step<alter_replica_log_dirs_response> respond(errand_host& host,
     });
     return here ? error_code::none : error_code::replica_not_available;
   };
-  for (const auto& directory : asked.dirs)
+  for (const auto& directory : request.dirs)
     for (const auto& topic : directory.topics) {
       auto& to = answer.results.emplace_back();
       to.topic_name = topic.name;

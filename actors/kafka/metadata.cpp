@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "actors/kafka/epochs.hpp"
-#include "actors/kafka/responses.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "cluster/metadata/metadata.hpp"
@@ -37,17 +37,18 @@ whereabouts way_for_clients(const node_view& node, log_id log) {
 
 } // namespace
 
-std::vector<std::string_view> shown_topics(errand_host& host) {
+std::vector<std::string_view> shown_topics(request_context& host) {
   std::vector<std::string_view> all;
   const auto& topics = host.view().topics;
   for (const auto& [name, id] : topics.names())
     // The topic of clients that name none is none of Kafka's.
-    if (id != cluster::default_topic_id && host.shows(name) && !topics.find(id)->logs.empty())
+    if (id != cluster::default_topic_id && host.may_describe(name) &&
+        !topics.find(id)->logs.empty())
       all.push_back(host.keep(name));
   return all;
 }
 
-std::optional<node_id> leader_of(errand_host& host, log_id log) {
+std::optional<node_id> leader_of(request_context& host, log_id log) {
   const auto node = host.view();
   if (host.stands_alone())
     return node.self;
@@ -68,13 +69,13 @@ std::optional<node_id> leader_of(errand_host& host, log_id log) {
 
 // Behind one address each connection may reach another node, which calls itself the leader. A
 // client that got a lower epoch from it would keep the former node, which it cannot reach.
-std::int32_t leader_epoch_of(errand_host& host, log_id log) {
+std::int32_t leader_epoch_of(request_context& host, log_id log) {
   return host.stands_alone() ? no_epoch : epoch_of(host.view().leaders.leader_term(log));
 }
 
 namespace {
 
-partition_response describe(errand_host& host, std::size_t index, log_id log) {
+partition_response describe(request_context& host, std::size_t index, log_id log) {
   partition_response one;
   one.partition_index = static_cast<std::int32_t>(index);
   const auto leader = leader_of(host, log);
@@ -94,7 +95,7 @@ partition_response describe(errand_host& host, std::size_t index, log_id log) {
   return one;
 }
 
-topic_response describe(errand_host& host, topic_id id) {
+topic_response describe(request_context& host, topic_id id) {
   const auto node = host.view();
   const auto& known = *node.topics.find(id);
   topic_response topic;
@@ -132,10 +133,10 @@ topic_response missing(std::string_view name, error_code why) {
 
 struct known_broker {
   node_id id;
-  errand_host::endpoint at;
+  request_context::endpoint at;
 };
 // Those that clients can reach, this one last.
-std::vector<known_broker> brokers_of(errand_host& host) {
+std::vector<known_broker> brokers_of(request_context& host) {
   std::vector<known_broker> all;
   const auto node = host.view();
   const auto add = [&](node_id id) {
@@ -152,12 +153,13 @@ std::vector<known_broker> brokers_of(errand_host& host) {
 
 } // namespace
 
-step<describe_cluster_response> respond(errand_host& host, const describe_cluster_request& asked) {
+task<describe_cluster_response> handle_describe_cluster(request_context& host,
+                                                        const describe_cluster_request& request) {
   constexpr std::int8_t brokers = 1;
   describe_cluster_response answer;
   const auto node = host.view();
   answer.error_message = std::nullopt;
-  if (asked.endpoint_type != brokers) {
+  if (request.endpoint_type != brokers) {
     answer.error_code = number_of(error_code::mismatched_endpoint_type);
     answer.error_message = "LANCE has no controllers of their own: connect to its brokers";
     co_return answer;
@@ -172,23 +174,24 @@ step<describe_cluster_response> respond(errand_host& host, const describe_cluste
   co_return answer;
 }
 
-step<describe_topic_partitions_response> respond(errand_host& host,
-                                                 const describe_topic_partitions_request& asked) {
+task<describe_topic_partitions_response>
+handle_describe_topic_partitions(request_context& host,
+                                 const describe_topic_partitions_request& request) {
   constexpr std::int32_t page_max = 2000;
   describe_topic_partitions_response answer;
   std::vector<std::string_view> names;
-  names.reserve(asked.topics.size());
-  for (const auto& each : asked.topics)
+  names.reserve(request.topics.size());
+  for (const auto& each : request.topics)
     names.push_back(each.name);
   if (names.empty())
     names = shown_topics(host);
   std::ranges::sort(names);
-  auto left = static_cast<std::size_t>(std::clamp(asked.response_partition_limit, 1, page_max));
+  auto left = static_cast<std::size_t>(std::clamp(request.response_partition_limit, 1, page_max));
   for (const auto name : names) {
-    if (asked.cursor && name < asked.cursor->topic_name)
+    if (request.cursor && name < request.cursor->topic_name)
       continue;
-    const auto from = asked.cursor && name == asked.cursor->topic_name
-                          ? static_cast<std::size_t>(std::max(asked.cursor->partition_index, 0))
+    const auto from = request.cursor && name == request.cursor->topic_name
+                          ? static_cast<std::size_t>(std::max(request.cursor->partition_index, 0))
                           : 0;
     if (left == 0) {
       answer.next_cursor = {name, 0};
@@ -197,9 +200,10 @@ step<describe_topic_partitions_response> respond(errand_host& host,
     auto& topic = answer.topics.emplace_back();
     topic.name = name;
     const auto id = host.view().topics.find(name);
-    if (!id || !host.shows(name)) {
-      topic.error_code = number_of(host.shows(name) ? error_code::unknown_topic_or_partition
-                                                    : error_code::topic_authorization_failed);
+    if (!id || !host.may_describe(name)) {
+      topic.error_code =
+          number_of(host.may_describe(name) ? error_code::unknown_topic_or_partition
+                                            : error_code::topic_authorization_failed);
       continue;
     }
     auto whole = describe(host, *id);
@@ -217,7 +221,7 @@ step<describe_topic_partitions_response> respond(errand_host& host,
   co_return answer;
 }
 
-step<metadata_response> respond(errand_host& host, const metadata_request& asked) {
+task<metadata_response> handle_metadata(request_context& host, const metadata_request& request) {
   metadata_response answer;
   const auto node = host.view();
   for (const auto& each : brokers_of(host))
@@ -228,27 +232,27 @@ step<metadata_response> respond(errand_host& host, const metadata_request& asked
   answer.cluster_id = host.keep(node.nodes.cluster);
   answer.controller_id = node.self.value; // every node takes what others send to a controller
 
-  if (!asked.topics) {
+  if (!request.topics) {
     for (const auto name : shown_topics(host))
       answer.topics.push_back(describe(host, *host.view().topics.find(name)));
     co_return answer;
   }
-  for (const auto& each : *asked.topics) {
+  for (const auto& each : *request.topics) {
     const bool by_id = !each.name;
     const auto name = each.name.value_or(std::string_view{});
     const auto look = [&]() -> std::optional<topic_id> {
       const auto now = host.view();
       const auto id = by_id ? topic_of(each.topic_id, now.nodes.cluster) : now.topics.find(name);
       const auto* known = id ? now.topics.find(*id) : nullptr;
-      return known != nullptr && (!by_id || host.shows(known->name)) ? id : std::nullopt;
+      return known != nullptr && (!by_id || host.may_describe(known->name)) ? id : std::nullopt;
     };
-    if (!by_id && !host.shows(name)) {
+    if (!by_id && !host.may_describe(name)) {
       answer.topics.push_back(missing(name, error_code::topic_authorization_failed));
       continue;
     }
     auto why = by_id ? error_code::unknown_topic_id : error_code::unknown_topic_or_partition;
     auto id = look();
-    if (!id && !by_id && asked.allow_auto_topic_creation && host.chosen().auto_create) {
+    if (!id && !by_id && request.allow_auto_topic_creation && host.chosen().auto_create) {
       why = co_await create_topic(host, name);
       id = look();
       if (!id && (why == error_code::none || why == error_code::topic_already_exists))
@@ -266,37 +270,38 @@ step<metadata_response> respond(errand_host& host, const metadata_request& asked
   co_return answer;
 }
 
-step<find_coordinator_response> respond(errand_host& host, const find_coordinator_request& asked) {
+task<find_coordinator_response> handle_find_coordinator(request_context& host,
+                                                        const find_coordinator_request& request) {
   constexpr std::int8_t of_group = 0;
   struct found {
     std::int32_t node = -1;
-    errand_host::endpoint at{};
+    request_context::endpoint at{};
     error_code error = error_code::none;
     std::string_view why{};
   };
   const auto find = [&](std::string_view key) -> found {
-    if (asked.key_type != of_group)
+    if (request.key_type != of_group)
       return {.error = error_code::invalid_request, .why = "transactions are not supported yet"};
-    if (!host.shows(key))
+    if (!host.may_describe(key))
       return {.error = error_code::group_authorization_failed};
     const auto node = host.view();
     // Without logs of groups any node has them made when the first member comes.
     const auto leader = node.group_logs == 0 ? std::optional{node.self}
                                              : leader_of(host, log_of_group(key, node.group_logs));
-    const auto at = leader ? host.address_of(*leader) : errand_host::endpoint{};
+    const auto at = leader ? host.address_of(*leader) : request_context::endpoint{};
     if (at.host.empty())
       return {.error = error_code::coordinator_not_available};
     return {.node = leader->value, .at = at};
   };
   find_coordinator_response answer;
   // One key, up to version 3; the layout of each version has one or the other.
-  const auto one = find(asked.key);
+  const auto one = find(request.key);
   answer.error_code = number_of(one.error);
   answer.error_message = one.why;
   answer.node_id = one.node;
   answer.host = one.at.host;
   answer.port = one.at.port;
-  for (const auto key : asked.coordinator_keys) {
+  for (const auto key : request.coordinator_keys) {
     const auto each = find(key);
     answer.coordinators.push_back({.key = key,
                                    .node_id = each.node,

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "actors/kafka/epochs.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "actors/kafka/lwp_records.hpp"
-#include "actors/kafka/responses.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/fetch_partitions.hpp"
@@ -32,7 +32,7 @@ struct position {
 };
 
 /// Where each of these records lies; partition_begin and partition_end are the ends.
-step<std::vector<position>> locate(errand_host& host,
+task<std::vector<position>> locate(request_context& host,
                                    std::vector<wire::wanted_partition> partitions) {
   std::vector<position> found(partitions.size(), {.error = error_code::not_leader_or_follower});
   for (std::size_t from = 0; from < partitions.size(); from += wire::fetch_partitions_max) {
@@ -41,13 +41,13 @@ step<std::vector<position>> locate(errand_host& host,
     wanted.by_record = true;
     const auto begin = partitions.begin() + static_cast<std::ptrdiff_t>(from);
     wanted.partitions.assign(begin, begin + static_cast<std::ptrdiff_t>(count));
-    const auto told = co_await host.ask(command::fetch_partitions, encode(wanted));
-    if (!told) {
+    const auto reply = co_await host.ask(command::fetch_partitions, encode(wanted));
+    if (!reply) {
       for (std::size_t i = 0; i < count; ++i)
-        found[from + i].error = wire::kafka::code_of(told.error().code);
+        found[from + i].error = wire::kafka::code_of(reply.error().code);
       continue;
     }
-    const auto view = wire::partitions_view::decode(*told);
+    const auto view = wire::partitions_view::decode(*reply);
     for (std::uint32_t at = 0; view && at < view->size(); ++at) {
       const auto answer = (*view)[at];
       if (answer.partition >= count)
@@ -73,14 +73,14 @@ struct stored_batch {
 };
 
 /// The batch that holds this offset; nothing: it is not written yet.
-step<tl::expected<std::optional<stored_batch>, refused_command>>
-read_batch(errand_host& host, log_id log, byte_offset at) {
+task<tl::expected<std::optional<stored_batch>, refused_command>>
+read_batch(request_context& host, log_id log, byte_offset at) {
   const auto bytes = wire::encode(
       wire::fetch_batches_request{.log = log, .start = at, .max_bytes = 1, .formats = true});
-  const auto told = co_await host.ask(command::fetch_batches, {bytes.begin(), bytes.end()});
-  if (!told)
-    co_return tl::unexpected{told.error()};
-  auto batches = wire::batches_view::decode(*told);
+  const auto reply = co_await host.ask(command::fetch_batches, {bytes.begin(), bytes.end()});
+  if (!reply)
+    co_return tl::unexpected{reply.error()};
+  auto batches = wire::batches_view::decode(*reply);
   const auto first = batches ? batches->next() : std::nullopt;
   if (!first)
     co_return std::optional<stored_batch>{};
@@ -117,15 +117,15 @@ struct moment_found {
 };
 
 /// The first record that is not older. None is no error.
-step<moment_found> find_time(errand_host& host, log_id log, std::int64_t time) {
+task<moment_found> find_time(request_context& host, log_id log, std::int64_t time) {
   const auto wanted = wire::encode(wire::offset_lookup_request{
       .log = log,
       .kind = wire::lookup_kind::record_time_ms,
       .value = static_cast<std::uint64_t>(std::max<std::int64_t>(time, 0))});
-  const auto told = co_await host.ask(command::offset_lookup, {wanted.begin(), wanted.end()});
-  if (!told)
-    co_return moment_found{wire::kafka::code_of(told.error().code)};
-  const auto first = wire::decode_offset_reply(*told);
+  const auto reply = co_await host.ask(command::offset_lookup, {wanted.begin(), wanted.end()});
+  if (!reply)
+    co_return moment_found{wire::kafka::code_of(reply.error().code)};
+  const auto first = wire::decode_offset_reply(*reply);
   // Of the first batch, records may be deleted.
   const auto kept = static_cast<std::int64_t>(first ? first->first_record.value : 0);
   // The lookup knows whole seconds: the next batches may be the ones.
@@ -147,14 +147,16 @@ step<moment_found> find_time(errand_host& host, log_id log, std::int64_t time) {
 
 } // namespace
 
-std::optional<log_id> log_of(errand_host& host, std::string_view topic, std::int32_t partition) {
+std::optional<log_id> log_of(request_context& host, std::string_view topic,
+                             std::int32_t partition) {
   const auto node = host.view();
   const auto id = node.topics.find(topic);
   return id && partition >= 0 ? node.topics.log_of({*id, static_cast<std::uint32_t>(partition)})
                               : std::nullopt;
 }
 
-step<list_offsets_response> respond(errand_host& host, const list_offsets_request& asked) {
+task<list_offsets_response> handle_list_offsets(request_context& host,
+                                                const list_offsets_request& request) {
   list_offsets_response answer;
   std::vector<wire::wanted_partition> ends;
   struct place {
@@ -162,7 +164,7 @@ step<list_offsets_response> respond(errand_host& host, const list_offsets_reques
     std::size_t partition = 0;
   };
   std::vector<place> places; // of the ends, and of records whose epoch is wanted
-  for (const auto& each : asked.topics) {
+  for (const auto& each : request.topics) {
     auto& topic = answer.topics.emplace_back();
     topic.name = each.name;
     for (const auto& one : each.partitions) {
@@ -207,18 +209,19 @@ step<list_offsets_response> respond(errand_host& host, const list_offsets_reques
 
 // Kafka answers an epoch above its leader's with "undefined", at which consumers give up their
 // position. Here such an epoch ends with the log, so a consumer keeps a position that exists.
-step<offset_for_leader_epoch_response> respond(errand_host& host,
-                                               const offset_for_leader_epoch_request& asked) {
+task<offset_for_leader_epoch_response>
+handle_offset_for_leader_epoch(request_context& host,
+                               const offset_for_leader_epoch_request& request) {
   offset_for_leader_epoch_response answer;
-  for (const auto& each : asked.topics) {
+  for (const auto& each : request.topics) {
     auto& topic = answer.topics.emplace_back();
     topic.topic = each.topic;
     for (const auto& one : each.partitions) {
       auto& to = topic.partitions.emplace_back();
       to.partition = one.partition;
       const auto log = log_of(host, each.topic, one.partition);
-      const auto why = !host.shows(each.topic) ? error_code::topic_authorization_failed
-                       : !log                  ? error_code::unknown_topic_or_partition
+      const auto why = !host.may_describe(each.topic) ? error_code::topic_authorization_failed
+                       : !log                         ? error_code::unknown_topic_or_partition
                        : is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log))
                            ? error_code::fenced_leader_epoch
                            : error_code::none;
@@ -229,8 +232,8 @@ step<offset_for_leader_epoch_response> respond(errand_host& host,
           wire::offset_lookup_request{.log = *log,
                                       .kind = wire::lookup_kind::term_end,
                                       .value = static_cast<std::uint64_t>(one.leader_epoch)});
-      const auto told = co_await host.ask(command::offset_lookup, {wanted.begin(), wanted.end()});
-      const auto end = told ? wire::decode_offset_reply(*told) : fail(told.error().code);
+      const auto reply = co_await host.ask(command::offset_lookup, {wanted.begin(), wanted.end()});
+      const auto end = reply ? wire::decode_offset_reply(*reply) : fail(reply.error().code);
       if (!end) {
         to.error_code = number_of(wire::kafka::code_of_fetch(end.error().code));
         continue;
@@ -253,7 +256,7 @@ struct group_state {
 };
 
 // Older members of LWP committed a place in bytes alone.
-step<> count_records(errand_host& host, wire::group_offset& offset) {
+task<> count_records(request_context& host, wire::group_offset& offset) {
   const auto log = host.view().topics.log_of({offset.at.topic, offset.at.partition});
   if (!log)
     co_return;
@@ -273,7 +276,7 @@ step<> count_records(errand_host& host, wire::group_offset& offset) {
                                 records_before((*batch)->payload, inside, entry.record_count)};
 }
 
-step<group_state> read_offsets(errand_host& host, std::string_view group,
+task<group_state> read_offsets(request_context& host, std::string_view group,
                                std::vector<wire::group_partition> partitions) {
   group_state found;
   if (!fits(group)) {
@@ -283,13 +286,13 @@ step<group_state> read_offsets(errand_host& host, std::string_view group,
   wire::get_group_positions_request wanted;
   wanted.group = group;
   wanted.partitions = std::move(partitions);
-  const auto told = co_await host.ask(command::get_group_positions, encode(wanted));
-  if (!told) {
-    if (told.error().code != errc::unknown_member) // a group that does not exist has no offsets
-      found.error = wire::kafka::code_of(told.error().code, subject::group);
+  const auto reply = co_await host.ask(command::get_group_positions, encode(wanted));
+  if (!reply) {
+    if (reply.error().code != errc::unknown_member) // a group that does not exist has no offsets
+      found.error = wire::kafka::code_of(reply.error().code, subject::group);
     co_return found;
   }
-  auto positions = wire::decode_group_positions(*told);
+  auto positions = wire::decode_group_positions(*reply);
   if (!positions)
     co_return group_state{error_code::unknown_server_error, {}};
   for (auto& each : positions->offsets) {
@@ -303,7 +306,7 @@ step<group_state> read_offsets(errand_host& host, std::string_view group,
 
 // Only a partition's leader knows where a record lies. Without one the group keeps its former
 // place, where members of LWP continue: they may get records of LWP's producers twice.
-step<> take_former_places(errand_host& host, std::string_view group,
+task<> take_former_places(request_context& host, std::string_view group,
                           std::vector<wire::group_offset*> offsets) {
   std::vector<wire::group_partition> partitions;
   partitions.reserve(offsets.size());
@@ -321,7 +324,7 @@ step<> take_former_places(errand_host& host, std::string_view group,
 // An epoch of another cluster would send the group's next consumer back to where that term ended
 // here, or let it wait for a leader of that term. So an epoch is committed only where it lies
 // between those of the records before and at the position; a position needs none.
-step<> drop_foreign_epochs(errand_host& host, std::vector<wire::group_offset>& offsets,
+task<> drop_foreign_epochs(request_context& host, std::vector<wire::group_offset>& offsets,
                            const std::vector<wire::wanted_partition>& records,
                            const std::vector<position>& places) {
   std::vector<wire::wanted_partition> previous;
@@ -346,7 +349,7 @@ step<> drop_foreign_epochs(errand_host& host, std::vector<wire::group_offset>& o
 
 // Terms begin again where a log was lost or restored. Java's consumer ignores all metadata until a
 // leader has the committed epoch: it gets none that no leader has reached.
-step<> drop_unreached_epochs(errand_host& host, group_state& state) {
+task<> drop_unreached_epochs(request_context& host, group_state& state) {
   std::vector<wire::wanted_partition> ends;
   std::vector<wire::group_offset*> of_ends;
   for (auto& [at, offset] : state.offsets) {
@@ -366,21 +369,22 @@ step<> drop_unreached_epochs(errand_host& host, group_state& state) {
 
 } // namespace
 
-step<offset_commit_response> respond(errand_host& host, const offset_commit_request& asked) {
+task<offset_commit_response> handle_offset_commit(request_context& host,
+                                                  const offset_commit_request& request) {
   offset_commit_response answer;
   std::vector<wire::group_offset> offsets;
   std::vector<wire::wanted_partition> records;
   std::vector<std::int16_t*> results;
-  const auto misnamed = !fits(asked.group_id) ? error_code::invalid_group_id
-                        : !fits(asked.member_id) || !fits(asked.group_instance_id.value_or(""))
+  const auto misnamed = !fits(request.group_id) ? error_code::invalid_group_id
+                        : !fits(request.member_id) || !fits(request.group_instance_id.value_or(""))
                             ? error_code::unknown_member_id
                             : error_code::none;
   std::size_t count = 0;
-  for (const auto& each : asked.topics)
+  for (const auto& each : request.topics)
     count += each.partitions.size();
   results.reserve(count);
-  answer.topics.reserve(asked.topics.size());
-  for (const auto& each : asked.topics) {
+  answer.topics.reserve(request.topics.size());
+  for (const auto& each : request.topics) {
     auto& topic = answer.topics.emplace_back();
     topic.name = each.name;
     topic.partitions.reserve(each.partitions.size());
@@ -433,21 +437,21 @@ step<offset_commit_response> respond(errand_host& host, const offset_commit_requ
     if (places[i].error != error_code::none)
       without_place.push_back(&known.back());
   }
-  co_await take_former_places(host, asked.group_id, std::move(without_place));
+  co_await take_former_places(host, request.group_id, std::move(without_place));
   for (std::size_t from = 0; from < known.size(); from += wire::group_offsets_max) {
     const auto to = std::min(known.size(), from + wire::group_offsets_max);
     wire::commit_classic_group_request commit;
-    commit.group = asked.group_id;
-    commit.member = asked.member_id;
-    commit.instance = asked.group_instance_id.value_or(std::string_view{});
-    commit.generation = static_cast<std::uint32_t>(asked.generation_id_or_member_epoch);
+    commit.group = request.group_id;
+    commit.member = request.member_id;
+    commit.instance = request.group_instance_id.value_or(std::string_view{});
+    commit.generation = static_cast<std::uint32_t>(request.generation_id_or_member_epoch);
     commit.offsets.assign(
         std::make_move_iterator(known.begin() + static_cast<std::ptrdiff_t>(from)),
         std::make_move_iterator(known.begin() + static_cast<std::ptrdiff_t>(to)));
-    const auto told = co_await host.ask(command::commit_classic_group, encode(commit));
-    const auto code = !told ? number_of(wire::kafka::code_of(told.error().code, subject::group))
-                      : told->size() == sizeof(std::int16_t)
-                          ? static_cast<std::int16_t>(load_le<std::uint16_t>(told->data()))
+    const auto reply = co_await host.ask(command::commit_classic_group, encode(commit));
+    const auto code = !reply ? number_of(wire::kafka::code_of(reply.error().code, subject::group))
+                      : reply->size() == sizeof(std::int16_t)
+                          ? static_cast<std::int16_t>(load_le<std::uint16_t>(reply->data()))
                           : number_of(error_code::unknown_server_error);
     for (auto i = from; i < to; ++i)
       *of_known[i] = code;
@@ -459,7 +463,7 @@ namespace {
 
 // Topics are shaped alike in both layouts of the response.
 template <class Topics, class Wanted>
-step<error_code> fill(errand_host& host, std::string_view group,
+task<error_code> fill(request_context& host, std::string_view group,
                       const std::optional<std::vector<Wanted>>& wanted, Topics& to) {
   std::vector<wire::group_partition> partitions;
   if (wanted)
@@ -510,19 +514,20 @@ step<error_code> fill(errand_host& host, std::string_view group,
 
 } // namespace
 
-step<offset_fetch_response> respond(errand_host& host, const offset_fetch_request& asked) {
+task<offset_fetch_response> handle_offset_fetch(request_context& host,
+                                                const offset_fetch_request& request) {
   offset_fetch_response answer;
-  for (const auto& each : asked.groups) {
+  for (const auto& each : request.groups) {
     auto& group = answer.groups.emplace_back();
     group.group_id = each.group_id;
     group.error_code = number_of(co_await fill(host, each.group_id, each.topics, group.topics));
   }
-  if (asked.groups.empty()) {
-    const auto error = co_await fill(host, asked.group_id, asked.topics, answer.topics);
+  if (request.groups.empty()) {
+    const auto error = co_await fill(host, request.group_id, request.topics, answer.topics);
     answer.error_code = number_of(error);
     // Before version 2 there is no place for it but the partitions.
-    if (error != error_code::none && asked.topics)
-      for (const auto& each : *asked.topics) {
+    if (error != error_code::none && request.topics)
+      for (const auto& each : *request.topics) {
         auto& topic = answer.topics.emplace_back();
         topic.name = each.name;
         for (const auto index : each.partition_indexes)
@@ -536,7 +541,7 @@ step<offset_fetch_response> respond(errand_host& host, const offset_fetch_reques
 namespace {
 
 /// Ends at the first refusal.
-step<error_code> forget_offsets(errand_host& host, std::string_view group,
+task<error_code> forget_offsets(request_context& host, std::string_view group,
                                 std::vector<wire::group_partition> partitions) {
   if (!fits(group))
     co_return error_code::invalid_group_id;
@@ -561,15 +566,16 @@ step<error_code> forget_offsets(errand_host& host, std::string_view group,
 
 } // namespace
 
-step<offset_delete_response> respond(errand_host& host, const offset_delete_request& asked) {
+task<offset_delete_response> handle_offset_delete(request_context& host,
+                                                  const offset_delete_request& request) {
   offset_delete_response answer;
-  for (const auto& each : asked.topics) {
+  for (const auto& each : request.topics) {
     const auto id = host.view().topics.find(each.name);
     std::vector<wire::group_partition> partitions;
     for (const auto& one : each.partitions)
       if (id && one.partition_index >= 0)
         partitions.push_back({*id, static_cast<std::uint32_t>(one.partition_index)});
-    const auto why = co_await forget_offsets(host, asked.group_id, std::move(partitions));
+    const auto why = co_await forget_offsets(host, request.group_id, std::move(partitions));
     const bool of_topic = why == error_code::none || why == error_code::group_subscribed_to_topic ||
                           why == error_code::unknown_topic_or_partition;
     if (!of_topic) {

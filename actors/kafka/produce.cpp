@@ -34,11 +34,11 @@ std::vector<std::int32_t> records_without_key(std::span<const byte_view> pieces)
 
 } // namespace
 
-step<> session::produce() {
+task<> session::produce() {
   const bool flexible = head_.version >= api_->flexible;
-  while (!line_.replies().has_room() || line_.replies().awaits_body())
+  while (!connection_.replies().has_room() || connection_.replies().awaits_body())
     co_await input_.again();
-  line_.begin_request(line_.now_ns());
+  connection_.begin_request(connection_.now_ns());
 
   const auto transaction = co_await input_.length(flexible, sizeof(std::int16_t));
   co_await input_.skip(transaction < 0 ? 0 : static_cast<std::size_t>(transaction));
@@ -47,7 +47,7 @@ step<> session::produce() {
   co_await input_.skip(4); // how long it would wait: a batch is durable, or its outcome is unknown
 
   const auto ticket =
-      line_.replies().open({.kind = reply_kind::ack, .began_ns = line_.request_ns()});
+      connection_.replies().open({.kind = reply_kind::ack, .began_ns = connection_.request_ns()});
   auto& call = calls_.begin(ticket);
   call.version = head_.version;
   call.correlation = head_.correlation;
@@ -86,16 +86,16 @@ step<> session::produce() {
                                                    : error_code::none;
       if (fault != error_code::none) {
         co_await input_.skip(bytes);
-        settle(number, fault, -1);
+        complete_partition(number, fault, -1);
       } else {
         co_await input_.payload(bytes);
         out_ = {};
         out_.number = number;
         call.partitions.back().log = *log;
-        if (const auto why = judge_batch(bytes, *log, rules.needs_keys)) {
-          settle(number, why->code, -1, why->why);
+        if (const auto why = validate_batch(bytes, *log, rules.needs_keys)) {
+          complete_partition(number, why->code, -1, why->why);
         } else {
-          while (!hand_on())
+          while (!route_batch())
             co_await input_.again();
         }
         input_.release();
@@ -114,8 +114,8 @@ step<> session::produce() {
 }
 
 // The batch is what it says, and ready to go as LWP's: to a shard or another node.
-std::optional<wire::kafka::refusal> session::judge_batch(std::size_t bytes, log_id log,
-                                                         bool needs_keys) {
+std::optional<wire::kafka::refusal> session::validate_batch(std::size_t bytes, log_id log,
+                                                            bool needs_keys) {
   const auto judged =
       host_.judge_records(input_.pieces(), tools_->chosen.count_records || needs_keys);
   if (!judged)
@@ -132,18 +132,18 @@ std::optional<wire::kafka::refusal> session::judge_batch(std::size_t bytes, log_
   header.format = wire::payload_format::produced_batch;
   header.payload_length = static_cast<std::uint32_t>(bytes);
   header.payload_crc = judged->payload_crc;
-  out_.batch = batch_of(header, sums, {}, line_.address(out_.number));
+  out_.batch = batch_of(header, sums, {}, connection_.address(out_.number));
   take_record_batch(out_.batch, header.format, judged->head);
   return std::nullopt;
 }
 
-bool session::hand_on() {
+bool session::route_batch() {
   const auto log = out_.batch.log;
   if (!run_ || run_->log != log) {
     run_.reset();
-    const auto route = host_.route(line_, log);
+    const auto route = host_.route(connection_, log);
     if (route.refusal) {
-      settle(out_.number, wire::kafka::code_of_batch(*route.refusal), -1);
+      complete_partition(out_.number, wire::kafka::code_of_batch(*route.refusal), -1);
       return true;
     }
     if (forwarded_.would_be_overtaken(log.value, route.way))
@@ -153,25 +153,25 @@ bool session::hand_on() {
   const client_frame frame{out_.header, sums, input_.pieces()};
   if (run_->route.has_quota && !out_.paid) {
     calls_.of(out_.number).has_quota = true;
-    const auto wait_ns = host_.quota_wait(line_, frame);
-    if (wait_ns > 0 && host_.hold_for_quota(line_, wait_ns))
+    const auto wait_ns = host_.quota_wait(connection_, frame);
+    if (wait_ns > 0 && host_.hold_for_quota(connection_, wait_ns))
       return false;
     if (wait_ns > 0) {
-      settle(out_.number, wire::kafka::code_of_batch(errc::throttled), -1);
+      complete_partition(out_.number, wire::kafka::code_of_batch(errc::throttled), -1);
       return true;
     }
     out_.paid = true;
   }
   bool taken = false;
   if (run_->route.way.at == place::node) {
-    taken = host_.forward(line_, out_.number, frame);
+    taken = host_.forward(connection_, out_.number, frame);
     if (taken)
       forwarded_.sent(log.value, run_->route.way.node);
   } else {
     taken = ingest();
   }
   if (!taken)
-    host_.wants_memory(line_);
+    host_.wants_memory(connection_);
   return taken;
 }
 
@@ -198,16 +198,17 @@ bool session::ingest() {
 void session::settled(std::span<const ingest_outcome> outcomes) {
   for (const auto& each : outcomes)
     if (!each.done)
-      settle(each.ticket, wire::kafka::code_of_batch(each.refusal), -1);
+      complete_partition(each.ticket, wire::kafka::code_of_batch(each.refusal), -1);
     else if (each.first_record)
-      settle(each.ticket, error_code::none, static_cast<std::int64_t>(each.first_record->value));
+      complete_partition(each.ticket, error_code::none,
+                         static_cast<std::int64_t>(each.first_record->value));
     else // a repeated batch, whose place is not known any more: clients take this for success
-      settle(each.ticket, error_code::duplicate_sequence_number, -1);
-  line_.activate();
+      complete_partition(each.ticket, error_code::duplicate_sequence_number, -1);
+  connection_.activate();
 }
 
-void session::settle(std::uint64_t number, error_code error, std::int64_t first_record,
-                     std::string_view why) {
+void session::complete_partition(std::uint64_t number, error_code error, std::int64_t first_record,
+                                 std::string_view why) {
   auto& call = calls_.of(number);
   auto& partition = produce_calls::at(call, number);
   partition.error = error;
@@ -225,11 +226,11 @@ void session::answer_if_done(produce_calls::call& call) {
     call.throttle_ms = throttle_ms(true);
   const bool silent = !call.wants_answer;
   const bool failed = silent && call.failed();
-  line_.replies().complete(call.ticket,
-                           silent ? std::vector<std::byte>{} : produce_calls::answer(call));
+  connection_.replies().complete(call.ticket,
+                                 silent ? std::vector<std::byte>{} : produce_calls::answer(call));
   calls_.remove(call.ticket);
   if (failed)
-    line_.close();
+    connection_.close();
 }
 
 } // namespace lance::actors::kafka

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <limits>
 
-#include "actors/kafka/responses.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "cluster/metadata/metadata.hpp"
 #include "wire/cluster_commands.hpp"
 
@@ -37,7 +37,7 @@ std::vector<node_id> without(const std::vector<node_id>& nodes,
   return left;
 }
 
-wire::cluster_description describe_single(errand_host& host) {
+wire::cluster_description describe_single(request_context& host) {
   const auto node = host.view();
   wire::cluster_description all;
   all.leader = node.self;
@@ -55,7 +55,7 @@ wire::cluster_description describe_single(errand_host& host) {
 }
 
 /// Of all topics that the client may see, or without any.
-step<answered<wire::cluster_description>> describe(errand_host& host, bool logs) {
+task<answered<wire::cluster_description>> describe(request_context& host, bool logs) {
   wire::cluster_description whole;
   wire::describe_cluster_request part{.logs = logs};
   while (true) {
@@ -92,7 +92,7 @@ bool moves(const wire::cluster_log& log) {
          !(without(log.replicas, log.voters).empty() && without(log.voters, log.replicas).empty());
 }
 
-void refuse(errand_host& host, const refused_command& why, auto& answer) {
+void refuse(request_context& host, const refused_command& why, auto& answer) {
   answer.error_code = number_of(wire::kafka::code_of(why.code, subject::cluster));
   answer.error_message = host.keep(why.sentence);
 }
@@ -102,22 +102,23 @@ struct outcome {
   std::optional<std::string_view> why = std::nullopt;
 };
 
-outcome outcome_of(errand_host& host, const command_answer& told) {
-  if (told)
+outcome outcome_of(request_context& host, const command_answer& reply) {
+  if (reply)
     return {};
-  const auto why = told.error().code;
+  const auto why = reply.error().code;
   const bool unfit = why == errc::invalid_request || why == errc::unknown_member;
   return {unfit ? error_code::invalid_replica_assignment
                 : wire::kafka::code_of(why, subject::cluster),
-          host.keep(told.error().sentence)};
+          host.keep(reply.error().sentence)};
 }
 
 } // namespace
 
 // -- reassignments ---------------------------------------------------------------------------
 
-step<list_partition_reassignments_response>
-respond(errand_host& host, const list_partition_reassignments_request& asked) {
+task<list_partition_reassignments_response>
+handle_list_partition_reassignments(request_context& host,
+                                    const list_partition_reassignments_request& request) {
   list_partition_reassignments_response answer;
   answer.error_message = std::nullopt;
   const auto known = co_await describe(host, true);
@@ -126,7 +127,7 @@ respond(errand_host& host, const list_partition_reassignments_request& asked) {
     co_return answer;
   }
   const auto wanted = [&](const wire::cluster_log& log) {
-    return !asked.topics || std::ranges::any_of(*asked.topics, [&](const auto& each) {
+    return !request.topics || std::ranges::any_of(*request.topics, [&](const auto& each) {
       return each.name == log.topic &&
              std::ranges::find(each.partition_indexes, static_cast<std::int32_t>(log.partition)) !=
                  each.partition_indexes.end();
@@ -154,7 +155,7 @@ respond(errand_host& host, const list_partition_reassignments_request& asked) {
 
 namespace {
 
-step<outcome> move(errand_host& host, const wire::cluster_log& log,
+task<outcome> move(request_context& host, const wire::cluster_log& log,
                    const std::optional<std::vector<std::int32_t>>& replicas) {
   wire::move_replicas_request wanted{log.topic, log.partition, {}};
   if (replicas) {
@@ -172,23 +173,24 @@ step<outcome> move(errand_host& host, const wire::cluster_log& log,
   }
   if (wanted.replicas == log.replicas)
     co_return outcome{};
-  const auto told = co_await host.ask(command::move_replicas, bytes_of(encode(wanted)));
-  co_return outcome_of(host, told);
+  const auto reply = co_await host.ask(command::move_replicas, bytes_of(encode(wanted)));
+  co_return outcome_of(host, reply);
 }
 
 } // namespace
 
-step<alter_partition_reassignments_response>
-respond(errand_host& host, const alter_partition_reassignments_request& asked) {
+task<alter_partition_reassignments_response>
+handle_alter_partition_reassignments(request_context& host,
+                                     const alter_partition_reassignments_request& request) {
   alter_partition_reassignments_response answer;
-  answer.allow_replication_factor_change = asked.allow_replication_factor_change;
+  answer.allow_replication_factor_change = request.allow_replication_factor_change;
   answer.error_message = std::nullopt;
   const auto known = co_await describe(host, true);
   if (!known) {
     refuse(host, known.error(), answer);
     co_return answer;
   }
-  for (const auto& topic : asked.topics) {
+  for (const auto& topic : request.topics) {
     auto& to = answer.responses.emplace_back();
     to.name = topic.name;
     for (const auto& each : topic.partitions) {
@@ -210,7 +212,7 @@ enum class election : std::int8_t { preferred = 0, unclean = 1 };
 
 // The preferred leader is the first replica. Leadership returns to it automatically; asked for it,
 // the leader does not wait.
-step<outcome> elect(errand_host& host, const wire::cluster_description& known,
+task<outcome> elect(request_context& host, const wire::cluster_description& known,
                     const wire::cluster_log& log, election type) {
   if (type == election::unclean) {
     if (log.leader)
@@ -227,15 +229,16 @@ step<outcome> elect(errand_host& host, const wire::cluster_description& known,
     co_return outcome{error_code::preferred_leader_not_available,
                       "the node with the preferred replica is offline"};
   const wire::leadership_transfer transfer{log.topic, log.partition, *wanted};
-  const auto told = co_await host.ask(command::transfer_leadership, bytes_of(encode(transfer)));
-  co_return outcome_of(host, told);
+  const auto reply = co_await host.ask(command::transfer_leadership, bytes_of(encode(transfer)));
+  co_return outcome_of(host, reply);
 }
 
 } // namespace
 
-step<elect_leaders_response> respond(errand_host& host, const elect_leaders_request& asked) {
+task<elect_leaders_response> handle_elect_leaders(request_context& host,
+                                                  const elect_leaders_request& request) {
   elect_leaders_response answer;
-  const auto type = static_cast<election>(asked.election_type);
+  const auto type = static_cast<election>(request.election_type);
   const auto known = co_await describe(host, true);
   if (!known || (type != election::preferred && type != election::unclean)) {
     answer.error_code =
@@ -244,8 +247,8 @@ step<elect_leaders_response> respond(errand_host& host, const elect_leaders_requ
     co_return answer;
   }
   auto& results = answer.replica_election_results;
-  if (asked.topic_partitions) {
-    for (const auto& topic : *asked.topic_partitions) {
+  if (request.topic_partitions) {
+    for (const auto& topic : *request.topic_partitions) {
       results.emplace_back().topic = topic.topic;
       for (const auto partition : topic.partitions) {
         const auto* log = find(*known, topic.topic, partition);
@@ -291,7 +294,8 @@ std::vector<describe_quorum_response::replica_state> states_of(const wire::clust
 
 } // namespace
 
-step<describe_quorum_response> respond(errand_host& host, const describe_quorum_request& asked) {
+task<describe_quorum_response> handle_describe_quorum(request_context& host,
+                                                      const describe_quorum_request& request) {
   describe_quorum_response answer;
   answer.error_message = std::nullopt;
   const auto known = co_await describe(host, false);
@@ -302,7 +306,7 @@ step<describe_quorum_response> respond(errand_host& host, const describe_quorum_
   const auto self = host.view().self;
   const auto journal = known->journal.value_or(
       wire::cluster_log{.leader = known->leader, .voters = {known->leader.value_or(self)}});
-  for (const auto& topic : asked.topics) {
+  for (const auto& topic : request.topics) {
     auto& to = answer.topics.emplace_back();
     to.topic_name = topic.topic_name;
     for (const auto& each : topic.partitions) {

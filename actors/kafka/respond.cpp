@@ -1,10 +1,10 @@
 // The part of session that serves requests other than Produce and Fetch: each has its function in
-// responses.hpp, but for those that are about the connection itself.
+// handlers.hpp, but for those that are about the connection itself.
 #include <algorithm>
 #include <limits>
 #include <utility>
 
-#include "actors/kafka/responses.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "actors/kafka/session.hpp"
 #include "wire/control.hpp"
 
@@ -39,16 +39,16 @@ std::optional<credentials> read_plain(byte_view bytes) noexcept {
 } // namespace
 
 // Nothing: the token is good, and has the name that the client gave.
-step<std::optional<std::string_view>> session::check(byte_view bytes) {
+task<std::optional<std::string_view>> session::check(byte_view bytes) {
   const auto shown = read_plain(bytes);
   if (!shown)
     co_return "the credentials are not those of the PLAIN mechanism";
   const auto user = std::string{shown->user};
-  const auto told = co_await ask(wire::command::authenticate, bytes_of(shown->token));
-  const auto judged = told ? wire::decode_authenticate_reply(*told) : fail(errc::invalid_request);
+  const auto reply = co_await ask(wire::command::authenticate, bytes_of(shown->token));
+  const auto judged = reply ? wire::decode_authenticate_reply(*reply) : fail(errc::invalid_request);
   if (!judged || !judged->accepted)
     co_return "authentication failed: the password is a token of LANCE, the user its name";
-  const auto& who = line_.client.who;
+  const auto& who = connection_.client.who;
   const bool named = who == nullptr ||
                      std::ranges::find(who->identities, "token:" + user) != who->identities.end();
   if (!named)
@@ -57,16 +57,16 @@ step<std::optional<std::string_view>> session::check(byte_view bytes) {
 }
 
 // After a handshake of version 0 the client sends what the mechanism wants, and nothing around it.
-step<> session::authenticate_raw() {
+task<> session::authenticate_raw() {
   const auto bytes = input_.left();
   if (bytes > stranger_frame_bytes)
     co_await end("the credentials are too long");
   const auto shown = co_await input_.bytes(bytes);
   body_.assign(shown.begin(), shown.end());
-  while (!line_.replies().empty())
+  while (!connection_.replies().empty())
     co_await input_.again();
-  line_.begin_request(line_.now_ns());
-  line_.replies().open({.kind = reply_kind::body, .began_ns = line_.request_ns()});
+  connection_.begin_request(connection_.now_ns());
+  connection_.replies().open({.kind = reply_kind::body, .began_ns = connection_.request_ns()});
   const auto judged = co_await log_in(body_);
   if (judged.refusal)
     co_await end(*judged.refusal);
@@ -77,7 +77,7 @@ step<> session::authenticate_raw() {
   send(std::move(frame));
 }
 
-step<session::login_step> session::log_in(byte_view message) {
+task<session::login_step> session::log_in(byte_view message) {
   login_step judged;
   if (scram_)
     judged = continue_scram(as_text(message));
@@ -94,8 +94,9 @@ session::login_step session::continue_scram(std::string_view message) {
   auto proof = exchange.finish(message);
   const auto row = host_.token(login.token); // it may have been revoked or changed meanwhile
   const bool good = proof && row && row->password(exchange.hash()) == login.password;
-  const auto refusal = host_.log_in(
-      line_, login.token, good ? cluster::token_verdict::known : cluster::token_verdict::unknown);
+  const auto refusal =
+      host_.log_in(connection_, login.token,
+                   good ? cluster::token_verdict::known : cluster::token_verdict::unknown);
   return refusal ? login_step{.refusal = refusal} : login_step{.answer = *std::move(proof)};
 }
 
@@ -111,13 +112,13 @@ session::login_step session::challenge(std::string_view message) {
     case errc::forward_failed:
       return {.refusal = "the cluster's tokens are being loaded; try again"};
     case errc::not_authenticated:
-      return {.refusal = host_.log_in(line_, *user, cluster::token_verdict::expired)};
+      return {.refusal = host_.log_in(connection_, *user, cluster::token_verdict::expired)};
     default:
-      return {.refusal = host_.log_in(line_, *user, cluster::token_verdict::unknown)};
+      return {.refusal = host_.log_in(connection_, *user, cluster::token_verdict::unknown)};
     }
   const auto password = row->password(scram_->exchange.hash());
   if (!password && !row->passwords.empty())
-    return {.refusal = host_.log_in(line_, *user, cluster::token_verdict::unknown)};
+    return {.refusal = host_.log_in(connection_, *user, cluster::token_verdict::unknown)};
   if (!password)
     return {.refusal =
                 "this token is older than SCRAM in LANCE: revoke it and create it again (lnc "
@@ -128,17 +129,17 @@ session::login_step session::challenge(std::string_view message) {
 }
 
 template <class Request, class Respond>
-step<std::vector<std::byte>> session::answer_with(Respond respond_to) {
-  const auto asked = read_message<Request>(head_, body_);
-  if (!asked)
+task<std::vector<std::byte>> session::answer_with(Respond respond_to) {
+  const auto request = read_message<Request>(head_, body_);
+  if (!request)
     co_await end("the request does not have the layout of its version");
-  const auto response = co_await respond_to(*asked);
+  const auto response = co_await respond_to(*request);
   co_return response_frame(head_, response);
 }
 
-step<std::vector<std::byte>> session::respond() {
-  errand_host& node = *this;
-  const auto plainly = [&node](const auto& asked) { return kafka::respond(node, asked); };
+task<std::vector<std::byte>> session::respond() {
+  request_context& node = *this;
+  const auto plainly = [&node](const auto& request) { return kafka::respond(node, request); };
   if (head_.key == api_versions_request::api.key)
     co_await wait_for_formats();
   if (!head_.served)
@@ -147,19 +148,19 @@ step<std::vector<std::byte>> session::respond() {
   case api_versions_request::api.key:
     co_return api_versions_frame(head_, upgraded() ? service::all : service::description);
   case metadata_request::api.key: {
-    auto asked = read_message<metadata_request>(head_, body_);
-    if (!asked)
+    auto request = read_message<metadata_request>(head_, body_);
+    if (!request)
       co_await end("the request does not have the layout of its version");
-    if (head_.version == 0 && asked->topics && asked->topics->empty())
-      asked->topics.reset(); // there is no other way to ask for all
+    if (head_.version == 0 && request->topics && request->topics->empty())
+      request->topics.reset(); // there is no other way to ask for all
     if (!upgraded())
-      asked->allow_auto_topic_creation = false;
-    const auto response = co_await kafka::respond(node, *asked);
+      request->allow_auto_topic_creation = false;
+    const auto response = co_await kafka::respond(node, *request);
     co_return response_frame(head_, response);
   }
   case describe_groups_request::api.key:
     co_return co_await answer_with<describe_groups_request>(
-        [&](const auto& asked) { return kafka::respond(node, asked, head_.version); });
+        [&](const auto& request) { return kafka::respond(node, request, head_.version); });
   case join_group_request::api.key:
   case sync_group_request::api.key:
   case leave_group_request::api.key:
@@ -233,13 +234,13 @@ step<std::vector<std::byte>> session::respond() {
     co_return co_await answer_with<incremental_alter_configs_request>(plainly);
   case init_producer_id_request::api.key:
     co_return co_await answer_with<init_producer_id_request>(
-        [this](const auto& asked) { return identify_producer(asked); });
+        [this](const auto& request) { return identify_producer(request); });
   case sasl_handshake_request::api.key:
     co_return co_await answer_with<sasl_handshake_request>(
-        [this](const auto& asked) { return choose_mechanism(asked); });
+        [this](const auto& request) { return choose_mechanism(request); });
   case sasl_authenticate_request::api.key:
     co_return co_await answer_with<sasl_authenticate_request>(
-        [this](const auto& asked) { return authenticate(asked); });
+        [this](const auto& request) { return authenticate(request); });
   default:
     break;
   }
@@ -248,26 +249,27 @@ step<std::vector<std::byte>> session::respond() {
 }
 
 // A new cluster raises its formats within seconds, and a client asks only once what there is.
-step<> session::wait_for_formats() {
+task<> session::wait_for_formats() {
   constexpr std::uint64_t patience_ns = 3 * s_in_ns;
   waits_for_time_ = true;
-  while (!upgraded() && line_.now_ns() < line_.request_ns() + patience_ns)
+  while (!upgraded() && connection_.now_ns() < connection_.request_ns() + patience_ns)
     co_await input_.event();
   waits_for_time_ = false;
 }
 
 // A producer that sends its id gets the next epoch; a new producer gets an unused id.
-step<init_producer_id_response> session::identify_producer(const init_producer_id_request& asked) {
+task<init_producer_id_response>
+session::identify_producer(const init_producer_id_request& request) {
   constexpr auto last_epoch = std::numeric_limits<std::int16_t>::max() - 1;
   init_producer_id_response answer;
-  if (asked.transactional_id) {
+  if (request.transactional_id) {
     answer.error_code =
         number_of(error_code::invalid_request); // transactions are not supported yet
     answer.producer_epoch = -1;
-  } else if (asked.producer_id > 0 && asked.producer_epoch >= 0 &&
-             asked.producer_epoch < last_epoch) {
-    answer.producer_id = asked.producer_id;
-    answer.producer_epoch = static_cast<std::int16_t>(asked.producer_epoch + 1);
+  } else if (request.producer_id > 0 && request.producer_epoch >= 0 &&
+             request.producer_epoch < last_epoch) {
+    answer.producer_id = request.producer_id;
+    answer.producer_epoch = static_cast<std::int16_t>(request.producer_epoch + 1);
   } else {
     answer.producer_id = static_cast<std::int64_t>(tools_->random() >> 1U) | 1;
   }
@@ -275,39 +277,39 @@ step<init_producer_id_response> session::identify_producer(const init_producer_i
 }
 
 // A token in clear text is everybody's on the way.
-step<sasl_handshake_response> session::choose_mechanism(const sasl_handshake_request& asked) {
+task<sasl_handshake_response> session::choose_mechanism(const sasl_handshake_request& request) {
   sasl_handshake_response answer;
   answer.mechanisms = {scram_sha_256, scram_sha_512};
-  if (line_.client.encrypted)
+  if (connection_.client.encrypted)
     answer.mechanisms.push_back(plain);
   scram_.reset();
   raw_authentication_ = false;
-  if (std::ranges::find(answer.mechanisms, asked.mechanism) == answer.mechanisms.end()) {
+  if (std::ranges::find(answer.mechanisms, request.mechanism) == answer.mechanisms.end()) {
     answer.error_code = number_of(error_code::unsupported_sasl_mechanism);
     co_return answer;
   }
-  if (asked.mechanism != plain) {
+  if (request.mechanism != plain) {
     auto chance = runtime::make_secret();
     if (!chance) {
       answer.error_code = number_of(error_code::unknown_server_error);
       co_return answer;
     }
-    const auto hash = asked.mechanism == scram_sha_256 ? runtime::scram_hash::sha_256
-                                                       : runtime::scram_hash::sha_512;
+    const auto hash = request.mechanism == scram_sha_256 ? runtime::scram_hash::sha_256
+                                                         : runtime::scram_hash::sha_512;
     scram_.emplace(scram_login{.exchange = {hash, *std::move(chance)}});
   }
   raw_authentication_ = head_.version == 0;
   co_return answer;
 }
 
-step<sasl_authenticate_response> session::authenticate(const sasl_authenticate_request& asked) {
+task<sasl_authenticate_response> session::authenticate(const sasl_authenticate_request& request) {
   sasl_authenticate_response answer;
-  if (!line_.client.encrypted && !scram_) {
+  if (!connection_.client.encrypted && !scram_) {
     answer.error_code = number_of(error_code::illegal_sasl_state);
     answer.error_message = "PLAIN is served over TLS only";
     co_return answer;
   }
-  auto judged = co_await log_in(asked.auth_bytes);
+  auto judged = co_await log_in(request.auth_bytes);
   if (judged.refusal) {
     answer.error_code = number_of(error_code::sasl_authentication_failed);
     answer.error_message = judged.refusal;

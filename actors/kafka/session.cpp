@@ -53,7 +53,7 @@ protocol_factory speaks_both(const options& chosen) {
 
 session::session(connection& on, protocol_host& host, assembly_budget& budget,
                  std::shared_ptr<lane_tools> tools)
-    : line_(on), host_(host), tools_(std::move(tools)), input_(budget), running_(run()) {}
+    : connection_(on), host_(host), tools_(std::move(tools)), input_(budget), running_(run()) {}
 
 // -- in --------------------------------------------------------------------------------------
 
@@ -66,11 +66,11 @@ bool session::read(received_bytes& from) {
     input_.resume();
   input_.read(from);
   if (input_.overrun()) {
-    line_.close();
+    connection_.close();
     return true;
   }
   if (input_.now() == input::state::wants_memory)
-    host_.wants_assembly(line_);
+    host_.wants_assembly(connection_);
   return input_.now() != input::state::wants_retry;
 }
 
@@ -87,7 +87,7 @@ std::string_view session::refusal() {
   const bool introduces = is(api_versions_request::api.key) ||
                           is(sasl_handshake_request::api.key) ||
                           is(sasl_authenticate_request::api.key);
-  if (!introduces && !host_.knows(line_))
+  if (!introduces && !host_.knows(connection_))
     return "authentication required";
   if (!introduces && !is(metadata_request::api.key) && !upgraded())
     return "the cluster's upgrade is not finished: run lnc cluster upgrade --finish";
@@ -95,7 +95,7 @@ std::string_view session::refusal() {
 }
 
 input::pause session::end(std::string_view why) {
-  if (const auto told = tools_->refusals.take(line_.now_ns()))
+  if (const auto told = tools_->refusals.take(connection_.now_ns()))
     runtime::log(runtime::log_level::warning, "kafka_client_refused",
                  {{"client", client_},
                   {"address", client_host()},
@@ -103,11 +103,11 @@ input::pause session::end(std::string_view why) {
                   {"version", head_.version},
                   {"reason", why},
                   {"suppressed", told->held_back}});
-  line_.close();
+  connection_.close();
   return input_.event(); // which never comes
 }
 
-step<> session::run() {
+task<> session::run() {
   const auto known_bytes_max = wire::kafka::request_bytes_max;
   for (;;) {
     input_.begin_request(length_bytes);
@@ -115,7 +115,7 @@ step<> session::run() {
         wire::kafka::load_be<std::uint32_t>((co_await input_.bytes(length_bytes)).data());
     in_request_ = true;
     head_ = {};
-    if (length > (host_.knows(line_) ? known_bytes_max : stranger_frame_bytes))
+    if (length > (host_.knows(connection_) ? known_bytes_max : stranger_frame_bytes))
       co_await end("the request is too long, or the client has to authenticate first");
     input_.begin_request(length);
     if (std::exchange(raw_authentication_, false)) {
@@ -133,7 +133,7 @@ step<> session::run() {
   }
 }
 
-step<> session::read_head() {
+task<> session::read_head() {
   const auto* const fixed = (co_await input_.bytes(head_bytes)).data();
   head_.key = wire::kafka::load_be<std::int16_t>(fixed);
   head_.version = wire::kafka::load_be<std::int16_t>(fixed + 2);
@@ -154,16 +154,16 @@ step<> session::read_head() {
   const auto name = co_await input_.length(false, sizeof(std::int16_t));
   const auto name_bytes = name < 0 ? std::size_t{0} : static_cast<std::size_t>(name);
   const auto client = co_await input_.bytes(name_bytes);
-  if (client_ != as_text(client) || line_.client.quota_client.empty()) {
+  if (client_ != as_text(client) || connection_.client.quota_client.empty()) {
     client_ = as_text(client);
-    line_.client.quota_client = cluster::client_word(client_);
+    connection_.client.quota_client = cluster::client_word(client_);
   }
   if (head_.version >= api_->flexible)
     co_await read_tags();
 }
 
 // Of later versions: nothing that is known here.
-step<> session::read_tags() {
+task<> session::read_tags() {
   // As lengths these numbers would be one less.
   const auto count = co_await input_.length(true, 0);
   for (std::int64_t i = 0; i <= count; ++i) {
@@ -174,7 +174,7 @@ step<> session::read_tags() {
 }
 
 // One request at a time, after all before it have been answered.
-step<> session::serve() {
+task<> session::serve() {
   if (input_.left() > body_bytes_max)
     co_await end("the request is too long");
   const auto bytes = input_.left();
@@ -184,10 +184,10 @@ step<> session::serve() {
   for (const auto piece : input_.pieces())
     body_.insert(body_.end(), piece.begin(), piece.end());
   input_.release();
-  while (!line_.replies().empty())
+  while (!connection_.replies().empty())
     co_await input_.again();
-  line_.begin_request(line_.now_ns());
-  line_.replies().open({.kind = reply_kind::body, .began_ns = line_.request_ns()});
+  connection_.begin_request(connection_.now_ns());
+  connection_.replies().open({.kind = reply_kind::body, .began_ns = connection_.request_ns()});
   if (head_.served && head_.key == wire::kafka::fetch_request::api.key)
     co_await fetch();
   else
@@ -199,14 +199,14 @@ step<> session::serve() {
 
 // -- what the node is asked ------------------------------------------------------------------
 
-step<command_answer> session::ask(wire::command code, std::vector<std::byte> payload) {
+task<command_answer> session::ask(wire::command code, std::vector<std::byte> payload) {
   const auto header = wire::seal(wire::control_header(code), sums, payload);
   const byte_view piece{payload};
   answer_.reset();
   if (code == wire::command::fetch_partitions) // the node remembers the last one of a connection
-    list_.forget_node();
-  while (!host_.request(line_, {header, sums, {&piece, 1}})) {
-    host_.wants_memory(line_);
+    fetch_session_.forget_node();
+  while (!host_.request(connection_, {header, sums, {&piece, 1}})) {
+    host_.wants_memory(connection_);
     co_await input_.again();
   }
   while (!answer_) // it may have been there at once
@@ -223,7 +223,7 @@ void session::answer(const control_reply& reply) {
   } else {
     answer_ = std::vector<std::byte>{reply.payload.begin(), reply.payload.end()};
   }
-  line_.activate();
+  connection_.activate();
 }
 
 void session::answer(fetched_partitions what) {
@@ -231,18 +231,19 @@ void session::answer(fetched_partitions what) {
     std::size_t relayed = 0;
     for (const auto& each : what.nodes)
       relayed += each.frame.size();
-    if (relayed > send_buffer_bytes && !line_.keep_answer(relayed))
+    if (relayed > send_buffer_bytes && !connection_.keep_answer(relayed))
       what.nodes.clear(); // too many lie there for slow clients: asked again, they come again
-    auto answer = std::make_shared<fetch_answer>(head_, list_, std::move(what), fetched_bytes_max_);
+    auto answer =
+        std::make_shared<fetch_answer>(head_, fetch_session_, std::move(what), fetched_bytes_max_);
     for (const auto& [log, bytes] : answer->taken())
-      host_.count_fetched(line_, log, bytes);
+      host_.count_fetched(connection_, log, bytes);
     answer->set_throttle(throttle_ms(false));
     fetched_ = std::move(answer);
   } else if (reads_onward_ && what.older && what.older->done) {
     onward_read_ = std::move(what.older);
     answer_.emplace();
   } else {
-    // Of an errand, which wants little.
+    // The fetch was that of another request, such as ListOffsets, which reads little.
     auto frame =
         what.older ? frame_of(*what.older, sums) : partitions_body{std::move(what), sums}.whole();
     const auto judged = wire::judge_header(frame, sums, ~std::uint32_t{0});
@@ -254,7 +255,7 @@ void session::answer(fetched_partitions what) {
       answer_ = std::move(frame);
     }
   }
-  line_.activate();
+  connection_.activate();
 }
 
 bool session::relay(std::uint64_t ticket, std::vector<std::byte> frame) {
@@ -271,53 +272,53 @@ bool session::relay(std::uint64_t ticket, std::vector<std::byte> frame) {
   forwarded_.answered(produce_calls::at(call, ticket).log.value);
   if (wire::classify(judged.header) != wire::frame_kind::ack) {
     const auto why = wire::parse_error(as_text(payload));
-    settle(ticket, wire::kafka::code_of_batch(why.code), -1);
+    complete_partition(ticket, wire::kafka::code_of_batch(why.code), -1);
   } else if (const auto first = wire::place_told(judged.header)) {
-    settle(ticket, error_code::none, static_cast<std::int64_t>(first->value));
+    complete_partition(ticket, error_code::none, static_cast<std::int64_t>(first->value));
   } else {
-    settle(ticket, error_code::duplicate_sequence_number, -1);
+    complete_partition(ticket, error_code::duplicate_sequence_number, -1);
   }
-  line_.activate();
+  connection_.activate();
   return true;
 }
 
 // -- fetches ---------------------------------------------------------------------------------
 
-step<> session::fetch() {
-  auto asked = wire::kafka::read_message<wire::kafka::fetch_request>(head_, body_);
-  if (!asked)
+task<> session::fetch() {
+  auto request = wire::kafka::read_message<wire::kafka::fetch_request>(head_, body_);
+  if (!request)
     co_await end("the request does not have the layout of its version");
   const auto fresh = static_cast<std::int32_t>(tools_->random() % 0x7fff'fffeU) + 1;
-  const auto fault = list_.take(*asked, head_.version, fresh);
+  const auto fault = fetch_session_.take(*request, head_.version, fresh);
   fetched_.reset();
   if (fault != error_code::none) {
     refuse_fetch(fault);
   } else {
     const auto node = host_.view();
-    list_.resolve(node.topics, node.nodes.cluster);
-    const bool fenced = !stands_alone() && list_.fence(node.leaders);
+    fetch_session_.resolve(node.topics, node.nodes.cluster);
+    const bool fenced = !stands_alone() && fetch_session_.fence(node.leaders);
     const auto wait_ms = static_cast<std::uint32_t>(
-        std::clamp<std::int32_t>(fenced ? 0 : asked->max_wait_ms, 0, wire::fetch_wait_ms_max));
-    if (auto wanted = list_.next()) {
+        std::clamp<std::int32_t>(fenced ? 0 : request->max_wait_ms, 0, wire::fetch_wait_ms_max));
+    if (auto wanted = fetch_session_.next()) {
       wanted->max_wait_ms = wait_ms;
-      wanted->min_bytes = static_cast<std::uint32_t>(std::max(asked->min_bytes, 0));
-      wanted->max_bytes = std::clamp(static_cast<std::uint32_t>(std::max(asked->max_bytes, 1)), 1U,
-                                     answer_bytes_max);
+      wanted->min_bytes = static_cast<std::uint32_t>(std::max(request->min_bytes, 0));
+      wanted->max_bytes = std::clamp(static_cast<std::uint32_t>(std::max(request->max_bytes, 1)),
+                                     1U, answer_bytes_max);
       const auto payload = encode(*wanted);
       const byte_view piece{payload};
       const auto header =
           wire::seal(wire::control_header(wire::command::fetch_partitions), sums, payload);
       const client_frame frame{header, sums, {&piece, 1}};
       for (;;) {
-        const auto quota_ns = host_.quota_wait(line_, frame);
-        if (quota_ns == 0 || !host_.hold_for_quota(line_, quota_ns))
+        const auto quota_ns = host_.quota_wait(connection_, frame);
+        if (quota_ns == 0 || !host_.hold_for_quota(connection_, quota_ns))
           break; // partitions that are over their quota have nothing then
         co_await input_.again();
       }
       fetched_bytes_max_ = wanted->max_bytes;
       fetching_ = true;
-      while (!host_.request(line_, frame)) {
-        host_.wants_memory(line_);
+      while (!host_.request(connection_, frame)) {
+        host_.wants_memory(connection_);
         co_await input_.again();
       }
       while (!fetched_)
@@ -331,12 +332,12 @@ step<> session::fetch() {
 
 // What was read leaves at once. Where more was promised, it is read while what precedes it leaves:
 // two reads of it lie in memory at most.
-step<> session::send_fetched() {
+task<> session::send_fetched() {
   const auto answer = std::exchange(fetched_, nullptr);
-  auto& body = line_.body();
+  auto& body = connection_.body();
   bool begun = false;
   for (const auto& section : answer->sections()) {
-    while (begun && !line_.body_left())
+    while (begun && !connection_.body_left())
       co_await input_.again();
     body.release();
     for (const auto piece : section.pieces)
@@ -344,14 +345,14 @@ step<> session::send_fetched() {
     body.hold(answer, answer->lends());
     body.go_on(section.then.has_value());
     if (!std::exchange(begun, true))
-      line_.send_body();
+      connection_.send_body();
     if (section.then)
       co_await send_records(*section.then);
   }
 }
 
-step<> session::send_records(fetch_answer::onward_records what) {
-  auto& body = line_.body();
+task<> session::send_records(fetch_answer::onward_records what) {
+  auto& body = connection_.body();
   while (what.bytes > 0) {
     const auto most =
         static_cast<std::uint32_t>(std::min<std::uint64_t>(what.bytes, fetched_bytes_max));
@@ -370,12 +371,12 @@ step<> session::send_records(fetch_answer::onward_records what) {
         pieces.push_back(each.first(std::min<std::uint64_t>(each.size(), what.bytes)));
         what.bytes -= pieces.back().size();
       }
-      host_.count_fetched(line_, what.log, records->out.bytes());
+      host_.count_fetched(connection_, what.log, records->out.bytes());
     } else {
       // Retention, damage or another leader: the client asks again, and hears what it is.
       pieces = filler(std::exchange(what.bytes, 0));
     }
-    while (!line_.body_left())
+    while (!connection_.body_left())
       co_await input_.again();
     body.release();
     for (const auto piece : pieces)
@@ -386,38 +387,39 @@ step<> session::send_records(fetch_answer::onward_records what) {
 }
 
 // Nothing can be read: an answer at once would be asked for again at once.
-step<> session::wait_for_partitions(std::uint32_t wait_ms) {
-  const auto until = line_.request_ns() + wait_ms * ms_in_ns;
-  const bool closes = list_.partitions().empty(); // the client its session: it will not ask again
+task<> session::wait_for_partitions(std::uint32_t wait_ms) {
+  const auto until = connection_.request_ns() + wait_ms * ms_in_ns;
+  const bool closes =
+      fetch_session_.partitions().empty(); // the client its session: it will not ask again
   waits_for_time_ = true;
-  while (!closes && line_.now_ns() < until && !input_.more())
+  while (!closes && connection_.now_ns() < until && !input_.more())
     co_await input_.event();
   waits_for_time_ = false;
-  fetched_ = std::make_shared<const fetch_answer>(head_, list_);
+  fetched_ = std::make_shared<const fetch_answer>(head_, fetch_session_);
 }
 
 void session::refuse_fetch(error_code why) {
-  fetched_ = std::make_shared<const fetch_answer>(head_, list_, why);
-  list_.forget_node();
-  line_.activate();
+  fetched_ = std::make_shared<const fetch_answer>(head_, fetch_session_, why);
+  fetch_session_.forget_node();
+  connection_.activate();
 }
 
 // -- out -------------------------------------------------------------------------------------
 
 void session::send(std::vector<std::byte> frame) {
-  line_.body().add(std::move(frame));
-  line_.send_body();
+  connection_.body().add(std::move(frame));
+  connection_.send_body();
   if (parting_)
-    line_.stop_reading();
+    connection_.stop_reading();
 }
 
 void session::encode_replies() {
-  auto& replies = line_.replies();
+  auto& replies = connection_.replies();
   while (const auto* slot = replies.front_ready()) {
     if (slot->kind == reply_kind::body)
       return;
     for (auto left = replies.front_bytes().subspan(sent_); !left.empty();) {
-      const auto to = line_.some_room(left.size());
+      const auto to = connection_.some_room(left.size());
       if (to.empty())
         return;
       std::memcpy(to.data(), left.data(), to.size());
@@ -425,23 +427,23 @@ void session::encode_replies() {
       sent_ += to.size();
     }
     sent_ = 0;
-    line_.replied();
+    connection_.replied();
   }
 }
 
 // A fetch without partitions ends by time alone.
 void session::tick() {
   if (input_.now() == input::state::idle)
-    line_.activate();
+    connection_.activate();
 }
 
 // -- addresses -------------------------------------------------------------------------------
 
 bool session::stands_alone() const noexcept {
-  return line_.client.by_second && !tools_->chosen.alone.empty();
+  return connection_.client.by_second && !tools_->chosen.alone.empty();
 }
 
-errand_host::endpoint session::address_of(node_id node) {
+request_context::endpoint session::address_of(node_id node) {
   const auto parts = [](std::string_view address) -> endpoint {
     const auto colon = address.rfind(':');
     if (colon == std::string_view::npos)
@@ -463,12 +465,12 @@ errand_host::endpoint session::address_of(node_id node) {
   if (node != seen.self || !anywhere)
     return told;
   if (address_.host.empty())
-    address_ = own_end(line_.client.descriptor);
+    address_ = own_end(connection_.client.descriptor);
   return {address_.host, address_.port};
 }
 
 std::string session::client_host() const {
-  return peer_end(line_.client.descriptor).host;
+  return peer_end(connection_.client.descriptor).host;
 }
 
 } // namespace lance::actors::kafka

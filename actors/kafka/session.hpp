@@ -1,7 +1,7 @@
 // Kafka's protocol on a client connection. One coroutine reads requests in their order: batches of
-// Produce go on their way as they arrive, a Fetch becomes one of LWP's, and whatever is rare is an
-// errand (errand.hpp). Responses leave in the order of the requests; only produce requests are
-// carried out side by side.
+// Produce go on their way as they arrive, a Fetch becomes one of LWP's, and every other request has
+// a handler in request_table.hpp. Responses leave in the order of the requests; only produce
+// requests are carried out side by side.
 #pragma once
 
 #include <cstdint>
@@ -12,13 +12,13 @@
 #include <string>
 #include <vector>
 
-#include "actors/kafka/errand.hpp"
 #include "actors/kafka/fetch_answer.hpp"
-#include "actors/kafka/fetch_list.hpp"
+#include "actors/kafka/fetch_session.hpp"
 #include "actors/kafka/input.hpp"
 #include "actors/kafka/produce_calls.hpp"
 #include "actors/kafka/protocols.hpp"
-#include "actors/kafka/step.hpp"
+#include "actors/kafka/request_context.hpp"
+#include "actors/kafka/task.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "actors/net/connection.hpp"
 #include "actors/net/forwarded_batches.hpp"
@@ -37,7 +37,7 @@ struct lane_tools {
   std::mt19937_64 random{std::random_device{}()};
 };
 
-class session final : public client_protocol, private errand_host {
+class session final : public client_protocol, private request_context {
  public:
   session(connection& on, protocol_host& host, assembly_budget& budget,
           std::shared_ptr<lane_tools> tools);
@@ -60,10 +60,10 @@ class session final : public client_protocol, private errand_host {
   /// Of all that it says in LWP.
   static constexpr auto sums = wire::checksum_kind::castagnoli;
 
-  // -- errand_host
-  step<command_answer> ask(wire::command code, std::vector<std::byte> payload) override;
+  // -- request_context
+  task<command_answer> ask(wire::command code, std::vector<std::byte> payload) override;
   node_view view() override { return host_.view(); }
-  bool shows(std::string_view name) override { return host_.shows(line_, name); }
+  bool may_describe(std::string_view name) override { return host_.shows(connection_, name); }
   const options& chosen() const noexcept override { return tools_->chosen; }
   std::string_view keep(std::string text) override { return texts_.emplace_back(std::move(text)); }
   bool stands_alone() const noexcept override;
@@ -71,12 +71,12 @@ class session final : public client_protocol, private errand_host {
   std::string_view client_id() const noexcept override { return client_; }
   std::string client_host() const override;
 
-  step<> run();
-  step<> read_head();
-  step<> read_tags();
-  step<> produce();
-  step<> serve();
-  step<> authenticate_raw();
+  task<> run();
+  task<> read_head();
+  task<> read_tags();
+  task<> produce();
+  task<> serve();
+  task<> authenticate_raw();
   /// The request cannot be read, or is none that a client may send now: the connection closes.
   [[nodiscard]] input::pause end(std::string_view why);
   [[nodiscard]] std::string_view refusal();
@@ -87,7 +87,7 @@ class session final : public client_protocol, private errand_host {
   void send(std::vector<std::byte> frame);
   /// What a response tells as throttle_time_ms; `batches`: to a producer.
   [[nodiscard]] std::int32_t throttle_ms(bool batches) {
-    return static_cast<std::int32_t>(host_.quota_debt_ns(line_, batches) / ms_in_ns);
+    return static_cast<std::int32_t>(host_.quota_debt_ns(connection_, batches) / ms_in_ns);
   }
 
   // produce.cpp
@@ -97,49 +97,49 @@ class session final : public client_protocol, private errand_host {
     incoming_batch batch{};
     bool paid = false; ///< its quota has been taken
   };
-  [[nodiscard]] std::optional<wire::kafka::refusal> judge_batch(std::size_t bytes, log_id log,
-                                                                bool needs_keys);
+  [[nodiscard]] std::optional<wire::kafka::refusal> validate_batch(std::size_t bytes, log_id log,
+                                                                   bool needs_keys);
   /// False: come again.
-  [[nodiscard]] bool hand_on();
+  [[nodiscard]] bool route_batch();
   [[nodiscard]] bool ingest();
-  void settle(std::uint64_t number, error_code error, std::int64_t first_record,
-              std::string_view why = {});
+  void complete_partition(std::uint64_t number, error_code error, std::int64_t first_record,
+                          std::string_view why = {});
   void answer_if_done(produce_calls::call& call);
 
   // fetches
-  step<> fetch();
-  step<> wait_for_partitions(std::uint32_t wait_ms);
-  step<> send_fetched();
-  step<> send_records(fetch_answer::onward_records what);
+  task<> fetch();
+  task<> wait_for_partitions(std::uint32_t wait_ms);
+  task<> send_fetched();
+  task<> send_records(fetch_answer::onward_records what);
   void refuse_fetch(error_code why);
 
   // respond.cpp
-  step<std::vector<std::byte>> respond();
-  step<> wait_for_formats();
+  task<std::vector<std::byte>> respond();
+  task<> wait_for_formats();
   template <class Request, class Respond>
-  step<std::vector<std::byte>> answer_with(Respond respond_to);
-  step<std::optional<std::string_view>> check(byte_view credentials);
+  task<std::vector<std::byte>> answer_with(Respond respond_to);
+  task<std::optional<std::string_view>> check(byte_view credentials);
   /// What the client hears of a message of its mechanism.
   struct login_step {
     std::string answer{};
     std::optional<std::string_view> refusal{};
     bool over = true; ///< else the client sends another one
   };
-  step<login_step> log_in(byte_view message);
+  task<login_step> log_in(byte_view message);
   [[nodiscard]] login_step continue_scram(std::string_view message);
   [[nodiscard]] login_step challenge(std::string_view message);
-  step<wire::kafka::init_producer_id_response>
-  identify_producer(const wire::kafka::init_producer_id_request& asked);
-  step<wire::kafka::sasl_handshake_response>
-  choose_mechanism(const wire::kafka::sasl_handshake_request& asked);
-  step<wire::kafka::sasl_authenticate_response>
-  authenticate(const wire::kafka::sasl_authenticate_request& asked);
+  task<wire::kafka::init_producer_id_response>
+  identify_producer(const wire::kafka::init_producer_id_request& request);
+  task<wire::kafka::sasl_handshake_response>
+  choose_mechanism(const wire::kafka::sasl_handshake_request& request);
+  task<wire::kafka::sasl_authenticate_response>
+  authenticate(const wire::kafka::sasl_authenticate_request& request);
 
-  connection& line_;
+  connection& connection_;
   protocol_host& host_;
   const std::shared_ptr<lane_tools> tools_;
   input input_;
-  step<> running_;
+  task<> running_;
 
   // The request in hand:
   wire::kafka::request_head head_;
@@ -162,7 +162,7 @@ class session final : public client_protocol, private errand_host {
   forwarded_batches forwarded_;
 
   // What the node was asked:
-  fetch_list list_;
+  fetch_session fetch_session_;
   bool fetching_ = false;
   bool waits_for_time_ = false;
   std::optional<command_answer> answer_;

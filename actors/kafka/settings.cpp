@@ -1,7 +1,7 @@
 // Settings of topics and nodes, as Kafka's administration reads and changes them.
 #include <algorithm>
 
-#include "actors/kafka/responses.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "actors/kafka/topic_settings.hpp"
 #include "wire/control_json.hpp"
 
@@ -26,7 +26,7 @@ wire::topic_policy usual_policy(const options& chosen) {
 
 // AlterConfigs: what is not named gets its usual value.
 judged<wire::topic_policy> policy_of(const alter_configs_request::alter_configs_resource& asked,
-                                     const wire::topic_policy& before, errand_host& host) {
+                                     const wire::topic_policy& before, request_context& host) {
   auto policy = usual_policy(host.chosen());
   for (const auto& each : before.settings)
     wire::set(policy.settings, each.name, {});
@@ -65,9 +65,9 @@ std::string changed_list(std::string_view list, std::string_view items, bool add
 // IncrementalAlterConfigs: only what changes is there.
 judged<wire::topic_policy>
 policy_of(const incremental_alter_configs_request::alter_configs_resource& asked,
-          const wire::topic_policy& before, errand_host& host) {
+          const wire::topic_policy& before, request_context& host) {
   const auto now = settings_of(before);
-  const auto usual = settings_of(usual_policy(host.chosen()));
+  const auto default_value = settings_of(usual_policy(host.chosen()));
   wire::topic_policy policy;
   for (const auto& each : asked.configs) {
     const auto refuse = [&](std::string_view why) {
@@ -78,8 +78,8 @@ policy_of(const incremental_alter_configs_request::alter_configs_resource& asked
     if (how == operation::remove) {
       value = std::nullopt;
       if (each.name.starts_with("retention."))
-        if (const auto found = std::ranges::find(usual, each.name, &setting::name);
-            found != usual.end())
+        if (const auto found = std::ranges::find(default_value, each.name, &setting::name);
+            found != default_value.end())
           value = found->value;
     } else if (!value) {
       return refuse("it needs a value");
@@ -98,7 +98,7 @@ policy_of(const incremental_alter_configs_request::alter_configs_resource& asked
 }
 
 template <class Resource>
-step<refusal> change(errand_host& host, const Resource& asked, bool validate_only) {
+task<refusal> change(request_context& host, const Resource& asked, bool validate_only) {
   const auto known = co_await find_topic(host, asked.resource_name);
   if (!known)
     co_return refusal{wire::kafka::code_of(known.error().code), host.keep(known.error().sentence)};
@@ -130,7 +130,7 @@ bool removes_limits(const alter_configs_request::alter_configs_resource& /*asked
 }
 
 template <class Response, class Request>
-step<Response> change_all(errand_host& host, const Request& asked) {
+task<Response> change_all(request_context& host, const Request& asked) {
   Response answer;
   for (const auto& each : asked.resources) {
     refusal why;
@@ -154,7 +154,8 @@ step<Response> change_all(errand_host& host, const Request& asked) {
 
 } // namespace
 
-step<describe_configs_response> respond(errand_host& host, const describe_configs_request& asked) {
+task<describe_configs_response> handle_describe_configs(request_context& host,
+                                                        const describe_configs_request& asked) {
   describe_configs_response answer;
   for (const auto& each : asked.resources) {
     auto& to = answer.results.emplace_back();
@@ -199,8 +200,8 @@ step<describe_configs_response> respond(errand_host& host, const describe_config
 
 // Of what has settings. Version 0 asks for subscriptions to clients' metrics, of which there are
 // none.
-step<list_config_resources_response> respond(errand_host& host,
-                                             const list_config_resources_request& asked) {
+task<list_config_resources_response>
+handle_list_config_resources(request_context& host, const list_config_resources_request& asked) {
   constexpr std::int8_t of_broker_logger = 8;
   constexpr std::int8_t of_client_metrics = 16;
   constexpr std::int8_t of_group = 32;
@@ -227,12 +228,14 @@ step<list_config_resources_response> respond(errand_host& host,
   co_return answer;
 }
 
-step<alter_configs_response> respond(errand_host& host, const alter_configs_request& asked) {
+task<alter_configs_response> handle_alter_configs(request_context& host,
+                                                  const alter_configs_request& asked) {
   return change_all<alter_configs_response>(host, asked);
 }
 
-step<incremental_alter_configs_response> respond(errand_host& host,
-                                                 const incremental_alter_configs_request& asked) {
+task<incremental_alter_configs_response>
+handle_incremental_alter_configs(request_context& host,
+                                 const incremental_alter_configs_request& asked) {
   return change_all<incremental_alter_configs_response>(host, asked);
 }
 

@@ -20,13 +20,13 @@ namespace lance::actors::kafka {
                                                  wire::topic_policy& to);
 
 /// As Kafka numbers them in its responses.
-enum class setting_source : std::int8_t { topic = 1, broker = 4, usual = 5 };
+enum class setting_source : std::int8_t { topic = 1, broker = 4, default_value = 5 };
 
 struct setting {
   std::string_view name;
   std::string value;
   wire::setting_type type{};
-  setting_source source = setting_source::usual;
+  setting_source source = setting_source::default_value;
 };
 /// All of a topic's, in the order of their names.
 [[nodiscard]] std::vector<setting> settings_of(const wire::topic_policy& policy);

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "actors/kafka/responses.hpp"
+#include "actors/kafka/handlers.hpp"
 #include "actors/kafka/topic_settings.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "wire/control_json.hpp"
@@ -14,7 +14,7 @@ using wire::command;
 
 namespace {
 
-wire::topic_policy first_policy(errand_host& host) {
+wire::topic_policy first_policy(request_context& host) {
   wire::topic_policy policy;
   policy.partitions = host.chosen().num_partitions;
   policy.max_age_secs = host.chosen().retention_s;
@@ -24,7 +24,7 @@ wire::topic_policy first_policy(errand_host& host) {
   return policy;
 }
 
-step<answered<wire::topic_info>> make(errand_host& host, std::string_view name,
+task<answered<wire::topic_info>> make(request_context& host, std::string_view name,
                                       const wire::topic_policy& policy) {
   const wire::topic_change_request wanted{std::string{name}, policy};
   return ask_for(host, command::create_topic_x, bytes_of(encode(wanted)), wire::decode_topic);
@@ -35,7 +35,7 @@ constexpr std::string_view places_replicas =
 
 // The cluster places replicas itself, so that an assignment is taken only where it leaves no
 // choice.
-bool names_all_nodes(errand_host& host, const std::vector<std::int32_t>& brokers) {
+bool names_all_nodes(request_context& host, const std::vector<std::int32_t>& brokers) {
   const auto& nodes = host.view().nodes.list;
   return brokers.size() == nodes.size() && std::ranges::all_of(nodes, [&](const auto& node) {
            return std::ranges::find(brokers, static_cast<std::int32_t>(node.id.value)) !=
@@ -45,7 +45,7 @@ bool names_all_nodes(errand_host& host, const std::vector<std::int32_t>& brokers
 
 // How many partitions are assigned; 0: some are missing, or not on all nodes.
 std::uint32_t partitions_in(
-    errand_host& host,
+    request_context& host,
     const std::vector<create_topics_request::creatable_topic::creatable_replica_assignment>&
         assignments) {
   std::vector<bool> seen(assignments.size());
@@ -59,28 +59,28 @@ std::uint32_t partitions_in(
 }
 
 // Nothing is wrong with it: the policy has what was asked for.
-judged<> judge(errand_host& host, const create_topics_request::creatable_topic& asked,
+judged<> judge(request_context& host, const create_topics_request::creatable_topic& request,
                wire::topic_policy& policy) {
   const auto refuse = [](error_code code, std::string_view why) {
     return tl::unexpected{refusal{code, why}};
   };
-  if (!asked.assignments.empty()) {
-    policy.partitions = partitions_in(host, asked.assignments);
+  if (!request.assignments.empty()) {
+    policy.partitions = partitions_in(host, request.assignments);
     policy.replicas = static_cast<std::uint32_t>(host.view().nodes.list.size());
     if (policy.partitions == 0U)
       return refuse(error_code::invalid_replica_assignment, places_replicas);
   }
-  if (asked.num_partitions < -1 || asked.num_partitions == 0 ||
-      asked.num_partitions > static_cast<std::int32_t>(wire::topic_partitions_max))
+  if (request.num_partitions < -1 || request.num_partitions == 0 ||
+      request.num_partitions > static_cast<std::int32_t>(wire::topic_partitions_max))
     return refuse(error_code::invalid_partitions, "a topic has 1 to 1024 partitions");
-  if (asked.num_partitions > 0)
-    policy.partitions = static_cast<std::uint32_t>(asked.num_partitions);
-  if (asked.replication_factor < -1 || asked.replication_factor == 0 ||
-      asked.replication_factor > static_cast<std::int16_t>(wire::topic_replicas_max))
+  if (request.num_partitions > 0)
+    policy.partitions = static_cast<std::uint32_t>(request.num_partitions);
+  if (request.replication_factor < -1 || request.replication_factor == 0 ||
+      request.replication_factor > static_cast<std::int16_t>(wire::topic_replicas_max))
     return refuse(error_code::invalid_replication_factor, "a topic has 1 to 9 replicas");
-  if (asked.replication_factor > 0)
-    policy.replicas = static_cast<std::uint32_t>(asked.replication_factor);
-  for (const auto& each : asked.configs)
+  if (request.replication_factor > 0)
+    policy.replicas = static_cast<std::uint32_t>(request.replication_factor);
+  for (const auto& each : request.configs)
     if (const auto taken = take_setting(each.name, each.value, policy); !taken)
       return tl::unexpected{about(each.name, taken.error(), host)};
   return {};
@@ -88,7 +88,7 @@ judged<> judge(errand_host& host, const create_topics_request::creatable_topic& 
 
 using topic_result = create_topics_response::creatable_topic_result;
 
-void describe(errand_host& host, const wire::topic_policy& policy, topic_result& to) {
+void describe(request_context& host, const wire::topic_policy& policy, topic_result& to) {
   to.num_partitions = static_cast<std::int32_t>(policy.partitions.value_or(1));
   to.replication_factor = static_cast<std::int16_t>(policy.replicas.value_or(1));
   to.configs.emplace();
@@ -100,7 +100,7 @@ void describe(errand_host& host, const wire::topic_policy& policy, topic_result&
 
 } // namespace
 
-refusal about(std::string_view setting, const refusal& why, errand_host& host) {
+refusal about(std::string_view setting, const refusal& why, request_context& host) {
   return {why.code, host.keep(std::string{setting} + ": " + std::string{why.why})};
 }
 
@@ -110,7 +110,7 @@ error_code code_of_topic(const refused_command& why) noexcept {
                                            : wire::kafka::code_of(why.code);
 }
 
-step<answered<wire::topic_info>> find_topic(errand_host& host, std::string_view name) {
+task<answered<wire::topic_info>> find_topic(request_context& host, std::string_view name) {
   const wire::describe_topic_request wanted{.name = std::string{name}, .extents = false};
   auto topic = co_await ask_for(host, command::describe_topic, bytes_of(encode(wanted)),
                                 wire::decode_topic_description);
@@ -120,14 +120,15 @@ step<answered<wire::topic_info>> find_topic(errand_host& host, std::string_view 
   co_return std::move(topic->topic);
 }
 
-step<error_code> create_topic(errand_host& host, std::string_view name) {
+task<error_code> create_topic(request_context& host, std::string_view name) {
   const auto made = co_await make(host, name, first_policy(host));
   co_return made ? error_code::none : code_of_topic(made.error());
 }
 
-step<create_topics_response> respond(errand_host& host, const create_topics_request& asked) {
+task<create_topics_response> handle_create_topics(request_context& host,
+                                                  const create_topics_request& request) {
   create_topics_response answer;
-  for (const auto& each : asked.topics) {
+  for (const auto& each : request.topics) {
     auto& to = answer.topics.emplace_back();
     to.name = each.name;
     auto policy = first_policy(host);
@@ -136,7 +137,7 @@ step<create_topics_response> respond(errand_host& host, const create_topics_requ
       to.error_message = fine.error().why;
       continue;
     }
-    if (asked.validate_only) {
+    if (request.validate_only) {
       if (host.view().topics.find(each.name)) {
         to.error_code = number_of(error_code::topic_already_exists);
         to.error_message = "the topic exists";
@@ -159,17 +160,18 @@ step<create_topics_response> respond(errand_host& host, const create_topics_requ
   co_return answer;
 }
 
-step<delete_topics_response> respond(errand_host& host, const delete_topics_request& asked) {
+task<delete_topics_response> handle_delete_topics(request_context& host,
+                                                  const delete_topics_request& request) {
   delete_topics_response answer;
   struct wanted {
     std::optional<std::string_view> name;
     uuid id{};
   };
   std::vector<wanted> all;
-  all.reserve(asked.topic_names.size() + asked.topics.size());
-  for (const auto name : asked.topic_names)
+  all.reserve(request.topic_names.size() + request.topics.size());
+  for (const auto name : request.topic_names)
     all.push_back({name});
-  for (const auto& each : asked.topics)
+  for (const auto& each : request.topics)
     all.push_back({each.name, each.topic_id});
   for (const auto& each : all) {
     auto& to = answer.responses.emplace_back();
@@ -193,10 +195,10 @@ step<delete_topics_response> respond(errand_host& host, const delete_topics_requ
   co_return answer;
 }
 
-step<create_partitions_response> respond(errand_host& host,
-                                         const create_partitions_request& asked) {
+task<create_partitions_response>
+handle_create_partitions(request_context& host, const create_partitions_request& request) {
   create_partitions_response answer;
-  for (const auto& each : asked.topics) {
+  for (const auto& each : request.topics) {
     auto& to = answer.results.emplace_back();
     to.name = each.name;
     const auto on_all_nodes = [&](const auto& assigned) {
@@ -220,7 +222,7 @@ step<create_partitions_response> respond(errand_host& host,
                 known->policy.replicas.value_or(1) != host.view().nodes.list.size() ||
                 !std::ranges::all_of(*each.assignments, on_all_nodes))) {
       refuse(error_code::invalid_replica_assignment, places_replicas);
-    } else if (!asked.validate_only) {
+    } else if (!request.validate_only) {
       wire::topic_change_request more{std::string{each.name}, {}};
       more.policy.partitions = static_cast<std::uint32_t>(each.count);
       const auto made = co_await host.ask(command::set_topic, bytes_of(encode(more)));

@@ -51,7 +51,7 @@ fetch_response read_answer(const fetch_answer& answer, std::int16_t version,
 TEST_CASE("kafka fetch: a session names what has moved, and the node hears no more than that",
           "[kafka]") {
   const auto topics = two_topics();
-  fetch_list list;
+  fetch_session list;
   auto first = wants({{"a", 0}, {"a", 1}, {"b", 0}});
   first.session_epoch = 0;
   REQUIRE(list.take(first, 11, 77) == error_code::none);
@@ -95,7 +95,7 @@ TEST_CASE("kafka fetch: a full answer names every partition, an incremental one 
           "[kafka]") {
   const auto topics = two_topics();
   for (const auto version : std::initializer_list<std::int16_t>{4, 7, 11, 12}) {
-    fetch_list list;
+    fetch_session list;
     auto request = wants({{"a", 1}, {"a", 7}, {"b", 0}});
     request.session_epoch = version >= 7 ? 0 : -1;
     REQUIRE(list.take(request, version, 9) == error_code::none);
@@ -128,7 +128,7 @@ TEST_CASE("kafka fetch: a session is fenced when the leader changes, until it na
   const auto topics = two_topics();
   leader_map leaders{node_id{1}};
   leaders.led(log_id{1}, term{4}, node_id{2}, false);
-  fetch_list list;
+  fetch_session list;
   std::int32_t requests = 0;
   // Whether the client is to hear at once, and how many partitions the node is asked for.
   const auto ask = [&](fetch_request request, std::int32_t epoch) {

@@ -28,7 +28,7 @@ TEST_CASE("kafka settings: retention becomes the topic's, in whole seconds", "[k
   REQUIRE(take_setting("retention.bytes", "-1", policy));
   const auto without = settings_of(policy);
   CHECK(std::ranges::find(without, "retention.bytes", &setting::name)->source ==
-        setting_source::usual);
+        setting_source::default_value);
 }
 
 TEST_CASE("kafka settings: others are stored, and shown as the topic's", "[kafka]") {
@@ -46,7 +46,7 @@ TEST_CASE("kafka settings: others are stored, and shown as the topic's", "[kafka
   CHECK(of("cleanup.policy").value == "compact");
   CHECK(of("cleanup.policy").source == setting_source::topic);
   CHECK(of("segment.bytes").value == "1000");
-  CHECK(of("flush.ms").source == setting_source::usual);
+  CHECK(of("flush.ms").source == setting_source::default_value);
 }
 
 TEST_CASE("kafka settings: the longest time is one that clients can read", "[kafka]") {

@@ -22,7 +22,7 @@
 
 namespace lance::actors::kafka {
 
-class fetch_list {
+class fetch_session {
  public:
   struct topic {
     std::string name{}; ///< as the client knows it; empty where it names ids

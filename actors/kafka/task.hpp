@@ -1,8 +1,8 @@
 // A coroutine as a part of another one: what a request needs is written in the order in which it
 // happens, although it waits for bytes and for other actors in between. It begins when it is
-// awaited, and the owner of the outermost step resumes the one that waits.
+// awaited, and the owner of the outermost task resumes the one that waits.
 //
-// One thread. Destroying a step ends it wherever it is.
+// One thread. Destroying a task ends it wherever it is.
 #pragma once
 
 #include <coroutine>
@@ -12,7 +12,7 @@
 
 namespace lance::actors::kafka {
 
-struct step_promise_base {
+struct task_promise_base {
   struct back_to_caller {
     [[nodiscard]] bool await_ready() const noexcept { return false; }
     template <class Promise>
@@ -29,33 +29,33 @@ struct step_promise_base {
 };
 
 template <class T>
-struct step_promise : step_promise_base {
+struct task_promise : task_promise_base {
   void return_value(T what) { value.emplace(std::move(what)); }
   [[nodiscard]] T take() { return *std::move(value); }
   std::optional<T> value;
 };
 template <>
-struct step_promise<void> : step_promise_base {
+struct task_promise<void> : task_promise_base {
   void return_void() const noexcept {}
   void take() const noexcept {}
 };
 
 template <class T = void>
-class [[nodiscard]] step {
+class [[nodiscard]] task {
  public:
-  struct promise_type : step_promise<T> {
-    step get_return_object() noexcept {
-      return step{std::coroutine_handle<promise_type>::from_promise(*this)};
+  struct promise_type : task_promise<T> {
+    task get_return_object() noexcept {
+      return task{std::coroutine_handle<promise_type>::from_promise(*this)};
     }
   };
 
-  step() = default;
-  step(step&& other) noexcept : frame_(std::exchange(other.frame_, nullptr)) {}
-  step& operator=(step&& other) noexcept {
+  task() = default;
+  task(task&& other) noexcept : frame_(std::exchange(other.frame_, nullptr)) {}
+  task& operator=(task&& other) noexcept {
     std::swap(frame_, other.frame_);
     return *this;
   }
-  ~step() {
+  ~task() {
     if (frame_)
       frame_.destroy();
   }
@@ -71,7 +71,7 @@ class [[nodiscard]] step {
   T await_resume() { return frame_.promise().take(); }
 
  private:
-  explicit step(std::coroutine_handle<promise_type> frame) noexcept : frame_(frame) {}
+  explicit task(std::coroutine_handle<promise_type> frame) noexcept : frame_(frame) {}
 
   std::coroutine_handle<promise_type> frame_;
 };

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "actors/kafka/protocols.hpp"
-#include "actors/kafka/step.hpp"
+#include "actors/kafka/task.hpp"
 #include "actors/net/protocol.hpp"
 #include "runtime/result.hpp"
 #include "wire/control.hpp"
@@ -31,13 +31,13 @@ using answered = tl::expected<T, refused_command>;
 using command_answer = answered<std::vector<std::byte>>;
 
 /// One for each connection, which carries out one request at a time. Its thread.
-class errand_host {
+class request_context {
  public:
   /// The payload of the answer.
-  [[nodiscard]] virtual step<command_answer> ask(wire::command code,
+  [[nodiscard]] virtual task<command_answer> ask(wire::command code,
                                                  std::vector<std::byte> payload) = 0;
   [[nodiscard]] virtual node_view view() = 0;
-  [[nodiscard]] virtual bool shows(std::string_view topic_or_group) = 0;
+  [[nodiscard]] virtual bool may_describe(std::string_view topic_or_group) = 0;
   [[nodiscard]] virtual const options& chosen() const noexcept = 0;
   /// A text that the response names, kept until it has been written.
   [[nodiscard]] virtual std::string_view keep(std::string text) = 0;
@@ -53,18 +53,18 @@ class errand_host {
   [[nodiscard]] virtual std::string client_host() const = 0;
 
  protected:
-  ~errand_host() = default;
+  ~request_context() = default;
 };
 
 /// Asks the node, and decodes its answer.
 template <class Answer>
-[[nodiscard]] step<answered<Answer>> ask_for(errand_host& host, wire::command code,
+[[nodiscard]] task<answered<Answer>> ask_for(request_context& host, wire::command code,
                                              std::vector<std::byte> payload,
                                              result<Answer> (*decode)(byte_view)) {
-  const auto told = co_await host.ask(code, std::move(payload));
-  if (!told)
-    co_return tl::unexpected{told.error()};
-  auto answer = decode(*told);
+  const auto reply = co_await host.ask(code, std::move(payload));
+  if (!reply)
+    co_return tl::unexpected{reply.error()};
+  auto answer = decode(*reply);
   if (!answer)
     co_return tl::unexpected{refused_command{errc::internal, "the answer cannot be read"}};
   co_return *std::move(answer);

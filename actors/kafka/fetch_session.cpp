@@ -1,4 +1,4 @@
-#include "actors/kafka/fetch_list.hpp"
+#include "actors/kafka/fetch_session.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -23,7 +23,7 @@ std::int32_t epoch_after(std::int32_t epoch) noexcept {
 
 } // namespace
 
-void fetch_list::clear() {
+void fetch_session::clear() {
   topics_.clear();
   topic_places_.clear();
   partitions_.clear();
@@ -31,8 +31,8 @@ void fetch_list::clear() {
   known_ = false;
 }
 
-error_code fetch_list::take(const fetch_request& request, std::int16_t version,
-                            std::int32_t fresh_session) {
+error_code fetch_session::take(const fetch_request& request, std::int16_t version,
+                               std::int32_t fresh_session) {
   const bool begins = request.session_epoch == first_epoch || request.session_epoch == last_epoch;
   if (!begins) {
     if (request.session_id == no_session || request.session_id != session_)
@@ -53,8 +53,8 @@ error_code fetch_list::take(const fetch_request& request, std::int16_t version,
   return error_code::none;
 }
 
-std::uint32_t fetch_list::topic_at(std::string_view name, const wire::kafka::uuid& id,
-                                   std::int16_t version) {
+std::uint32_t fetch_session::topic_at(std::string_view name, const wire::kafka::uuid& id,
+                                      std::int16_t version) {
   topic wanted;
   if (version < by_topic_id)
     wanted.name = name;
@@ -67,7 +67,7 @@ std::uint32_t fetch_list::topic_at(std::string_view name, const wire::kafka::uui
   return at->second;
 }
 
-void fetch_list::put(const fetch_request::fetch_topic& named, std::int16_t version) {
+void fetch_session::put(const fetch_request::fetch_topic& named, std::int16_t version) {
   const auto which = topic_at(named.topic, named.topic_id, version);
   for (const auto& each : named.partitions) {
     const auto [at, fresh] = places_.try_emplace({which, each.partition}, partitions_.size());
@@ -85,7 +85,7 @@ void fetch_list::put(const fetch_request::fetch_topic& named, std::int16_t versi
   }
 }
 
-void fetch_list::drop(const fetch_request& request, std::int16_t version) {
+void fetch_session::drop(const fetch_request& request, std::int16_t version) {
   bool any = false;
   for (const auto& named : request.forgotten_topics_data) {
     const auto which = topic_at(named.topic, named.topic_id, version);
@@ -104,7 +104,7 @@ void fetch_list::drop(const fetch_request& request, std::int16_t version) {
   known_ = false;
 }
 
-void fetch_list::resolve(const topic_directory& topics, std::string_view cluster) {
+void fetch_session::resolve(const topic_directory& topics, std::string_view cluster) {
   for (auto& each : partitions_) {
     if (each.log)
       continue;
@@ -122,7 +122,7 @@ void fetch_list::resolve(const topic_directory& topics, std::string_view cluster
   }
 }
 
-bool fetch_list::fence(const leader_map& leaders) {
+bool fetch_session::fence(const leader_map& leaders) {
   if (std::exchange(unfenced_in_, leaders.edition()) == leaders.edition())
     return false;
   bool news = false;
@@ -140,7 +140,7 @@ bool fetch_list::fence(const leader_map& leaders) {
   return news;
 }
 
-std::optional<wire::fetch_partitions_request> fetch_list::next() {
+std::optional<wire::fetch_partitions_request> fetch_session::next() {
   wire::fetch_partitions_request request;
   request.formats = request.by_record = true;
   request.goes_on = known_;
