@@ -167,6 +167,8 @@ void fetch_answer::write(const wire::kafka::request_head& asked, fetch_session& 
   throttle_at_ = made_.size();
   io(std::int32_t{0});
   if (asked.version >= has_session) {
+    if (why != error_code::none)
+      errors_.push_back(why);
     io(static_cast<std::int16_t>(why));
     io(why == error_code::none ? list.session() : std::int32_t{0});
   }
@@ -206,6 +208,8 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
   left_ -= more ? more->bytes : 0;
   if (bytes > 0)
     taken_.push_back({*to.log, bytes});
+  if (from.error != error_code::none)
+    errors_.push_back(from.error);
   io(to.index);
   io(static_cast<std::int16_t>(from.error));
   io(to.high_watermark);

@@ -52,6 +52,10 @@ class fetch_answer {
   };
   /// What counts against quotas.
   [[nodiscard]] const std::vector<taken_bytes>& taken() const noexcept { return taken_; }
+  /// Returns the error codes that the response has, for the metrics.
+  [[nodiscard]] const std::vector<wire::kafka::error_code>& errors() const noexcept {
+    return errors_;
+  }
   /// How long the client is to pause; before the answer leaves.
   void set_throttle(std::int32_t ms) noexcept {
     wire::kafka::store_be(made_.data() + throttle_at_, ms);
@@ -101,6 +105,7 @@ class fetch_answer {
   std::vector<stretch> parts_;
   std::vector<section> sections_;
   std::vector<taken_bytes> taken_;
+  std::vector<wire::kafka::error_code> errors_;
 };
 
 } // namespace lance::actors::kafka

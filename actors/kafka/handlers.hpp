@@ -8,6 +8,16 @@
 
 namespace lance::actors::kafka {
 
+// connection_requests.cpp
+[[nodiscard]] task<wire::kafka::sasl_handshake_response>
+handle_sasl_handshake(request_context& node, const wire::kafka::sasl_handshake_request& request);
+[[nodiscard]] task<wire::kafka::sasl_authenticate_response>
+handle_sasl_authenticate(request_context& node,
+                         const wire::kafka::sasl_authenticate_request& request);
+[[nodiscard]] task<wire::kafka::init_producer_id_response>
+handle_init_producer_id(request_context& node,
+                        const wire::kafka::init_producer_id_request& request);
+
 // topics.cpp
 [[nodiscard]] task<wire::kafka::create_topics_response>
 handle_create_topics(request_context& node, const wire::kafka::create_topics_request& request);

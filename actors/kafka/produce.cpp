@@ -49,6 +49,7 @@ task<> session::produce() {
   const auto ticket =
       connection_.replies().open({.kind = reply_kind::ack, .began_ns = connection_.request_ns()});
   auto& call = calls_.begin(ticket);
+  call.began_ns = connection_.request_ns();
   call.version = head_.version;
   call.correlation = head_.correlation;
   call.wants_answer = acks != 0;
@@ -211,6 +212,8 @@ void session::complete_partition(std::uint64_t number, error_code error, std::in
                                  std::string_view why) {
   auto& call = calls_.of(number);
   auto& partition = produce_calls::at(call, number);
+  if (error != error_code::none)
+    tools_->metrics->failed(wire::kafka::produce_request::api.key, number_of(error));
   partition.error = error;
   partition.first_record = first_record;
   partition.why = why;
@@ -224,6 +227,7 @@ void session::answer_if_done(produce_calls::call& call) {
     return;
   if (call.has_quota)
     call.throttle_ms = throttle_ms(true);
+  count_answered(wire::kafka::produce_request::api.key, call.began_ns);
   const bool silent = !call.wants_answer;
   const bool failed = silent && call.failed();
   connection_.replies().complete(call.ticket,

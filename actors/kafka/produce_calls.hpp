@@ -32,6 +32,7 @@ class produce_calls {
   };
   struct call {
     std::uint64_t ticket = 0; ///< its place in the reply queue
+    std::uint64_t began_ns = 0;
     std::int16_t version = 0;
     std::int32_t correlation = 0;
     bool wants_answer = true;

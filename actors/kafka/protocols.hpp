@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
+#include "actors/kafka/request_metrics.hpp"
 #include "actors/net/protocol.hpp"
 #include "runtime/formats_in_use.hpp"
 
@@ -20,6 +22,8 @@ struct options {
   std::uint64_t retention_s = 0;    ///< of topics made without `retention.ms`; 0: no limit
   bool count_records = true;        ///< also those of compressed batches
   const runtime::formats_in_use* formats = nullptr; ///< outlives all connections
+  /// All copies of these options count their requests here.
+  std::shared_ptr<request_metrics> metrics = std::make_shared<request_metrics>();
 };
 
 /// Requests of Kafka's clients are refused until format level 3 is in use.

@@ -16,6 +16,7 @@
 #include "wire/control.hpp"
 #include "wire/group_commands.hpp"
 #include "wire/kafka/error_code.hpp"
+#include "wire/kafka/messages.hpp"
 
 namespace lance::actors::kafka {
 
@@ -51,6 +52,20 @@ class request_context {
   [[nodiscard]] virtual endpoint address_of(node_id node) = 0;
   [[nodiscard]] virtual std::string_view client_id() const noexcept = 0;
   [[nodiscard]] virtual std::string client_host() const = 0;
+  /// Counts an error code of the response in the metrics of the current request.
+  virtual void count_error(std::int16_t code) = 0;
+  [[nodiscard]] virtual std::uint64_t random() = 0;
+  /// Tells whether the nodes may write what Kafka's clients bring.
+  [[nodiscard]] bool upgraded() const noexcept {
+    return runtime::level_of(chosen().formats) >= runtime::kafka_level;
+  }
+  /// Waits a few seconds at most until upgraded() holds.
+  [[nodiscard]] virtual task<> wait_for_formats() = 0;
+  /// The two steps of SASL change the state of the connection, so the session carries them out.
+  [[nodiscard]] virtual task<wire::kafka::sasl_handshake_response>
+  choose_mechanism(const wire::kafka::sasl_handshake_request& request) = 0;
+  [[nodiscard]] virtual task<wire::kafka::sasl_authenticate_response>
+  authenticate(const wire::kafka::sasl_authenticate_request& request) = 0;
 
  protected:
   ~request_context() = default;

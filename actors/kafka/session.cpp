@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "actors/kafka/request_table.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/net/lwp_protocol.hpp"
 #include "actors/net/partitions_body.hpp"
@@ -46,6 +47,7 @@ protocol_factory speaks_both(const options& chosen) {
     if (tools == nullptr) {
       tools = std::make_shared<lane_tools>();
       tools->chosen = chosen;
+      tools->metrics = &chosen.metrics->add_lane();
     }
     return std::make_unique<session>(on, host, budget, tools);
   };
@@ -188,13 +190,27 @@ task<> session::serve() {
     co_await input_.again();
   connection_.begin_request(connection_.now_ns());
   connection_.replies().open({.kind = reply_kind::body, .began_ns = connection_.request_ns()});
-  if (head_.served && head_.key == wire::kafka::fetch_request::api.key)
+  if (head_.key == wire::kafka::fetch_request::api.key) {
     co_await fetch();
-  else
-    send(co_await respond());
+  } else {
+    auto response = co_await find_request(head_.key)->handler(*this, head_, body_);
+    if (!response)
+      co_await end("the request does not have the layout of its version");
+    count_answered(head_.key, connection_.request_ns());
+    send(*std::move(response));
+  }
   texts_.clear();
   if (body_.capacity() > small_frame_bytes * 16)
     body_ = {};
+}
+
+// A new cluster raises its formats within seconds, and a client asks only once what there is.
+task<> session::wait_for_formats() {
+  constexpr std::uint64_t patience_ns = 3 * s_in_ns;
+  waits_for_time_ = true;
+  while (!upgraded() && connection_.now_ns() < connection_.request_ns() + patience_ns)
+    co_await input_.event();
+  waits_for_time_ = false;
 }
 
 // -- what the node is asked ------------------------------------------------------------------
@@ -334,6 +350,9 @@ task<> session::fetch() {
 // two reads of it lie in memory at most.
 task<> session::send_fetched() {
   const auto answer = std::exchange(fetched_, nullptr);
+  count_answered(head_.key, connection_.request_ns());
+  for (const auto code : answer->errors())
+    count_error(number_of(code));
   auto& body = connection_.body();
   bool begun = false;
   for (const auto& section : answer->sections()) {

@@ -4,6 +4,7 @@
 // requests are carried out side by side.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -34,6 +35,7 @@ namespace lance::actors::kafka {
 struct lane_tools {
   options chosen;
   event_limit refusals;
+  lane_request_metrics* metrics = nullptr;
   std::mt19937_64 random{std::random_device{}()};
 };
 
@@ -70,6 +72,13 @@ class session final : public client_protocol, private request_context {
   endpoint address_of(node_id node) override;
   std::string_view client_id() const noexcept override { return client_; }
   std::string client_host() const override;
+  void count_error(std::int16_t code) override { tools_->metrics->failed(head_.key, code); }
+  std::uint64_t random() override { return tools_->random(); }
+  task<> wait_for_formats() override;
+  task<wire::kafka::sasl_handshake_response>
+  choose_mechanism(const wire::kafka::sasl_handshake_request& request) override;
+  task<wire::kafka::sasl_authenticate_response>
+  authenticate(const wire::kafka::sasl_authenticate_request& request) override;
 
   task<> run();
   task<> read_head();
@@ -80,9 +89,8 @@ class session final : public client_protocol, private request_context {
   /// The request cannot be read, or is none that a client may send now: the connection closes.
   [[nodiscard]] input::pause end(std::string_view why);
   [[nodiscard]] std::string_view refusal();
-  /// Nodes may write what Kafka's clients bring.
-  [[nodiscard]] bool upgraded() const noexcept {
-    return runtime::level_of(tools_->chosen.formats) >= runtime::kafka_level;
+  void count_answered(std::int16_t key, std::uint64_t began_ns) noexcept {
+    tools_->metrics->answered(key, std::max(connection_.now_ns(), began_ns) - began_ns);
   }
   void send(std::vector<std::byte> frame);
   /// What a response tells as throttle_time_ms; `batches`: to a producer.
@@ -113,11 +121,7 @@ class session final : public client_protocol, private request_context {
   task<> send_records(fetch_answer::onward_records what);
   void refuse_fetch(error_code why);
 
-  // respond.cpp
-  task<std::vector<std::byte>> respond();
-  task<> wait_for_formats();
-  template <class Request, class Respond>
-  task<std::vector<std::byte>> answer_with(Respond respond_to);
+  // authentication.cpp
   task<std::optional<std::string_view>> check(byte_view credentials);
   /// What the client hears of a message of its mechanism.
   struct login_step {
@@ -128,12 +132,6 @@ class session final : public client_protocol, private request_context {
   task<login_step> log_in(byte_view message);
   [[nodiscard]] login_step continue_scram(std::string_view message);
   [[nodiscard]] login_step challenge(std::string_view message);
-  task<wire::kafka::init_producer_id_response>
-  identify_producer(const wire::kafka::init_producer_id_request& request);
-  task<wire::kafka::sasl_handshake_response>
-  choose_mechanism(const wire::kafka::sasl_handshake_request& request);
-  task<wire::kafka::sasl_authenticate_response>
-  authenticate(const wire::kafka::sasl_authenticate_request& request);
 
   connection& connection_;
   protocol_host& host_;

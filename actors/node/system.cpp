@@ -88,6 +88,8 @@ struct server::parts {
   health state;
   runtime::real_clock clock;
   runtime::metrics_registry metrics;
+  std::shared_ptr<kafka::request_metrics> kafka_requests =
+      std::make_shared<kafka::request_metrics>();
   runtime::metric_set* own_metrics = nullptr; ///< the main thread's
   traffic passed;
   end_reason ended;
@@ -211,8 +213,8 @@ result<> server::parts::open_disk(const config::loaded& from, std::string& expla
 result<> server::parts::open_ports(const config::loaded& from, std::string& explanation) {
   const auto& values = from.values;
   memory.emplace(values, chosen.plan);
-  actors.emplace(actor_surroundings{addresses, state, metrics, chosen, storage, disk, *memory,
-                                    *cluster, access->source(), quotas,
+  actors.emplace(actor_surroundings{addresses, state, metrics, kafka_requests, chosen, storage,
+                                    disk, *memory, *cluster, access->source(), quotas,
                                     [this](std::string why) { ended.set(std::move(why)); },
                                     [this](std::string why) {
                                       directory_lost = true;
@@ -254,7 +256,7 @@ server::parts::listen_for_clients(const std::string& address, const char* key,
 
 http_providers server::parts::http_pages() {
   http_providers pages;
-  pages.metrics_text = [this] { return metrics.text(); };
+  pages.metrics_text = [this] { return metrics.text() + kafka_requests->text(); };
   pages.group_metrics_text = [this] { return lag_metrics(*actors->lags().last()); };
   pages.groups_text = [this] { return lag_json(*actors->lags().last()); };
   pages.histograms_text = [this] { return metrics.histograms_text(); };

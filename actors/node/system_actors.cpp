@@ -107,7 +107,8 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
                           .num_partitions = static_cast<std::uint32_t>(values.kafka.num_partitions),
                           .retention_s = values.kafka.retention_s,
                           .count_records = values.kafka.count_records,
-                          .formats = &with_.disk.directory->formats()});
+                          .formats = &with_.disk.directory->formats(),
+                          .metrics = with_.kafka_requests});
   for (std::size_t i = 0; i < plan.network_lanes.size(); ++i) {
     network_options options;
     options.number = static_cast<std::uint16_t>(i);

@@ -21,6 +21,7 @@
 #include "actors/auth/quota_book.hpp"
 #include "actors/auth/tls_source.hpp"
 #include "actors/groups/lag_watch.hpp"
+#include "actors/kafka/request_metrics.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/metadata/journal.hpp"
 #include "actors/net/listener.hpp"
@@ -46,6 +47,7 @@ struct actor_surroundings {
   bound_addresses& addresses; ///< gets the one for other nodes
   health& state;
   runtime::metrics_registry& metrics;
+  std::shared_ptr<kafka::request_metrics> kafka_requests;
   choice& chosen; ///< its backend is known when the lanes run
   const storage::options& storage;
   node_disk& disk;

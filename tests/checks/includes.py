@@ -65,7 +65,7 @@ FOREIGN = {
     "liburing.h": ["runtime/uring.cpp"],
     "numa*.h": ["runtime/numa.cpp"],
     "openssl/*": ["runtime/tls.cpp", "runtime/secret.cpp", "runtime/scram.cpp"],
-    "prometheus/*": ["runtime/metrics.cpp"],
+    "prometheus/*": ["runtime/metrics.cpp", "actors/kafka/request_metrics.cpp"],
     "lz4*.h": ["wire/compress.cpp", "wire/kafka/expander.cpp"],
     "zstd*.h": ["wire/compress.cpp", "wire/kafka/expander.cpp"],
     "isa-l*": ["wire/checksum.cpp", "wire/kafka/expander.cpp"],

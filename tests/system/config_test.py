@@ -402,7 +402,7 @@ class MetricsText(harness.SharedBroker):
     def test_a_scrape_does_not_grow_with_topics(self):
         topics = [self.topic() for _ in range(10)]
         self.client.ingest(b"x" * 100, topics[0])
-        self.assertLess(len(self.broker.metrics().samples), 300)
+        self.assertLess(len(self.broker.metrics().samples), 400)
         # Who wants to know of topics asks for that.
         partitions = self.broker.metrics("/metrics/partitions")
         named = {labels["topic"] for _, labels, _ in partitions.samples}

@@ -287,7 +287,7 @@ struct fetch_response {
 };
 
 struct list_offsets_request {
-  static constexpr api_range api{2, 1, 6, 6};
+  static constexpr api_range api{2, 1, 7, 6};
   struct list_offsets_topic {
     struct list_offsets_partition {
       std::int32_t partition_index{};
@@ -322,7 +322,7 @@ struct list_offsets_request {
 };
 
 struct list_offsets_response {
-  static constexpr api_range api{2, 1, 6, 6};
+  static constexpr api_range api{2, 1, 7, 6};
   struct list_offsets_topic_response {
     struct list_offsets_partition_response {
       std::int32_t partition_index{};
@@ -1004,26 +1004,32 @@ struct describe_groups_response {
 };
 
 struct list_groups_request {
-  static constexpr api_range api{16, 0, 4, 3};
+  static constexpr api_range api{16, 0, 5, 3};
   std::vector<std::string_view> states_filter{};
+  std::vector<std::string_view> types_filter{};
   static void layout(auto& self, auto& io) {
     if (io.version >= 4)
       io(self.states_filter);
+    if (io.version >= 5)
+      io(self.types_filter);
     io.end();
   }
 };
 
 struct list_groups_response {
-  static constexpr api_range api{16, 0, 4, 3};
+  static constexpr api_range api{16, 0, 5, 3};
   struct listed_group {
     std::string_view group_id{};
     std::string_view protocol_type{};
     std::string_view group_state{};
+    std::string_view group_type{};
     static void layout(auto& self, auto& io) {
       io(self.group_id);
       io(self.protocol_type);
       if (io.version >= 4)
         io(self.group_state);
+      if (io.version >= 5)
+        io(self.group_type);
       io.end();
     }
   };

@@ -1,0 +1,172 @@
+#include "actors/kafka/request_table.hpp"
+
+#include <algorithm>
+#include <array>
+#include <tuple>
+#include <type_traits>
+
+#include "actors/kafka/handlers.hpp"
+#include "actors/kafka/request_metrics.hpp"
+#include "actors/kafka/response_errors.hpp"
+
+namespace lance::actors::kafka {
+
+using namespace wire::kafka;
+
+namespace {
+
+template <class Response>
+void count_errors(request_context& node, const request_head& head, const Response& response) {
+  error_finder{head.version, [&node](std::int16_t code) { node.count_error(code); }}(response);
+}
+
+template <class Response>
+encoded_response encode_response(request_context& node, const request_head& head,
+                                 const Response& response) {
+  count_errors(node, head, response);
+  return response_frame(head, response);
+}
+
+/// A handler whose answer depends on the request's version takes it as a third argument.
+template <auto Handler, class Request>
+auto call_handler(request_context& node, const Request& request, std::int16_t version) {
+  if constexpr (std::is_invocable_v<decltype(Handler), request_context&, const Request&>)
+    return Handler(node, request);
+  else
+    return Handler(node, request, version);
+}
+
+template <class Request, auto Handler>
+task<encoded_response> decode_and_handle(request_context& node, const request_head& head,
+                                         byte_view body) {
+  const auto request = read_message<Request>(head, body);
+  if (!request)
+    co_return std::nullopt;
+  const auto response = co_await call_handler<Handler>(node, *request, head.version);
+  co_return encode_response(node, head, response);
+}
+
+task<encoded_response> decode_metadata(request_context& node, const request_head& head,
+                                       byte_view body) {
+  auto request = read_message<metadata_request>(head, body);
+  if (!request)
+    co_return std::nullopt;
+  if (head.version == 0 && request->topics && request->topics->empty())
+    request->topics.reset(); // Version 0 has no other way to ask for all topics.
+  if (!node.upgraded())
+    request->allow_auto_topic_creation = false;
+  const auto response = co_await call_handler<handle_metadata>(node, *request, head.version);
+  co_return encode_response(node, head, response);
+}
+
+// ApiVersions is answered in versions that are not served, too: the client then asks again.
+task<encoded_response> handle_api_versions(request_context& node, const request_head& head,
+                                           byte_view /*body*/) {
+  co_await node.wait_for_formats();
+  if (!head.served)
+    node.count_error(number_of(error_code::unsupported_version));
+  co_return api_versions_frame(head, node.upgraded() ? service::all : service::description);
+}
+
+// The group's coordinator encodes the response, which is decoded here only to count its errors.
+template <class Response>
+task<encoded_response> handle_at_coordinator(request_context& node, const request_head& head,
+                                             byte_view body) {
+  auto frame = co_await pass_to_group(node, head, body);
+  const std::size_t tags_bytes = head.version >= Response::api.flexible ? 1 : 0;
+  const auto message =
+      byte_view{frame}.subspan(length_bytes + sizeof head.correlation + tags_bytes);
+  if (const auto response = read_message<Response>(head, message))
+    count_errors(node, head, *response);
+  co_return frame;
+}
+
+template <class Request, auto Handler>
+constexpr request_row handler_row(std::string_view name) {
+  return {name, Request::api, decode_and_handle<Request, Handler>};
+}
+
+template <class Response>
+constexpr request_row coordinator_row(std::string_view name) {
+  return {name, Response::api, handle_at_coordinator<Response>};
+}
+
+// The versions of each row come from wire/kafka/offer.txt.
+constexpr std::array request_rows{
+    request_row{"Produce", produce_request::api},
+    request_row{"Fetch", fetch_request::api},
+    handler_row<list_offsets_request, handle_list_offsets>("ListOffsets"),
+    request_row{"Metadata", metadata_request::api, decode_metadata},
+    handler_row<offset_commit_request, handle_offset_commit>("OffsetCommit"),
+    handler_row<offset_fetch_request, handle_offset_fetch>("OffsetFetch"),
+    handler_row<find_coordinator_request, handle_find_coordinator>("FindCoordinator"),
+    coordinator_row<join_group_response>("JoinGroup"),
+    coordinator_row<heartbeat_response>("Heartbeat"),
+    coordinator_row<leave_group_response>("LeaveGroup"),
+    coordinator_row<sync_group_response>("SyncGroup"),
+    handler_row<describe_groups_request, handle_describe_groups>("DescribeGroups"),
+    handler_row<list_groups_request, handle_list_groups>("ListGroups"),
+    handler_row<sasl_handshake_request, handle_sasl_handshake>("SaslHandshake"),
+    request_row{"ApiVersions", api_versions_request::api, handle_api_versions},
+    handler_row<create_topics_request, handle_create_topics>("CreateTopics"),
+    handler_row<delete_topics_request, handle_delete_topics>("DeleteTopics"),
+    handler_row<delete_records_request, handle_delete_records>("DeleteRecords"),
+    handler_row<init_producer_id_request, handle_init_producer_id>("InitProducerId"),
+    handler_row<offset_for_leader_epoch_request, handle_offset_for_leader_epoch>(
+        "OffsetForLeaderEpoch"),
+    handler_row<describe_acls_request, handle_describe_acls>("DescribeAcls"),
+    handler_row<create_acls_request, handle_create_acls>("CreateAcls"),
+    handler_row<delete_acls_request, handle_delete_acls>("DeleteAcls"),
+    handler_row<describe_configs_request, handle_describe_configs>("DescribeConfigs"),
+    handler_row<alter_configs_request, handle_alter_configs>("AlterConfigs"),
+    handler_row<alter_replica_log_dirs_request, handle_alter_replica_log_dirs>(
+        "AlterReplicaLogDirs"),
+    handler_row<describe_log_dirs_request, handle_describe_log_dirs>("DescribeLogDirs"),
+    handler_row<sasl_authenticate_request, handle_sasl_authenticate>("SaslAuthenticate"),
+    handler_row<create_partitions_request, handle_create_partitions>("CreatePartitions"),
+    handler_row<delete_groups_request, handle_delete_groups>("DeleteGroups"),
+    handler_row<elect_leaders_request, handle_elect_leaders>("ElectLeaders"),
+    handler_row<incremental_alter_configs_request, handle_incremental_alter_configs>(
+        "IncrementalAlterConfigs"),
+    handler_row<alter_partition_reassignments_request, handle_alter_partition_reassignments>(
+        "AlterPartitionReassignments"),
+    handler_row<list_partition_reassignments_request, handle_list_partition_reassignments>(
+        "ListPartitionReassignments"),
+    handler_row<offset_delete_request, handle_offset_delete>("OffsetDelete"),
+    handler_row<describe_client_quotas_request, handle_describe_client_quotas>(
+        "DescribeClientQuotas"),
+    handler_row<alter_client_quotas_request, handle_alter_client_quotas>("AlterClientQuotas"),
+    handler_row<describe_user_scram_credentials_request, handle_describe_user_scram_credentials>(
+        "DescribeUserScramCredentials"),
+    handler_row<alter_user_scram_credentials_request, handle_alter_user_scram_credentials>(
+        "AlterUserScramCredentials"),
+    handler_row<describe_quorum_request, handle_describe_quorum>("DescribeQuorum"),
+    handler_row<describe_cluster_request, handle_describe_cluster>("DescribeCluster"),
+    handler_row<consumer_group_heartbeat_request, handle_consumer_group_heartbeat>(
+        "ConsumerGroupHeartbeat"),
+    handler_row<consumer_group_describe_request, handle_consumer_group_describe>(
+        "ConsumerGroupDescribe"),
+    handler_row<list_config_resources_request, handle_list_config_resources>("ListConfigResources"),
+    handler_row<describe_topic_partitions_request, handle_describe_topic_partitions>(
+        "DescribeTopicPartitions"),
+};
+
+constexpr auto key_of_row = [](const request_row& row) { return row.api.key; };
+static_assert(request_rows.size() == std::tuple_size_v<requests>, "each request needs a row");
+static_assert(std::ranges::adjacent_find(request_rows, std::greater_equal{}, key_of_row) ==
+                  request_rows.end(),
+              "the rows are in the order of their API keys");
+static_assert(static_cast<std::size_t>(request_rows.back().api.key) < lane_request_metrics::keys);
+
+} // namespace
+
+std::span<const request_row> request_table() noexcept {
+  return request_rows;
+}
+
+const request_row* find_request(std::int16_t key) noexcept {
+  const auto* const found = std::ranges::lower_bound(request_rows, key, {}, key_of_row);
+  return found != request_rows.end() && found->api.key == key ? found : nullptr;
+}
+
+} // namespace lance::actors::kafka

@@ -1,0 +1,45 @@
+// Finds the error codes in a response, however deep they are nested, by following its layout.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace lance::actors::kafka {
+
+/// An error finder stands in for a writer, and calls `Found` with each error code other than NONE.
+template <class Found>
+class error_finder {
+ public:
+  error_finder(std::int16_t of_response, Found found) : version(of_response), found_(found) {}
+
+  template <class T>
+  void operator()(const T& value) {
+    if constexpr (requires { T::layout(value, *this); }) {
+      if constexpr (requires { value.error_code; }) {
+        if (value.error_code != 0)
+          found_(value.error_code);
+      }
+      T::layout(value, *this);
+    }
+  }
+  template <class T>
+  void operator()(const std::vector<T>& list) {
+    for (const auto& each : list)
+      (*this)(each);
+  }
+  template <class T>
+  void operator()(const std::optional<T>& value) {
+    if (value)
+      (*this)(*value);
+  }
+  /// Tagged fields hold no error codes.
+  void end(const auto&... /*tagged*/) const noexcept {}
+
+  std::int16_t version;
+
+ private:
+  Found found_;
+};
+
+} // namespace lance::actors::kafka
