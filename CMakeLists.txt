@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(lance VERSION 0.3.0 LANGUAGES C CXX)
+project(lance VERSION 0.4.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -52,6 +52,7 @@ if(LANCE_SERVER)
   find_package(tomlplusplus REQUIRED)
   pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing>=2.3)
   pkg_check_modules(NUMA REQUIRED IMPORTED_TARGET numa)
+  pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 
   # Only tests and benchmarks need these: without them the programs are built all the same.
   find_package(Catch2 QUIET) # version 2 or 3

@@ -3,20 +3,19 @@
 // program that may open or receive them reads them too. So an upgrade can be undone until the
 // operator finishes it (`lnc cluster upgrade --finish`).
 //
-//   level  released build  what it adds (both builds called themselves 0.1.0)
-//       1  b5a2e1e
-//       2  ab4d1c9         positions of consumer groups as record numbers; the `producers` file
-//       with
-//                          the last batches of each producer; tees whose addresses are judged;
+//   level  released build  what it adds
+//       1  b5a2e1e (0.1.0)
+//       2  ab4d1c9 (0.1.0) positions of consumer groups as record numbers; the `producers` file
+//                          with the last batches of each producer; tees whose addresses are judged;
 //                          append times that go back with the clock; heartbeats of idle Raft
 //                          groups, which nodes send to those that read this level; how leaders
 //                          acknowledge, in their reports; topics whose logs do not begin at 0;
 //                          nodes that were removed, in snapshots
-//       3                  record batches of Kafka's producers with the times of their records;
-//       dots
-//                          in names of topics; groups of Kafka's classic protocol; keys of tokens
-//                          for SCRAM; quotas; the rights create and describe; deleted offsets;
-//                          control batches that delete records; users with passwords
+//       3  7cc3a4d (0.3.0) record batches of Kafka's producers with the times of their records;
+//                          dots in names of topics; groups of Kafka's classic protocol; keys of
+//                          tokens for SCRAM; quotas; the rights create and describe; deleted
+//                          offsets; control batches that delete records; users with passwords
+//       4  (0.4.0)         data directories with a uuid of version 10
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -26,18 +25,25 @@
 namespace lance::runtime {
 
 inline constexpr std::uint32_t oldest_formats = 1;
-inline constexpr std::uint32_t newest_formats = 3;
+inline constexpr std::uint32_t newest_formats = 4;
 inline constexpr std::uint32_t idle_groups_level = 2;
 inline constexpr std::uint32_t acknowledging_level = 2; ///< reports say how leaders acknowledge
 inline constexpr std::uint32_t kafka_level =
     3; ///< Kafka's clients, settings of topics, dots in their names
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
-/// ab4d1c9 wrote 8.
-inline constexpr unsigned directory_uuid_version = 9;
+/// ab4d1c9 wrote 8, 7cc3a4d wrote 9.
+inline constexpr unsigned directory_uuid_version = 10;
 /// The newest level that this build knew. No older one has run a cluster that only such directories
 /// founded, so the cluster begins with that level.
 [[nodiscard]] constexpr std::uint32_t level_of_directory(unsigned uuid_version) noexcept {
-  return uuid_version >= directory_uuid_version ? newest_formats : uuid_version == 8 ? 2 : 1;
+  switch (uuid_version) {
+  case 8:
+    return 2;
+  case 9:
+    return 3;
+  default:
+    return uuid_version >= directory_uuid_version ? newest_formats : oldest_formats;
+  }
 }
 
 } // namespace lance::runtime
