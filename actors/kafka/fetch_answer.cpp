@@ -74,6 +74,7 @@ void fetch_answer::add_shard(const fetch_session& list,
     to.log_start = record_as_offset(part.records.begin);
     to.next = part.next;
     to.end = part.end;
+    to.scarce = reply.scarce;
     if (part.bytes == 0)
       continue;
     to.batches = part.batch_count;
@@ -234,7 +235,7 @@ fetch_answer::more_of(const fetch_session::partition& to, const source& from,
   const auto there = from.end.value - std::min(from.next, from.end).value;
   const auto wanted = to.max_bytes - std::min<std::uint64_t>(to.max_bytes, taken);
   const auto bytes = std::min({there, wanted, left_});
-  if (from.batches == 0 || bytes < onward_bytes_min)
+  if (from.batches == 0 || from.scarce || bytes < onward_bytes_min)
     return std::nullopt;
   return onward_records{*to.log, from.next, bytes};
 }
@@ -269,6 +270,26 @@ void fetch_answer::cut_sections() {
       sections_.emplace_back();
     }
   }
+}
+
+std::size_t fetch_answer::bytes_from(std::size_t first) const noexcept {
+  std::size_t bytes = 0;
+  for (const auto& each : std::span{sections_}.subspan(first))
+    for (const auto piece : each.pieces)
+      bytes += piece.size();
+  return bytes;
+}
+
+void fetch_answer::return_buffers(std::size_t first) {
+  std::vector<std::byte> copy;
+  copy.reserve(bytes_from(first));
+  for (auto& each : std::span{sections_}.subspan(first))
+    for (auto& piece : each.pieces) {
+      copy.insert(copy.end(), piece.begin(), piece.end());
+      piece = byte_view{copy}.last(piece.size());
+    }
+  copied_ = std::move(copy);
+  replies_.clear();
 }
 
 bool fetch_answer::lends() const noexcept {

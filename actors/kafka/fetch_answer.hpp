@@ -46,6 +46,11 @@ class fetch_answer {
   [[nodiscard]] const std::vector<section>& sections() const noexcept { return sections_; }
   /// It lies in buffers that other readers may wait for.
   [[nodiscard]] bool lends() const noexcept;
+  /// The bytes of the pieces from this section on.
+  [[nodiscard]] std::size_t bytes_from(std::size_t first) const noexcept;
+  /// Copies the pieces from this section on into memory of its own, and returns all reply buffers.
+  /// The earlier sections must have been sent.
+  void return_buffers(std::size_t first);
   struct taken_bytes {
     log_id log;
     std::uint64_t bytes = 0;
@@ -68,8 +73,9 @@ class fetch_answer {
     wire::kafka::error_code error{};
     std::int64_t high_watermark = -1;
     std::int64_t log_start = -1;
-    byte_offset next{}; ///< of a log that lies here: what was not read begins here ...
-    byte_offset end{};  ///< ... and ends here
+    byte_offset next{};  ///< of a log that lies here: what was not read begins here ...
+    byte_offset end{};   ///< ... and ends here
+    bool scarce = false; ///< its shard has too few buffers to promise further records
     std::uint32_t batches = 0;
     term in_term{};             ///< of all of them
     std::size_t first_span = 0; ///< where their entries and payloads lie, in spans_
@@ -104,6 +110,7 @@ class fetch_answer {
   std::size_t throttle_at_ = 0; ///< in made_
   std::vector<stretch> parts_;
   std::vector<section> sections_;
+  std::vector<std::byte> copied_; ///< the pieces after return_buffers()
   std::vector<taken_bytes> taken_;
   std::vector<wire::kafka::error_code> errors_;
 };

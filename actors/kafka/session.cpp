@@ -354,36 +354,44 @@ task<> session::send_fetched() {
   for (const auto code : answer->errors())
     count_error(number_of(code));
   auto& body = connection_.body();
-  bool begun = false;
-  for (const auto& section : answer->sections()) {
-    while (begun && !connection_.body_left())
+  for (std::size_t at = 0; at < answer->sections().size(); ++at) {
+    const auto& section = answer->sections()[at];
+    while (at > 0 && !connection_.body_left())
       co_await input_.again();
     body.release();
     for (const auto piece : section.pieces)
       body.add(piece);
     body.hold(answer, answer->lends());
     body.go_on(section.then.has_value());
-    if (!std::exchange(begun, true))
+    if (at == 0)
       connection_.send_body();
     if (section.then)
-      co_await send_records(*section.then);
+      co_await send_records(*answer, at);
   }
 }
 
-task<> session::send_records(fetch_answer::onward_records what) {
+// While the connection holds reply buffers, a read is refused instead of waiting for more. The
+// session then sends what it has, returns all buffers, and reads again.
+task<> session::send_records(fetch_answer& answer, std::size_t section) {
   auto& body = connection_.body();
+  auto what = *answer.sections()[section].then;
   while (what.bytes > 0) {
-    const auto most =
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(what.bytes, fetched_bytes_max));
-    const auto wanted = wire::encode(wire::fetch_batches_request{
-        .log = what.log, .start = what.from, .max_bytes = most, .formats = true});
-    reads_onward_ = true;
-    const auto refused = co_await ask(wire::command::fetch_batches, {wanted.begin(), wanted.end()});
-    reads_onward_ = false;
+    auto read = co_await read_onward(what);
+    if (!read && read.error().code == errc::throttled && body.lends()) {
+      while (!connection_.body_left())
+        co_await input_.again();
+      if (answer.lends() && connection_.keep_answer(answer.bytes_from(section + 1)))
+        answer.return_buffers(section + 1);
+      if (!answer.lends()) {
+        body.release();
+        continue;
+      }
+    }
     auto records = std::make_shared<onward_part>();
-    records->read = std::move(onward_read_);
     std::vector<byte_view> pieces;
-    if (refused && records->read && records->read->batch_count > 0) {
+    if (read && (*read)->batch_count > 0) {
+      body.lend();
+      records->read = std::move(*read);
       what.from = records->read->next;
       records->out.take(*records->read);
       for (const byte_view each : records->out.pieces()) {
@@ -392,7 +400,7 @@ task<> session::send_records(fetch_answer::onward_records what) {
       }
       host_.count_fetched(connection_, what.log, records->out.bytes());
     } else {
-      // Retention, damage or another leader: the client asks again, and hears what it is.
+      // Retention, damage, another leader or too little memory: the client fetches the rest again.
       pieces = filler(std::exchange(what.bytes, 0));
     }
     while (!connection_.body_left())
@@ -401,8 +409,25 @@ task<> session::send_records(fetch_answer::onward_records what) {
     for (const auto piece : pieces)
       if (!piece.empty())
         body.add(piece);
-    body.hold(std::move(records), true);
+    const bool lends = records->read || answer.lends();
+    body.hold(std::move(records), lends);
   }
+}
+
+task<result<runtime::message_ref<read_reply>>>
+session::read_onward(fetch_answer::onward_records what) {
+  if (host_.view().leaders.where(what.log).at == place::node)
+    co_return fail(errc::not_leader); // the buffers here must not wait for another node
+  const auto most =
+      static_cast<std::uint32_t>(std::min<std::uint64_t>(what.bytes, fetched_bytes_max));
+  const auto wanted = wire::encode(wire::fetch_batches_request{
+      .log = what.log, .start = what.from, .max_bytes = most, .formats = true});
+  reads_onward_ = true;
+  const auto reply = co_await ask(wire::command::fetch_batches, {wanted.begin(), wanted.end()});
+  reads_onward_ = false;
+  if (!onward_read_)
+    co_return fail(reply ? errc::not_leader : reply.error().code);
+  co_return std::move(onward_read_);
 }
 
 // Nothing can be read: an answer at once would be asked for again at once.
@@ -414,11 +439,11 @@ task<> session::wait_for_partitions(std::uint32_t wait_ms) {
   while (!closes && connection_.now_ns() < until && !input_.more())
     co_await input_.event();
   waits_for_time_ = false;
-  fetched_ = std::make_shared<const fetch_answer>(head_, fetch_session_);
+  fetched_ = std::make_shared<fetch_answer>(head_, fetch_session_);
 }
 
 void session::refuse_fetch(error_code why) {
-  fetched_ = std::make_shared<const fetch_answer>(head_, fetch_session_, why);
+  fetched_ = std::make_shared<fetch_answer>(head_, fetch_session_, why);
   fetch_session_.forget_node();
   connection_.activate();
 }

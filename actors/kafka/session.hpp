@@ -118,7 +118,10 @@ class session final : public client_protocol, private request_context {
   task<> fetch();
   task<> wait_for_partitions(std::uint32_t wait_ms);
   task<> send_fetched();
-  task<> send_records(fetch_answer::onward_records what);
+  /// Sends the records that were promised behind this section of the answer.
+  task<> send_records(fetch_answer& answer, std::size_t section);
+  /// Errors: throttled (no reply buffers, or retention was faster), and those of any read.
+  task<result<runtime::message_ref<read_reply>>> read_onward(fetch_answer::onward_records what);
   void refuse_fetch(error_code why);
 
   // authentication.cpp
@@ -164,7 +167,7 @@ class session final : public client_protocol, private request_context {
   bool fetching_ = false;
   bool waits_for_time_ = false;
   std::optional<command_answer> answer_;
-  std::shared_ptr<const fetch_answer> fetched_;
+  std::shared_ptr<fetch_answer> fetched_;
   std::uint64_t fetched_bytes_max_ = 0;          ///< as the client says
   runtime::message_ref<read_reply> onward_read_; ///< of records that follow others
   bool reads_onward_ = false;

@@ -78,6 +78,7 @@ struct read_logs {
   std::uint16_t front_bytes = 0; ///< left free in front of what is read of each log
   bool whole_first = false;      ///< the first batch of all is read even above the limits
   bool formats = false;          ///< as in read_request
+  bool waits_for_buffers = true; ///< as in read_request
   std::vector<log> logs;
 };
 
@@ -92,6 +93,9 @@ struct end_watch {
 struct end_read {
   log_id log;
   reply_address from;
+  /// The client has hung up, so the read does not wait for reply buffers either. This also applies
+  /// to a fetch of several logs.
+  bool gives_up = false;
 };
 
 /// All that a collector says to a storage actor.

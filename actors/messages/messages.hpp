@@ -236,6 +236,9 @@ struct read_request {
   bool formats = false;    ///< batch entries say which payloads are record batches
   bool by_record = false;  ///< `start` is the number of a record
   bool deletes = false;    ///< what lies before the record that is looked up
+  /// False if the client holds reply buffers or has hung up: where the read would have to wait for
+  /// buffers, it is refused as throttled.
+  bool waits_for_buffers = true;
   /// The storage actor's, where `start` is one: the number. `start` says where it lies from then
   /// on.
   std::optional<record_number> record{};
@@ -298,6 +301,7 @@ struct read_reply {
   std::uint64_t time_ns = 0;
   std::uint32_t batch_count = 0;
   bool catching_up = false; ///< asked for what lies beyond the end
+  bool scarce = false;      ///< the shard has few free reply buffers
   /// Refused as corrupt: the damaged batch is [damaged, damaged_end); equal when none is known.
   byte_offset damaged;
   byte_offset damaged_end;
@@ -319,7 +323,7 @@ struct read_reply {
     sums.clear();
     parts.clear();
     batch_count = 0;
-    catching_up = false;
+    catching_up = scarce = false;
     done = true;
   }
 };

@@ -149,7 +149,7 @@ void connection::replied(std::size_t count) {
 bool connection::keep_answer(std::size_t bytes) {
   if (!host_.keep_answer(bytes))
     return false;
-  body_kept_ = bytes;
+  body_kept_ += bytes;
   return true;
 }
 
@@ -261,6 +261,13 @@ void connection::stream_closed() {
   host_.ended(*this);
 }
 
+// True if the connection keeps memory that others wait for, until its client takes a reply.
+bool connection::holds_up_others(scarcity wanted) const noexcept {
+  return (wanted.answers && body_kept_ > 0) || (wanted.replies && body_.lends()) ||
+         (wanted.send && out_) || (wanted.receive && receive_buffers() > 0) ||
+         (wanted.assembly && holds_request_);
+}
+
 bool connection::sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarcity wanted) {
   if (!open())
     return false;
@@ -274,8 +281,7 @@ bool connection::sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarci
     protocol_->tick();
     torn = protocol_->torn_request();
   }
-  const bool others_wait =
-      sending_body_ && ((wanted.answers && body_kept_ > 0) || (wanted.replies && body_.lends()));
+  const bool others_wait = holds_up_others(wanted);
   const bool stuck_out =
       sending_ && now_ns - send_began_ns_ > (others_wait ? contended_reader_ns : stalled_peer_ns);
   const auto patience = wanted.assembly && torn == client_protocol::torn::holds_buffers

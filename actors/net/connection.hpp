@@ -68,6 +68,7 @@ struct client_notes {
   std::uint64_t held_until_ns = 0;    ///< over quota; 0: it is not
   bool over_quota_noted = false;      ///< for the request in hand
   std::uint64_t fetch = 0;            ///< the last one of many partitions; 0: none
+  std::uint64_t older_fetch = 0;      ///< the last Fetch, FetchBatches or OffsetLookup; 0: none
   std::vector<log_id> fetched_topics; ///< a partition of each topic in it
   std::uint64_t leaders_seen = 0;     ///< when they were judged
   std::uint64_t begun_ns = 0;
@@ -105,12 +106,18 @@ class connection final : public runtime::stream {
     bool assembly = false; ///< the buffers that a torn request holds
     bool replies = false;  ///< the buffers that a reply lies in
     bool answers = false;  ///< the room for answers of other nodes
+    bool send = false;     ///< the buffers that short replies are gathered in
+    bool receive = false;  ///< the buffers that unread requests lie in
   };
   /// Ends a connection that holds the server up. True if it did.
   bool sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarcity wanted);
 
   [[nodiscard]] bool open() const noexcept { return handle_ != nullptr && !closing_; }
   [[nodiscard]] bool free() const noexcept { return handle_ == nullptr; }
+  /// The client has closed its side of the connection.
+  [[nodiscard]] bool peer_done() const noexcept { return peer_done_; }
+  /// The receive buffers that its unread requests keep from other connections.
+  [[nodiscard]] std::size_t receive_buffers() const noexcept { return inputs_.pooled(); }
   [[nodiscard]] std::uint32_t number() const noexcept { return number_; }
   [[nodiscard]] std::uint32_t generation() const noexcept { return generation_; }
   [[nodiscard]] reply_address address(std::uint64_t ticket) const noexcept {
@@ -172,6 +179,7 @@ class connection final : public runtime::stream {
   void send_piece();
   void drop_body();
   void finish_if_done();
+  [[nodiscard]] bool holds_up_others(scarcity wanted) const noexcept;
 
   connection_host& host_;
   const std::uint16_t network_;

@@ -33,6 +33,9 @@ class long_reply {
     lends_ = lends;
   }
 
+  /// The protocol holds buffers for the pieces that follow, and others may wait for them.
+  void lend() noexcept { lends_ = true; }
+
   /// More pieces follow these: the reply is not over when they have left.
   void go_on(bool further) noexcept { further_ = further; }
   [[nodiscard]] bool goes_on() const noexcept { return further_; }

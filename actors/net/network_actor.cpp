@@ -317,6 +317,7 @@ void network_actor::ended(connection& which) {
   std::erase(hungry_, &which);
   std::erase(over_quota_, &which);
   fetches_.drop(std::exchange(which.client.fetch, 0));
+  fetches_.drop(std::exchange(which.client.older_fetch, 0));
   uncount_connection(which);
   if (options_.tls != nullptr) {
     auto& secure = *secure_[which.number()];
@@ -335,9 +336,7 @@ void network_actor::ended(connection& which) {
 void network_actor::expired(std::uint64_t now_ns) {
   now_ns_ = now_ns;
   listen();
-  const connection::scarcity wanted{.assembly = assembly_waiters_ > 0,
-                                    .replies = now_ns < replies_wanted_until_ns_,
-                                    .answers = now_ns < answers_wanted_until_ns_};
+  const auto wanted = scarce_pools();
   for (auto& each : secure_)
     if ((each->shaking_hands() && now_ns - each->began_ns() > handshake_limit_ns) ||
         (each->parting() && now_ns - each->began_ns() > farewell_ns))
@@ -647,7 +646,9 @@ void network_actor::read_for(connection& from, wire::command code, byte_view pay
   if (wanted.log.value > client_log_max)
     return from.refuse(errc::topic_not_found,
                        refusal_sentence(errc::topic_not_found, wanted.log.value));
-  fetches_.start(fetches_.open(from.body_address(), wanted, routes_.storage.size()), now_ns_);
+  wanted.waits_for_buffers = !from.body().lends();
+  from.client.older_fetch = fetches_.open(from.body_address(), wanted, routes_.storage.size());
+  fetches_.start(from.client.older_fetch, now_ns_);
 }
 
 // -- what other nodes lead -------------------------------------------------------------------

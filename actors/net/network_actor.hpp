@@ -85,10 +85,7 @@ class network_actor final : public runtime::resident_actor<>,
   // -- connection_host
   std::unique_ptr<client_protocol> begin_protocol(connection& which, std::byte first) override;
   void activate(connection& which) override;
-  void waits_no_longer(connection& which) override {
-    if (which.client.fetch != 0)
-      fetches_.end_wait(which.client.fetch, now_ns_);
-  }
+  void waits_no_longer(connection& which) override;
   runtime::buffer_ref send_buffer() override { return memory_.send->take(); }
   void wants_send_buffer(connection& which) override;
   bool keep_answer(std::size_t bytes) override;
@@ -191,6 +188,8 @@ class network_actor final : public runtime::resident_actor<>,
 
   // network_fetches.cpp
   bool fetch_partitions(connection& from, byte_view payload);
+  /// The pools that connections wait for at this moment.
+  [[nodiscard]] connection::scarcity scarce_pools();
   /// `reads`: records, not only where the partitions begin and end.
   void judge(connection& from, std::vector<asked_partition>& wanted, bool reads);
   [[nodiscard]] bool may_go_on(connection& from);

@@ -169,6 +169,30 @@ std::uint64_t network_actor::least_fetch_wait_ns(connection& from, byte_view pay
   return least;
 }
 
+void network_actor::waits_no_longer(connection& which) {
+  if (which.peer_done()) {
+    fetches_.give_up(which.client.fetch);
+    fetches_.give_up(which.client.older_fetch);
+  }
+  if (which.client.fetch != 0)
+    fetches_.end_wait(which.client.fetch, now_ns_);
+}
+
+// The kernel does not say who waits for a receive buffer. They count as scarce when unread requests
+// lie in half of them.
+connection::scarcity network_actor::scarce_pools() {
+  connection::scarcity wanted{.assembly = assembly_waiters_ > 0,
+                              .replies = now_ns_ < replies_wanted_until_ns_,
+                              .answers = now_ns_ < answers_wanted_until_ns_};
+  std::size_t unread = 0;
+  for (const auto& each : connections_) {
+    unread += each->receive_buffers();
+    wanted.send = wanted.send || each->client.waits_for_send;
+  }
+  wanted.receive = unread > home_lane().receive_pool().count() / 2;
+  return wanted;
+}
+
 void network_actor::fetched(const reply_address& client, fetched_partitions what) {
   auto* to = find(client);
   if (to == nullptr)

@@ -77,7 +77,7 @@ std::uint64_t partition_fetches::open(const reply_address& client, const read_re
   made.client = client;
   made.log = what.log;
   made.shard = what.log.value % shards;
-  made.has_read = false;
+  made.has_read = made.gave_up = false;
   made.older = what;
   return next_++;
 }
@@ -123,13 +123,14 @@ void partition_fetches::read_alone(std::uint64_t fetch, open_fetch& one) {
   auto what = one.older ? *one.older : request_for(one);
   what.from = {.network = network_, .ticket = fetch};
   what.received_ns = one.since_ns;
+  what.waits_for_buffers = what.waits_for_buffers && !one.gave_up;
   one.has_read = false;
   host_.tell(one.shard, what);
 }
 
 void partition_fetches::end_alone(std::uint64_t fetch, const open_fetch& one) {
   if (!one.has_read)
-    host_.tell(one.shard, end_read{one.log, {.network = network_, .ticket = fetch}});
+    host_.tell(one.shard, end_read{one.log, {.network = network_, .ticket = fetch}, one.gave_up});
 }
 
 std::span<const asked_partition> partition_fetches::asked(std::uint64_t fetch) noexcept {
@@ -201,6 +202,7 @@ void partition_fetches::carry_out(std::uint64_t fetch, open_fetch& one,
     wanted.to = {network_, fetch};
     wanted.front_bytes = front_bytes_;
     wanted.formats = one.limits_asked.formats;
+    wanted.waits_for_buffers = !one.gave_up;
     one.core->wanted_of(step.from, wanted);
     return host_.tell(source.shard, std::move(wanted));
   }
@@ -386,11 +388,23 @@ void partition_fetches::end_wait(std::uint64_t fetch, std::uint64_t now_ns) {
   advance(fetch, now_ns);
 }
 
+void partition_fetches::give_up(std::uint64_t fetch) {
+  auto* one = find(fetch);
+  if (one == nullptr || std::exchange(one->gave_up, true))
+    return;
+  if (!one->core)
+    return end_alone(fetch, *one);
+  for (const auto& each : one->core->sources())
+    if (!each.node)
+      host_.tell(each.shard, end_read{one->log, {.network = network_, .ticket = fetch}, true});
+}
+
 void partition_fetches::drop(std::uint64_t fetch) {
-  const auto* one = find(fetch);
+  auto* one = find(fetch);
   if (one == nullptr)
     return;
   if (!one->core) {
+    one->gave_up = true;
     end_alone(fetch, *one);
     return close(fetch);
   }

@@ -94,6 +94,8 @@ class partition_fetches {
 
   /// Its client has asked for something else: it gets what there is.
   void end_wait(std::uint64_t fetch, std::uint64_t now_ns);
+  /// Its client has closed its side of the connection: no read of it waits for reply buffers.
+  void give_up(std::uint64_t fetch);
   /// Its client has gone.
   void drop(std::uint64_t fetch);
 
@@ -115,6 +117,7 @@ class partition_fetches {
     log_id log;                          ///< of that
     std::size_t shard = 0;
     bool has_read = false; ///< it, and may do so again
+    bool gave_up = false;  ///< its client has hung up
     std::optional<read_request> older;
     fetched_partitions came;
     std::uint64_t since_ns = 0;

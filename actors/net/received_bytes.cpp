@@ -14,6 +14,13 @@ std::size_t received_bytes::bytes() const noexcept {
   return bytes;
 }
 
+std::size_t received_bytes::pooled() const noexcept {
+  std::size_t count = 0;
+  for (auto i = first_; i < inputs_.size(); ++i)
+    count += inputs_[i].buffer ? 1 : 0;
+  return count;
+}
+
 void received_bytes::pop() {
   inputs_[first_].buffer.reset();
   if (++first_ == inputs_.size() || first_ > inputs_waiting_max) {
@@ -23,10 +30,7 @@ void received_bytes::pop() {
 }
 
 void received_bytes::keep_apart() {
-  bool pooled = false;
-  for (auto i = first_; i < inputs_.size(); ++i)
-    pooled = pooled || inputs_[i].buffer;
-  if (!pooled || bytes() > small_frame_bytes)
+  if (pooled() == 0 || bytes() > small_frame_bytes)
     return;
   kept_.resize(small_frame_bytes); // once per connection
   std::uint32_t size = 0;

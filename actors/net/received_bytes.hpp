@@ -21,6 +21,8 @@ class received_bytes {
   /// There is no buffer; one may be there without unread bytes.
   [[nodiscard]] bool empty() const noexcept { return first_ == inputs_.size(); }
   [[nodiscard]] std::size_t buffers() const noexcept { return inputs_.size() - first_; }
+  /// How many of the buffers belong to the lane's pool.
+  [[nodiscard]] std::size_t pooled() const noexcept;
   [[nodiscard]] std::size_t bytes() const noexcept;
 
   /// The unread bytes of the first buffer, which there is.

@@ -15,9 +15,8 @@ namespace {
 constexpr std::uint32_t blocks_in_flight = 128;
 
 result<std::unique_ptr<node_memory::shard>> make_shard_memory(const runtime::memory_plan& memory,
-                                                              std::uint32_t connections,
                                                               int numa_node, bool alone) {
-  auto made = std::make_unique<node_memory::shard>(connections);
+  auto made = std::make_unique<node_memory::shard>();
   struct wanted_pool {
     std::unique_ptr<runtime::buffer_pool>& into;
     std::uint32_t count;
@@ -60,7 +59,6 @@ result<> node_memory::reserve(const config::config& values, const choice& chosen
     return tl::unexpected{why};
   };
   const auto& plan = chosen.plan;
-  const auto connections = connections_per_lane(values, plan);
   // A torn frame of the largest size, beside others.
   const auto assembly =
       static_cast<std::uint32_t>(values.network.max_frame_bytes / (64 * KiB) + 64);
@@ -71,10 +69,8 @@ result<> node_memory::reserve(const config::config& values, const choice& chosen
       return failed(made.error(), "no memory for receive buffers");
     networks.push_back(std::move(*made));
   }
-  const auto all =
-      connections * static_cast<std::uint32_t>(plan.network_lanes.size()) + inner_connections_max;
   for (const auto& each : plan.shards) {
-    auto made = make_shard_memory(plan.memory, all, plan.lanes[each.io_lane].node, alone);
+    auto made = make_shard_memory(plan.memory, plan.lanes[each.io_lane].node, alone);
     if (!made)
       return failed(made.error(), "no memory for append buffers");
     shards.push_back(std::move(*made));

@@ -27,7 +27,6 @@ namespace lance::actors {
 class node_memory {
  public:
   struct shard {
-    explicit shard(std::uint32_t connections) : storage(connections) {}
     ingestion_memory ingestion;
     storage_memory storage;
   };

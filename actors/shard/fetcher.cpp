@@ -50,7 +50,8 @@ bool fetcher::should_wait(const read_request& request, const storage::log& log,
 }
 
 bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>& reply,
-                    storage::log& log, const visible_part& visible, std::uint32_t buffers) {
+                    storage::log& log, const visible_part& visible, std::uint32_t buffers,
+                    buffer_claim claim) {
   LANCE_CHECK(!request_);
   log_ = &log;
   visible_ = visible;
@@ -103,7 +104,7 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
     end(false, errc::too_large); // one batch, larger than all reply buffers together: never fits
     return true;
   }
-  if (!reserve(*planned)) {
+  if (!reserve(*planned, claim)) {
     request_.reset();
     reply = std::move(reply_);
     return false;
@@ -302,7 +303,7 @@ result<fetcher::plan> fetcher::plan_batches() {
   return plan{begin, end, static_cast<std::uint32_t>(entries_.size() * wire::batch_entry_bytes)};
 }
 
-bool fetcher::reserve(const plan& planned) {
+bool fetcher::reserve(const plan& planned, buffer_claim claim) {
   const auto each = replies_.buffer_bytes();
   auto& buffers = reply_->buffers;
   const auto heads = std::uint64_t{request_->front_bytes} + planned.entry_bytes;
@@ -316,7 +317,9 @@ bool fetcher::reserve(const plan& planned) {
     beyond -= std::min<std::uint64_t>(beyond, left);
   }
   const auto wanted = held_ + (beyond + each - 1) / each;
-  if (!replies_.can_take(static_cast<std::uint32_t>(wanted - held_)))
+  const auto more = static_cast<std::uint32_t>(wanted - held_);
+  if (more > 0 && !(claim.takes && replies_.can_take(std::max(
+                                       more, std::min(more + claim.spare, replies_.count())))))
     return false;
   while (buffers.size() < wanted) {
     auto buffer = replies_.take();

@@ -52,6 +52,14 @@ class fetch_owner {
   ~fetch_owner() = default;
 };
 
+/// Which of the free reply buffers a read may take.
+struct buffer_claim {
+  /// False while other reads wait for buffers: the read may only fill what its reply has already.
+  bool takes = true;
+  /// So many buffers must stay free, unless the read needs nearly the whole pool.
+  std::uint32_t spare = 0;
+};
+
 class fetcher final : public storage::read_operation {
  public:
   fetcher(fetch_owner& owner, storage::reader& reader, runtime::buffer_pool& replies)
@@ -74,7 +82,8 @@ class fetcher final : public storage::read_operation {
   /// batch that is larger. What an earlier read has put into the reply stays in front. False: not
   /// enough reply buffers now; nothing was begun.
   bool begin(const read_request& request, runtime::message_ref<read_reply>& reply,
-             storage::log& log, const visible_part& visible, std::uint32_t buffers);
+             storage::log& log, const visible_part& visible, std::uint32_t buffers,
+             buffer_claim claim = {});
 
   [[nodiscard]] runtime::message_ref<read_reply>& reply() noexcept { return reply_; }
   [[nodiscard]] const read_request& request() const noexcept { return *request_; }
@@ -106,7 +115,7 @@ class fetcher final : public storage::read_operation {
   void look_up_term_end();
   result<plan> plan_bytes();
   result<plan> plan_batches();
-  bool reserve(const plan& planned);
+  bool reserve(const plan& planned, buffer_claim claim);
   void fill(const plan& planned);
   void begin_filling();
   void go_on_after_retention();

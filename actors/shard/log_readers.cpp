@@ -17,6 +17,24 @@ using runtime::counter;
 using runtime::gauge;
 using runtime::log_level;
 
+namespace {
+
+/// A fetch of thousands of partitions takes several turns of the lane, of about a millisecond each.
+constexpr std::uint32_t turn_reads_max = 1024;
+
+/// Clients leave so many reply buffers to the readers of `__meta` and `__groups`.
+constexpr std::uint32_t internal_reply_buffers = 2;
+
+bool is_internal_read(const read_request& request) noexcept {
+  return request.from.network == reply_address::internal;
+}
+
+bool comes_from(const read_request& request, const reply_address& from) noexcept {
+  return request.from.network == from.network && request.from.ticket == from.ticket;
+}
+
+} // namespace
+
 log_readers::log_readers(shard_context& shard)
     : shard_(shard),
       reader_(std::make_unique<storage::reader>(*shard.memory.reads, shard.options.storage)),
@@ -38,22 +56,33 @@ void log_readers::abandon_reads(bool others) {
 // -- requests --------------------------------------------------------------------------------
 
 void log_readers::serve_waiting() {
-  begin_reading();
   pace_.begin_turn();
-  starved_ = false;
-  while (!reads_.empty()) {
-    if (pace_.turn_is_full()) {
-      shard_.turn_again();
-      return;
-    }
-    starved_ = !serve(reads_.front());
-    if (starved_)
-      return;
-    reads_.pop();
+  turn_reads_ = 0;
+  while (!starved_.empty() && may_serve() && serve(starved_.front().request, true))
+    starved_.pop_front();
+  while (!reads_.empty() && may_serve()) {
+    auto request = reads_.pop();
+    if (serve(request, starved_.empty()))
+      continue;
+    shard_.metrics.add(counter::consumer_throttled);
+    if (is_internal_read(request))
+      starved_.push_front({request, shard_.now_ns()});
+    else
+      starved_.push_back({request, shard_.now_ns()});
   }
 }
 
-bool log_readers::serve(read_request& request) {
+// A fetcher that ends gives the actor another turn.
+bool log_readers::may_serve() {
+  if (idle_fetchers_.empty())
+    return false;
+  if (!pace_.turn_is_full() && turn_reads_++ < turn_reads_max)
+    return true;
+  shard_.turn_again();
+  return false;
+}
+
+bool log_readers::serve(read_request& request, bool is_next) {
   auto* const fetch =
       request.part ? watches_.find({request.from.network, request.from.ticket}) : nullptr;
   if (request.part && fetch == nullptr)
@@ -103,11 +132,7 @@ bool log_readers::serve(read_request& request) {
     shard_.due(*log, request.turn_ns);
     return true;
   }
-  if (idle_fetchers_.empty())
-    return false;
   auto reply = fetch != nullptr ? std::move(fetch->now.reply) : shard_.memory.reply_messages.take();
-  if (!reply)
-    return false;
   const auto& leads = log->replica.leads();
   reply->records.in_term = leads ? leads->in_term : term{};
   if (request.lookup == wire::lookup_kind::term_end) {
@@ -118,17 +143,27 @@ bool log_readers::serve(read_request& request) {
   auto& by = *idle_fetchers_.back();
   idle_fetchers_.pop_back();
   ++log->reads;
-  if (by.begin(request, reply, *log->files, seen, buffers_for(request, *reply)))
+  const auto claim =
+      is_internal_read(request) ? buffer_claim{} : buffer_claim{is_next, internal_reply_buffers};
+  if (by.begin(request, reply, *log->files, seen, buffers_for(request, *reply), claim))
     return true;
   --log->reads;
   idle_fetchers_.push_back(&by);
-  shard_.metrics.add(counter::consumer_throttled);
+  if (fetch != nullptr)
+    fetch->now.reply = std::move(reply);
+  return lacks_buffers(request, fetch);
+}
+
+// A client that holds buffers gets what has been read so far: two that waited for each other's
+// buffers would do so for ever. Without `whole_first`, another shard has read for the fetch.
+bool log_readers::lacks_buffers(const read_request& request, log_watches::watch* fetch) {
   if (fetch == nullptr)
+    return !request.waits_for_buffers && refuse(request, errc::throttled);
+  const auto& now = fetch->now;
+  if (now.wanted.waits_for_buffers && now.wanted.whole_first && now.reply->buffers.empty())
     return false;
-  // Who has some already waits for no more: those who wait for each other's would do so for ever.
-  fetch->now.reply = std::move(reply);
-  const bool holds = !fetch->now.reply->buffers.empty() || !fetch->now.wanted.whole_first;
-  return holds && part_is(request, read_part::outcome::nothing);
+  send_parts(*fetch);
+  return true;
 }
 
 // A fetch of many logs waits once. What it reads of the others delays the turns after it.
@@ -195,12 +230,15 @@ std::uint32_t log_readers::buffers_for(const read_request& request,
   return request.by_record && share >= each_log ? std::max(share, held + each_log) : share;
 }
 
+bool log_readers::buffers_are_scarce() const noexcept {
+  const auto& pool = *shard_.memory.replies;
+  return !starved_.empty() || pool.lent() > pool.count() - pool.count() / 4;
+}
+
 bool log_readers::refuse(const read_request& request, errc why) {
   if (request.part)
     return part_is(request, read_part::outcome::refused, why);
   auto reply = shard_.memory.reply_messages.take();
-  if (!reply)
-    return false; // all are on their way to readers: its return calls the actor again
   reply->to = request.from;
   reply->log = request.log;
   reply->kind = request.kind;
@@ -278,10 +316,13 @@ void log_readers::wake(shard_log& log, bool all) {
 
 // Its client has said more, or has gone.
 void log_readers::end(const end_read& what) {
+  if (what.gives_up)
+    give_up(what.from);
   const auto ended = [&](read_request& each) {
-    if (!each.part && each.from.network == what.from.network &&
-        each.from.ticket == what.from.ticket)
-      each.max_wait_ms = 0;
+    if (each.part || !comes_from(each, what.from))
+      return;
+    each.max_wait_ms = 0;
+    each.waits_for_buffers = each.waits_for_buffers && !what.gives_up;
   };
   for (std::size_t i = 0; i < reads_.size(); ++i)
     ended(reads_[i]);
@@ -289,6 +330,18 @@ void log_readers::end(const end_read& what) {
     std::ranges::for_each(log->waiting, ended);
     wake(*log, false);
   }
+}
+
+// Takes the client's read out of the queue for buffers. Its next look answers it.
+void log_readers::give_up(const reply_address& from) {
+  if (auto* fetch = watches_.find({from.network, from.ticket}))
+    fetch->now.wanted.waits_for_buffers = false;
+  const auto found = std::ranges::find_if(
+      starved_, [&](const starved_read& each) { return comes_from(each.request, from); });
+  if (found == starved_.end())
+    return;
+  reads_.push(found->request);
+  starved_.erase(found);
 }
 
 void log_readers::stop_waiting() {
@@ -299,6 +352,7 @@ void log_readers::stop_waiting() {
 
 void log_readers::send_replies() {
   for (auto& each : finished_) {
+    each->scarce = buffers_are_scarce();
     const auto network = each->to.network;
     const auto& to = network == reply_address::internal ? shard_.user_of(each->log)
                                                         : shard_.routes.networks[network];
@@ -333,13 +387,14 @@ void log_readers::tick(std::uint64_t now_ns) {
   show_disk_work();
 }
 
-void log_readers::ask_for_buffers() {
-  if (reads_.empty())
+void log_readers::ask_for_buffers(std::uint64_t now_ns) {
+  if (!reads_.empty() || !starved_.empty())
+    shard_.turn_again();
+  if (starved_.empty() || now_ns < next_ask_ns_)
     return;
-  shard_.turn_again();
-  if (starved_ && idle_fetchers_.size() == fetchers_.size())
-    for (const auto& network : shard_.routes.networks)
-      shard_.send(network, readers_wait{});
+  next_ask_ns_ = now_ns + readers_wait_ns / 4;
+  for (const auto& network : shard_.routes.networks)
+    shard_.send(network, readers_wait{});
 }
 
 void log_readers::show_disk_work() {

@@ -1,6 +1,10 @@
 // Serves the readers of a shard's logs: decides whether a request can be answered now, reads for
 // it, or keeps it until the log has more.
 //
+// A read that finds too few reply buffers waits in a queue of its own, and all other reads pass it.
+// Only a client that holds no reply buffers, of any shard, may enter that queue. So every buffer
+// that is lent is on its way to a client, and returns without the help of a waiting read.
+//
 // Part of a storage actor, on its thread.
 #pragma once
 
@@ -40,8 +44,9 @@ class log_readers final : private fetch_owner, private ahead_host {
   /// From now on every request is answered at once.
   void stop_waiting();
   void tick(std::uint64_t now_ns);
-  /// Where requests wait and all reply buffers lie with the peers: the networks hurry those up.
-  void ask_for_buffers();
+  /// While reads wait for reply buffers, tells the network actors to close clients that take none
+  /// of their replies.
+  void ask_for_buffers(std::uint64_t now_ns);
 
   // -- what producers do, by which the disk's share for readers goes
   /// `since_ns`: of the oldest batch that is not durable yet; 0: there is none.
@@ -69,20 +74,32 @@ class log_readers final : private fetch_owner, private ahead_host {
   void ahead_begins(storage::log& log) override;
   void ahead_ended(storage::log& log) override;
 
-  bool serve(read_request& request);
+  /// A read that waits for reply buffers.
+  struct starved_read {
+    read_request request;
+    std::uint64_t since_ns = 0;
+  };
+
+  /// True if another read can begin in this turn of the lane.
+  [[nodiscard]] bool may_serve();
+  /// Answers the request, begins its read or parks it at its log. False: it has to wait for reply
+  /// buffers. `is_next`: no read that waits for buffers comes before it.
+  [[nodiscard]] bool serve(read_request& request, bool is_next);
+  [[nodiscard]] bool lacks_buffers(const read_request& request, log_watches::watch* fetch);
+  void give_up(const reply_address& from);
+  [[nodiscard]] bool buffers_are_scarce() const noexcept;
   [[nodiscard]] bool waits_for_turn(read_request& request, const visible_part& seen,
                                     log_watches::watch* fetch);
   [[nodiscard]] bool delete_records(shard_log& log, read_request request);
   [[nodiscard]] std::uint32_t buffers_for(const read_request& request,
                                           const read_reply& reply) const noexcept;
-  /// False: no message is to be had now.
+  /// Returns true, as serve() does for a request that is answered.
   bool refuse(const read_request& request, errc why);
   void read_ended(shard_log& log);
   void show_disk_work();
 
   void watch(log_watches::entry& one);
   void tell_watchers(shard_log& log, bool all);
-  void begin_reading();
   void read_on(log_watches::watch& fetch);
   void send_parts(log_watches::watch& fetch);
   [[nodiscard]] bool waits_in_vain(const log_watches::watch& fetch);
@@ -95,14 +112,15 @@ class log_readers final : private fetch_owner, private ahead_host {
   std::uint64_t reads_done_shown_ = 0;
   read_pace pace_;
   storage::ring<read_request> reads_; // wait for a fetcher, in order
+  std::deque<starved_read> starved_;  // wait for reply buffers: internal logs, then in order
+  std::uint64_t next_ask_ns_ = 0;     // when the network actors hear again that reads wait
+  std::uint32_t turn_reads_ = 0;      // requests that this turn of the lane has looked at
   std::vector<std::unique_ptr<fetcher>> fetchers_;
   std::vector<fetcher*> idle_fetchers_;
   std::unique_ptr<ahead_reads> ahead_;
   std::vector<runtime::message_ref<read_reply>> finished_; // wait to be sent
   log_watches watches_;
-  std::deque<fetch_address> unread_; // fetches whose reading has not begun
-  bool starved_ = false;             // the first of reads_ lacks a buffer, a message or a fetcher
-  bool nobody_waits_ = false;        // requests are answered at once
+  bool nobody_waits_ = false; // requests are answered at once
 };
 
 } // namespace lance::actors

@@ -87,32 +87,20 @@ void log_readers::send_news() {
 // -- reading ---------------------------------------------------------------------------------
 
 void log_readers::read(read_logs& wanted) {
-  if (auto* fetch = watches_.find(wanted.to)) {
-    watches_.rest(*fetch);
-    fetch->now.wanted = std::move(wanted);
-    unread_.push_back(fetch->to);
-  }
-}
-
-// The reply is taken first, so that there is one to tell of what cannot be read.
-void log_readers::begin_reading() {
-  while (!unread_.empty()) {
-    if (auto* fetch = watches_.find(unread_.front())) {
-      auto reply = shard_.memory.reply_messages.take();
-      if (!reply)
-        return; // its return calls the actor again
-      fetch->now.reply = std::move(reply);
-      fetch->now.began_ns = shard_.now_ns();
-      // Each leader that may have to say that there is no more asks its followers now, not when its
-      // turn comes.
-      for (const auto& each : fetch->now.wanted.logs)
-        if (auto* log = shard_.find(fetch->logs[each.at].log);
-            fetch->logs[each.at].bytes == 0 && log != nullptr && log->replica.leads())
-          (void)log->replica.led_at(fetch->since_ns);
-      read_on(*fetch);
-    }
-    unread_.pop_front();
-  }
+  auto* fetch = watches_.find(wanted.to);
+  if (fetch == nullptr)
+    return;
+  watches_.rest(*fetch);
+  fetch->now.wanted = std::move(wanted);
+  fetch->now.reply = shard_.memory.reply_messages.take();
+  fetch->now.began_ns = shard_.now_ns();
+  // Each leader that may have to say that there is no more asks its followers now, not when its
+  // turn comes.
+  for (const auto& each : fetch->now.wanted.logs)
+    if (auto* log = shard_.find(fetch->logs[each.at].log);
+        fetch->logs[each.at].bytes == 0 && log != nullptr && log->replica.leads())
+      (void)log->replica.led_at(fetch->since_ns);
+  read_on(*fetch);
 }
 
 // The next log of a fetch waits in line with all other reads.
@@ -159,7 +147,10 @@ void log_readers::send_parts(log_watches::watch& fetch) {
 }
 
 void log_readers::end(const end_watch& what) {
-  if (auto* fetch = watches_.find(what.to); fetch != nullptr && what.stays)
+  auto* fetch = watches_.find(what.to);
+  if (fetch != nullptr && fetch->now.reply) // its client has gone while it was being read
+    give_up({.network = what.to.network, .ticket = what.to.fetch});
+  if (fetch != nullptr && what.stays)
     watches_.rest(*fetch);
   else
     watches_.end(what.to);
@@ -183,6 +174,7 @@ bool log_readers::part_is(const read_request& request, read_part::outcome became
 }
 
 void log_readers::part_fetched(fetcher& by) {
+  shard_.turn_again(); // the disk may have answered between two turns
   auto* fetch = watches_.find(fetch_of(by.request()));
   if (fetch == nullptr) // its client has gone
     return by.reply().reset();
@@ -219,7 +211,6 @@ void log_readers::part_fetched(fetcher& by) {
   now.reply = std::move(by.reply());
   now.reply->parts.push_back(part);
   read_on(*fetch);
-  shard_.turn_again(); // the disk may have answered between two turns
 }
 
 } // namespace lance::actors

@@ -27,7 +27,6 @@ storage_actor::~storage_actor() {
   auto& memory = shard_.memory;
   memory.replies->on_return(nullptr, nullptr);
   memory.outcome_messages.on_return(nullptr, nullptr);
-  memory.reply_messages.on_return(nullptr, nullptr);
   // Operations that the end of their lane has cut off never end. Replicas read for others only.
   const bool replicas_work =
       !shard_.options.groups.alone && std::ranges::any_of(shard_.logs, [](const auto& entry) {
@@ -45,7 +44,6 @@ caf::behavior storage_actor::make_behavior() {
   auto& lane = home_lane();
   memory.replies->on_return(&storage_actor::wake, this);
   memory.outcome_messages.on_return(&storage_actor::wake, this);
-  memory.reply_messages.on_return(&storage_actor::wake, this);
   disk_ = storage::make_posix_disk({.ring = lane.ring(),
                                     .helper = lane.ring() == nullptr ? &lane.helper() : nullptr,
                                     .allow_direct = options.direct});
@@ -333,7 +331,7 @@ void storage_actor::expired(std::uint64_t now_ns) {
   const auto& replies = *shard_.memory.replies;
   shard_.metrics.set(gauge::buffer_pool_saturation,
                      static_cast<double>(replies.lent()) / replies.count());
-  shard_.readers->ask_for_buffers();
+  shard_.readers->ask_for_buffers(now_ns);
   arm_timer(now_ns);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <memory>
 
@@ -40,14 +41,14 @@ struct storage_actor_options {
 
 /// Memory of one shard's storage actor; made before the actor system and destroyed after it.
 struct storage_memory {
-  /// `connections` of the whole broker: each may have one reply under way.
-  explicit storage_memory(std::uint32_t connections) : reply_messages(connections) {}
   std::unique_ptr<runtime::buffer_pool> replies; ///< what fetches return
   std::unique_ptr<runtime::buffer_pool> reads;   ///< what comes from disk on its way there
   std::unique_ptr<runtime::buffer_pool> copies;  ///< what followers append
   std::unique_ptr<runtime::buffer_pool> blocks;  ///< on their way to disk, not yet full
   runtime::message_pool<outcomes> outcome_messages{messages_in_flight};
-  runtime::message_pool<read_reply> reply_messages;
+  /// No read waits for a message, because a fetch may hold one of another shard already. The
+  /// connections bound their number: each one has at most three replies of a shard at a time.
+  runtime::message_pool<read_reply> reply_messages{std::numeric_limits<std::size_t>::max()};
 };
 
 } // namespace lance::actors
