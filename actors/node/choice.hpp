@@ -18,6 +18,11 @@ struct choice {
   bool use_uring = false;
   std::string backend; ///< "io_uring", "io_uring (buffers not registered)", "pwritev"
   std::string refusal; ///< why a node does not start with it; empty: it does
+
+  /// The memory that the node divides. A machine that tells nothing is taken for a small one.
+  [[nodiscard]] std::uint64_t memory_limit_bytes() const noexcept {
+    return machine.memory_limit_bytes > 0 ? machine.memory_limit_bytes : 256 * MiB;
+  }
 };
 
 /// The choice for a machine as it was read; pure.

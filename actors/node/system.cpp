@@ -212,7 +212,7 @@ result<> server::parts::open_disk(const config::loaded& from, std::string& expla
 // HTTP first: the startup probe shows recovery while it runs.
 result<> server::parts::open_ports(const config::loaded& from, std::string& explanation) {
   const auto& values = from.values;
-  memory.emplace(values, chosen.plan);
+  memory.emplace(values, chosen);
   actors.emplace(actor_surroundings{addresses, state, metrics, kafka_requests, chosen, storage,
                                     disk, *memory, *cluster, access->source(), quotas,
                                     [this](std::string why) { ended.set(std::move(why)); },

@@ -46,10 +46,11 @@ std::uint32_t connections_per_lane(const config::config& values,
       std::max<std::uint64_t>(1, values.network.max_connections / plan.network_lanes.size()));
 }
 
-node_memory::node_memory(const config::config& values, const runtime::placement& plan)
+node_memory::node_memory(const config::config& values, const choice& chosen)
     : recycled(values.io.recycle_bytes),
       read_caches(values.io.reread_bytes == 0 ? 0 : values.io.read_cache,
-                  static_cast<std::uint32_t>(plan.shards.size())) {}
+                  static_cast<std::uint32_t>(chosen.plan.shards.size())),
+      shares(chosen.memory_limit_bytes()) {}
 
 result<> node_memory::reserve(const config::config& values, const choice& chosen, bool tls,
                               bool alone, std::string& explanation) {

@@ -15,6 +15,7 @@
 #include "actors/shard/storage_actor.hpp"
 #include "config/config.hpp"
 #include "runtime/lane_scheduler.hpp"
+#include "runtime/memory_shares.hpp"
 #include "storage/segments/cache_memory.hpp"
 #include "storage/segments/spare_shelf.hpp"
 
@@ -31,7 +32,7 @@ class node_memory {
     storage_memory storage;
   };
 
-  node_memory(const config::config& values, const runtime::placement& plan);
+  node_memory(const config::config& values, const choice& chosen);
 
   /// `tls`: clients may speak TLS; `alone`: no log is followed here. Errors, with a sentence: those
   /// of buffer_pool::make().
@@ -49,6 +50,7 @@ class node_memory {
   std::vector<std::unique_ptr<shard>> shards;
   storage::recycle_budget recycled;  ///< of all shards
   storage::cache_memory read_caches; ///< of all shards
+  runtime::memory_shares shares;     ///< of the memory limit, for state that clients create
 };
 
 } // namespace lance::actors
