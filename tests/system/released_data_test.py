@@ -5,13 +5,18 @@ upgrade is not finished."""
 import hashlib
 import json
 import os
+import sys
 import tarfile
 
 import clusters
 import harness
 
+sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
+import stored_data
+import tools
+
 RELEASED = os.path.join(harness.source_dir(), "tests", "released")
-LEVELS = {"b5a2e1e": 1, "ab4d1c9": 2}  # of formats, by released commit
+LEVELS = {"b5a2e1e": 1, "ab4d1c9": 2, "7cc3a4d": 3}  # of formats, by released commit
 PIECE = 1 << 20
 MEMBERS = ("partition", "offset", "record", "time_ns", "key", "value")
 
@@ -74,6 +79,17 @@ class Released(harness.Test):
         group = before.split()[1]
         self.assertEqual(committed(lnc("group", "describe", group).text), committed(before))
 
+    def check_kafka(self, servers, name):
+        """Kafka's clients find what they stored, in the versions that served them."""
+        if not os.path.exists(self.file(name + ".kafka")):
+            return
+        with self.subTest("Kafka's clients"), open(self.file(name + ".kafka"), encoding="ascii") as file:
+            try:
+                sys.path.insert(0, tools.python_packages())
+            except tools.Missing as missing:
+                self.skipTest(str(missing))
+            self.assertEqual(stored_data.seen(servers), file.read())
+
     def format_version(self, data_dir):
         with open(os.path.join(data_dir, "node.json"), encoding="ascii") as file:
             return json.load(file)["format_version"]
@@ -102,6 +118,7 @@ class OneNode(Released):
     def test_everything_is_there_and_goes_on(self):
         self.check_all(self.broker.lnc, "lone")
         self.check_group(self.broker.lnc, "lone")
+        self.check_kafka(self.broker.ready["lwp"], "lone")
         more = self.broker.lnc("produce", "--topic", "plain", stdin=b"one more\n")
         self.assertEqual(more.code, 0, more)
         self.assertEqual(self.format_version(self.broker.data_dir), self.level)
@@ -117,10 +134,15 @@ class OneNode(Released):
         self.assertTrue(told.text.startswith("finished"), told)
         self.check_all(self.broker.lnc, "lone")
         self.check_group(self.broker.lnc, "lone")
+        self.check_kafka(self.broker.ready["lwp"], "lone")
 
 
 class OneNodeOfLevel1(OneNode):
     COMMIT = "b5a2e1e"
+
+
+class OneNodeOfLevel3(OneNode):
+    COMMIT = "7cc3a4d"
 
 
 class ThreeNodes(Released):
@@ -136,6 +158,7 @@ class ThreeNodes(Released):
             cluster.wait_healthy()
             self.check_all(lnc, "three")
             self.check_group(lnc, "three")
+            self.check_kafka(cluster.servers, "three")
             topic = next(iter(expected(self.file("three.expected"))))
             self.assertEqual(lnc("produce", "--topic", topic, stdin=b"one more\n").code, 0)
             # Founded by the released version: nothing newer is written unasked.
@@ -146,10 +169,15 @@ class ThreeNodes(Released):
             cluster.restart()
             self.assertTrue(lnc("cluster", "upgrade").text.startswith("finished"))
             self.check_group(lnc, "three")
+            self.check_kafka(cluster.servers, "three")
 
 
 class ThreeNodesOfLevel1(ThreeNodes):
     COMMIT = "b5a2e1e"
+
+
+class ThreeNodesOfLevel3(ThreeNodes):
+    COMMIT = "7cc3a4d"
 
 
 if __name__ == "__main__":
