@@ -91,11 +91,11 @@ class Writer(threading.Thread):
 class Member:
     """member.py; `events` has what it told, and its end."""
 
-    def __init__(self, broker, strategy, number):
+    def __init__(self, broker, strategy, number, group=GROUP):
         self.name, self.events = f"member {number}", []
         self.process = subprocess.Popen(
             [sys.executable, "-B", os.path.join(tools.HERE, "member.py"), broker.servers, TOPIC,
-             GROUP, strategy, str(int(1000 * SESSION_S))],
+             group, strategy, str(int(1000 * SESSION_S))],
             env=os.environ | {"PYTHONPATH": tools.python_packages()}, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE)
         self.reader = threading.Thread(target=self.read, daemon=True)

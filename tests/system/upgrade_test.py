@@ -8,6 +8,7 @@ builds that version and runs this. Without it there is a skip.
 
 import os
 import subprocess
+import sys
 import threading
 import time
 import unittest
@@ -18,10 +19,14 @@ import group_test
 import harness
 import producer_test
 
+sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
+import attached_clients
+
 RELEASED = os.environ.get("LANCE_RELEASED", "")
 CYCLES = int(os.environ.get("LANCE_CYCLES", "2"))
 TOPIC, GROUP, PARTITIONS = "load", "readers", 3
 PAUSE_SECONDS = 0.002
+KAFKA_LEVEL = 3  # From this format level on, Kafka's clients are served and work here, too.
 
 
 def released(name):
@@ -109,6 +114,8 @@ class Upgrade(clusters.Test):
             self.assertEqual(self.format_versions(), {self.level})
             self.write_idle()
             self.lnc("backup", self.saved)
+            if self.kafka:
+                self.kafka.check_data_at_rest()
 
     def check_backup(self, records, idle):
         """Its states were saved while nodes of both versions answered. `records` are all that the
@@ -119,7 +126,9 @@ class Upgrade(clusters.Test):
             self.assertEqual(other.lnc("consume", "--topic", "idle").lines(), idle)
             saved = [line for part in range(PARTITIONS) for line in
                      other.lnc("consume", "--topic", TOPIC, "--partition", part, timeout=300).lines()]
-            self.assertEqual(len(saved), restored.json_lines()[-1]["records"] - len(idle))
+            of_kafka = sum(len(other.lnc("--json", "consume", "--topic", topic, timeout=300).lines())
+                           for topic in (attached_clients.TOPICS if self.kafka else ()))
+            self.assertEqual(len(saved), restored.json_lines()[-1]["records"] - len(idle) - of_kafka)
             self.assertGreater(len(saved), 1000)
             self.assertLessEqual(set(saved), records)
             told = other.lnc("--json", "group", "describe", GROUP)
@@ -148,6 +157,10 @@ class Upgrade(clusters.Test):
             self.lnc("topic", "create", TOPIC, "--partitions", PARTITIONS)
             self.lnc("topic", "create", "idle")
             self.write_idle()
+            self.kafka = None
+            if self.level >= KAFKA_LEVEL:
+                self.kafka = attached_clients.AttachedClients(self.cluster.servers)
+                self.addCleanup(self.kafka.kill)
             tools = {"old": released("lnc"), "new": harness.program("lnc")}
             producers = [Producer(tool, self.cluster.servers, name) for name, tool in tools.items()]
             members = [group_test.Member(self.cluster.servers, TOPIC, GROUP, binary=tool)
@@ -170,6 +183,8 @@ class Upgrade(clusters.Test):
                 ends = [producer.end() for producer in producers]
                 harness.wait_until(lambda: self.lag() == 0)
                 consumed = [line for member in members for line in member.lines()]
+            if self.kafka:
+                print(f"{self.kafka.finish()} records of Kafka's clients", flush=True)
             idle_saved = self.idle[:]
             self.write_idle()
             for producer, (code, said) in zip(producers, ends, strict=True):
