@@ -29,8 +29,8 @@ git describe --tags --exact-match --match "v$version" >/dev/null 2>&1 ||
 
 # The upstream sources of libraries that Debian ships in shared form only.
 sources() {
-  local apt=$work/apt options
-  [ -e "$work/sources/complete" ] && return
+  local apt=$work/apt options isal_units="crc igzip" # LANCE uses the checksums, and inflate for gzip
+  [ "$(cat "$work/sources/complete" 2>/dev/null)" != "$isal_units" ] || return 0
   say "fetching sources"
   rm -rf "$work/sources" && mkdir -p "$apt/lists/partial" "$apt/cache/archives/partial" "$work/sources"
   printf 'deb-src [signed-by=%s] http://deb.debian.org/debian %s main\n' \
@@ -43,8 +43,8 @@ sources() {
     cd "$work/sources"
     apt-get "${options[@]}" source --tar-only libisal prometheus-cpp
     for archive in *.tar.*; do tar -xf "$archive"; done
-    make -C libisal-* -f Makefile.unx -j "$jobs" units=crc lib >/dev/null # the checksums are all we use
-    touch complete
+    make -C libisal-* -f Makefile.unx -j "$jobs" units="$isal_units" lib >/dev/null
+    echo "$isal_units" >complete
   )
 }
 
