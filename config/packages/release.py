@@ -100,9 +100,10 @@ def prepare(version: str, sign: bool) -> None:
 
 
 def set_version(before: str, version: str, subject: str) -> None:
-    if order(version) <= order(before):
-        fail(f"the last version is {before}: the next one is higher")
     changelog = read("CHANGELOG.md")
+    # Between releases the tree has the next version already, which the changelog does not have yet.
+    if order(version) < order(before) or f"## [{version}]" in changelog:
+        fail(f"the last version is {before}: the next one is higher")
     if not section(changelog, "Unreleased"):
         fail("CHANGELOG.md has nothing under [Unreleased]")
     today = datetime.datetime.now(datetime.UTC).date().isoformat()

@@ -90,7 +90,14 @@ class Release(unittest.TestCase):
         for path, text in zip(release.PLACES, texts, strict=True):
             self.assertIn(version, text, path)
 
+    def test_the_version_that_the_tree_has_already_is_released_once(self):
+        self.release("prepare", "1.2.3")
+        self.assertIn("## [1.2.3] - ", self.text("CHANGELOG.md"))
+        self.assertEqual(self.run_here("git", "tag"), "v1.2.3\n")
+
     def test_what_is_no_release_changes_nothing(self):
+        self.put("CHANGELOG.md", "## [Unreleased]\n\n- One change.\n\n## [1.2.3]\n\n- Old.\n")
+        self.commit()
         for version, why in (("1.2.3", "the last version is 1.2.3"), ("1.1.9", "is higher"),
                              ("v2", "not a version"), ("2.0", "not a version"), ("02.0.0", "not a version")):
             self.assertIn(why, self.release("prepare", version, code=1))
