@@ -30,7 +30,7 @@ endif()
 
 if(PROJECT_IS_TOP_LEVEL) # else the other project decides how it compiles
   set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
-  set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1 -fno-omit-frame-pointer")
+  set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g -fno-omit-frame-pointer") # gdb sees all variables
   # The linker and the compiler cache only make builds quicker: used when they are there.
   find_program(LANCE_CCACHE ccache)
   if(LANCE_CCACHE)
@@ -126,11 +126,32 @@ if(LANCE_FUZZER)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
+# Makes the units of a unity build from the files of one room each, 14 at most. A change to one file
+# or to a room's header then compiles little else.
+function(lance_units_by_room target)
+  set(rooms ${ARGN})
+  list(TRANSFORM rooms REPLACE "/.*" "")
+  list(REMOVE_DUPLICATES rooms)
+  foreach(room ${rooms})
+    set(files ${ARGN})
+    list(FILTER files INCLUDE REGEX "^${room}/")
+    list(LENGTH files count)
+    math(EXPR units "(${count} + 13) / 14")
+    set(number 0)
+    foreach(file ${files})
+      math(EXPR unit "${number} * ${units} / ${count}")
+      math(EXPR number "${number} + 1")
+      set_source_files_properties(${file} PROPERTIES UNITY_GROUP ${room}_${unit})
+    endforeach()
+  endforeach()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+endfunction()
+
 # One target per folder, named after it: lance_library(wire PUBLIC lance::runtime PRIVATE PkgConfig::LZ4).
 # It links only what the table in docs/architecture.md allows the folder to see. WITHOUT names files
-# that another target has.
+# that another target has. BY_ROOM is for a folder whose rooms are large.
 function(lance_library name)
-  cmake_parse_arguments(arg "" "" "PUBLIC;PRIVATE;WITHOUT" ${ARGN})
+  cmake_parse_arguments(arg "BY_ROOM" "" "PUBLIC;PRIVATE;WITHOUT" ${ARGN})
   # The folder and its rooms; programs and what has a CMakeLists.txt of its own are no part of it.
   file(GLOB sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}"
     "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/*/*.cpp")
@@ -144,6 +165,9 @@ function(lance_library name)
     add_library(lance_${name} STATIC ${sources})
     target_link_libraries(lance_${name} PUBLIC ${arg_PUBLIC} PRIVATE ${arg_PRIVATE})
     target_link_libraries(lance_${name} PUBLIC lance_strict)
+    if(arg_BY_ROOM)
+      lance_units_by_room(lance_${name} ${sources})
+    endif()
   endif()
   if(NOT name STREQUAL "client") # lance::client is what other programs link: client/package
     add_library(lance::${name} ALIAS lance_${name})
