@@ -8,6 +8,7 @@
     run.py <bindir> --frameworks [NAMES] [--nodes 3]               Streams, Connect and others
     run.py <bindir> --speed                                        Kafka's performance tools
     run.py <bindir> --churn [MEMBERS]                              groups that change all the time
+    run.py <bindir> --differences [SCENES]                         answers that differ from Kafka's
     run.py <bindir> --suite NAME [--reference [JARS]]              a client's own tests
 
 Exits with 0, with 1 when something failed, with 77 when no client could be had.
@@ -29,6 +30,7 @@ import harness
 import speed
 import suites
 import tools
+from differ import compare
 
 SKIP = 77
 
@@ -51,6 +53,8 @@ def arguments(words):
     parser.add_argument("--frameworks", metavar="NAMES", nargs="?", const=",".join(frameworks.ALL),
                         help=f"some of {', '.join(frameworks.ALL)}, while nodes and they are killed")
     parser.add_argument("--suite", choices=suites.ALL, help="a client's own tests")
+    parser.add_argument("--differences", metavar="SCENES", nargs="?", const="",
+                        help="the same requests to LANCE and Apache Kafka; SCENES is a pattern")
     parser.add_argument("--speed", action="store_true", help="beside Apache Kafka, in turns")
     parser.add_argument("--churn", metavar="MEMBERS", nargs="?", type=int, const=churn.MEMBERS,
                         help="time without an owner, beside Apache Kafka")
@@ -150,6 +154,11 @@ def run_churn(given):
     return 0
 
 
+def run_differences(given):
+    with brokers.Lance() as ours, brokers.Reference(tools.kafka_jars(given.reference or None)) as theirs:
+        return 0 if compare.compare(ours.servers, theirs.servers, given.differences) else 1
+
+
 def run_suite(given):
     with broker_of(given) as broker:
         return 1 if suites.run(given.suite, broker.servers, given.reference is not None) else 0
@@ -161,7 +170,8 @@ def main(words):
         harness.set_bindir(given.bindir)
     try:
         ways = {run_faults: given.faults, run_delay: given.delay, run_speed: given.speed,
-                run_frameworks: given.frameworks, run_suite: given.suite, run_churn: given.churn}
+                run_frameworks: given.frameworks, run_suite: given.suite, run_churn: given.churn,
+                run_differences: given.differences is not None}
         run = next((way for way, wanted in ways.items() if wanted), run_clients)
         return run(given)
     except tools.Missing as missing:
