@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/runtime/seed.hpp"
+
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -420,9 +422,7 @@ TEST_CASE("the environment of this process is found") {
 }
 
 TEST_CASE("mangled files never do worse than an error") {
-  const auto seed = std::random_device{}();
-  INFO("seed " << seed);
-  std::mt19937 random{seed};
+  std::mt19937_64 random{lance::runtime::testing::choose_seed("mangled files")};
   const auto whole = gen_config();
   for (int round = 0; round < 300; ++round) {
     auto text = whole;

@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/runtime/seed.hpp"
+
 #include <cmath>
 #include <map>
 #include <optional>
@@ -330,9 +332,7 @@ TEST_CASE("a duration lies in the first bucket whose bound is not below it") {
 }
 
 TEST_CASE("percentiles come out within a bucket of the truth") {
-  const auto seed = std::random_device{}();
-  INFO("seed " << seed);
-  std::mt19937_64 random{seed};
+  std::mt19937_64 random{lance::runtime::testing::choose_seed("percentiles")};
   std::lognormal_distribution<double> latency{12.0, 1.5}; // around 160 us, with a long tail
   std::vector<std::uint64_t> truth;
   histogram_snapshot histogram;

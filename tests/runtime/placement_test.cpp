@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/runtime/seed.hpp"
+
 #include <algorithm>
 #include <map>
 #include <random>
@@ -256,9 +258,7 @@ TEST_CASE("a machine that tells nothing still gets a plan") {
 }
 
 TEST_CASE("the promises hold over a random sweep of machines and wishes") {
-  const auto seed = std::random_device{}();
-  INFO("seed " << seed);
-  std::mt19937 random{seed};
+  std::mt19937_64 random{lance::runtime::testing::choose_seed("placements")};
   const auto below = [&](int n) { return static_cast<int>(random() % static_cast<unsigned>(n)); };
   for (int round = 0; round < 2000; ++round) {
     auto m = made(1 + below(128), 1 + below(4), 1 + below(2), (64ULL << below(10)) * MiB);

@@ -18,10 +18,11 @@ add_library(many_cpus MODULE many_cpus.cpp)
 target_link_libraries(many_cpus PRIVATE lance_strict ${CMAKE_DL_LIBS})
 set_target_properties(many_cpus PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}")
 
-# lance_system_test(<words of the name> SCRIPT <file> [ALONE] [ARGS <class>...])
+# lance_system_test(<words of the name> SCRIPT <file> [ALONE] [QUICK] [ARGS <class>...])
+# QUICK: is a part of `./dev test quick`, too.
 # ALONE: measures memory or time, and must not share the machine with another test.
 function(lance_system_test name)
-  cmake_parse_arguments(arg "ALONE" "SCRIPT" "ARGS" ${ARGN})
+  cmake_parse_arguments(arg "ALONE;QUICK" "SCRIPT" "ARGS" ${ARGN})
   add_test(NAME "system: ${name}"
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/${arg_SCRIPT}" "${CMAKE_BINARY_DIR}"
       ${arg_ARGS})
@@ -31,10 +32,13 @@ function(lance_system_test name)
     SKIP_RETURN_CODE 77
     ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;PYTHONUNBUFFERED=1"
     RUN_SERIAL "${arg_ALONE}")
+  if(arg_QUICK)
+    set_property(TEST "system: ${name}" APPEND PROPERTY LABELS quick)
+  endif()
 endfunction()
 
-lance_system_test("protocol" SCRIPT protocol_test.py)
-lance_system_test("topics" SCRIPT topic_test.py)
+lance_system_test("protocol" SCRIPT protocol_test.py QUICK)
+lance_system_test("topics" SCRIPT topic_test.py QUICK)
 lance_system_test("addresses" SCRIPT addresses_test.py)
 lance_system_test("fetch" SCRIPT fetch_test.py)
 lance_system_test("many partitions" SCRIPT many_partitions_test.py)
@@ -81,7 +85,7 @@ lance_system_test("cluster administration" SCRIPT cluster_admin_test.py)
 lance_system_test("lost nodes" SCRIPT lost_nodes_test.py)
 lance_system_test("data of released versions" SCRIPT released_data_test.py)
 lance_system_test("keys and flags of released versions" SCRIPT released_usage_test.py)
-lance_system_test("demo" SCRIPT demo_test.py)
+lance_system_test("demo" SCRIPT demo_test.py QUICK)
 if(CMAKE_BUILD_TYPE MATCHES "^Rel") # bounds are those of optimised programs
   lance_system_test("what a request costs" SCRIPT ../../bench/counts.py ALONE)
 endif()
@@ -91,7 +95,7 @@ lance_system_test("tests of the published Rust client" SCRIPT rust_client_test.p
 set_tests_properties("system: tests of the published Rust client" PROPERTIES TIMEOUT 1800)
 lance_system_test("Kafka's clients" SCRIPT kafka_clients_test.py)
 lance_system_test("Kafka's clients with authentication" SCRIPT kafka_access_test.py)
-lance_system_test("Kafka's leader epochs" SCRIPT kafka_epochs_test.py)
+lance_system_test("Kafka's leader epochs" SCRIPT kafka_epochs_test.py QUICK)
 lance_system_test("the manual" SCRIPT manual_test.py)
 lance_system_test("cluster" SCRIPT cluster_test.py ARGS Together Alone)
 lance_system_test("cluster, at once" SCRIPT cluster_test.py ARGS AtOnce Protected)

@@ -22,6 +22,7 @@ import tempfile
 import time
 import unittest
 
+import evidence
 import lwp
 
 START_SECONDS = 30.0
@@ -34,6 +35,7 @@ SMALL_SEGMENTS = "[io]\nsegment_bytes = 33554432\n"
 _PR_SET_PDEATHSIG = 1
 
 _bindir = None
+_seed = None
 _brokers = []
 _temp_dirs = []
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -63,10 +65,11 @@ def source_dir():
 
 def seed():
     """The seed of this run: LANCE_SEED, or a fresh one. Printed where it is used."""
+    global _seed
     text = os.environ.get("LANCE_SEED")
-    value = int(text, 0) if text else random.SystemRandom().getrandbits(32)
-    print(f"LANCE_SEED={value} replays this run", flush=True)
-    return value
+    _seed = int(text, 0) if text else random.SystemRandom().getrandbits(32)
+    print(f"LANCE_SEED={_seed} replays this run", flush=True)
+    return _seed
 
 
 def temp_dir(owner_of_all=False):
@@ -130,6 +133,7 @@ class Broker:
         self.binary = binary or program("lance")
         self.process = None
         self.ready = None
+        self.ended_at = 0.0
         self.config_path = None
         if config is not None:
             self.config_path = os.path.join(self.root, "lance.toml")
@@ -176,7 +180,7 @@ class Broker:
         while not os.path.exists(self.ready_path):
             code = self.process.poll()
             if code is not None:
-                self.process = None
+                self.kill()
                 raise StartFailed(code, self.log_tail())
             if time.monotonic() > deadline:
                 self.kill()
@@ -203,6 +207,7 @@ class Broker:
             self.kill()
             return None
         self.process = None
+        self.ended_at = time.monotonic()
         return code
 
     def stop(self):
@@ -217,6 +222,7 @@ class Broker:
                 self.process.kill()
             self.process.wait()
             self.process = None
+            self.ended_at = time.monotonic()
 
     def restart(self):
         """A clean stop and a new start on the same data."""
@@ -454,9 +460,11 @@ class SharedBroker(Test):
 
 
 class _Result(unittest.TextTestResult):
-    """Shows the end of the brokers' logs with what failed, and what took long."""
+    """Shows and keeps the brokers' logs of what failed, and shows what took long."""
 
     SLOW_SECONDS = 3.0
+    SHOWN_LOGS = 9
+    started = 0.0
 
     def startTest(self, test):
         self.started = time.monotonic()
@@ -468,19 +476,33 @@ class _Result(unittest.TextTestResult):
         if elapsed > self.SLOW_SECONDS:
             self.stream.writeln(f"      {elapsed:.1f} s")
 
-    def _show_logs(self):
-        for broker in _brokers:
-            if os.path.exists(broker.log_path) and broker.process is not None:
-                state = "running" if broker.running() else f"exit {broker.process.poll()}"
-                self.stream.writeln(f"\n--- broker log ({state}):\n{broker.log_tail()}\n---")
+    def _leave_evidence(self, test):
+        """The test's brokers are those that still run, and those that have ended since its start."""
+        brokers = [broker for broker in _brokers if os.path.exists(broker.log_path) and
+                   (broker.process is not None or broker.ended_at > self.started)]
+        for broker in brokers[-self.SHOWN_LOGS:]:
+            state = ("ended" if broker.process is None else "running" if broker.running()
+                     else f"exit {broker.process.poll()}")
+            self.stream.writeln(f"\n--- broker log ({state}):\n{broker.log_tail()}\n---")
+        # The id of a failed set-up is "setUpClass (__main__.Class)".
+        name = re.search(r"[\w.]+(?=\)?$)", test.id())[0].removeprefix("__main__.")
+        try:
+            self.stream.writeln(f"logs and command: {evidence.keep(name, [_bindir, name], brokers, _seed)}")
+        except OSError as error:
+            self.stream.writeln(f"the logs cannot be kept: {error}")
 
     def addFailure(self, test, err):
         super().addFailure(test, err)
-        self._show_logs()
+        self._leave_evidence(test)
 
     def addError(self, test, err):
         super().addError(test, err)
-        self._show_logs()
+        self._leave_evidence(test)
+
+    def addSubTest(self, test, subtest, err):
+        super().addSubTest(test, subtest, err)
+        if err is not None:
+            self._leave_evidence(test)
 
 
 @atexit.register

@@ -1,0 +1,69 @@
+"""Runs all that `./dev test` leaves out, and prints one table: what `./dev release-check` does.
+
+    release_check.py [--list] [PART ...]
+
+Each part writes its output to build/release-check/PART.log. A part that fails does not end the
+others. The exit code is 0 only if all parts have passed: one that this machine cannot run is shown
+as skipped, and has not passed.
+"""
+
+import pathlib
+import shlex
+import subprocess
+import sys
+import time
+
+SKIP = 77
+# Each part is a list of commands of ./dev.
+PARTS = {
+    "packages": ["package --test"],
+    "wheel": ["package --test Wheel"],
+    "image": ["image"],
+    "upgrades": ["upgrade"],
+    "clients": ["kafka", "kafka --nodes 3 --secure"],
+    "differences": ["kafka --differences"],
+    "suites": ["kafka --suite kgo", "kafka --suite librdkafka", "kafka --suite kafka-python"],
+    "frameworks": ["kafka --frameworks --nodes 3"],
+    "simulation": ["sim --seeds 1000", "sim --cluster --seeds 100000",
+                   "sim --cluster --disks --seeds 10000", "sim --groups --seeds 100000"],
+    "fuzzing": ["fuzz --minutes 20"],
+    "faults": ["fault --minutes 10", "fault --cluster --minutes 10", "kafka --faults --minutes 10"],
+    "soak": ["soak --minutes 60", "soak --minutes 60 --cores 16"],
+}
+
+
+def run_part(root: pathlib.Path, commands: list[str], log_path: pathlib.Path) -> str:
+    """Runs all commands of a part, and returns the worst of their results."""
+    codes = []
+    with log_path.open("w", encoding="utf-8") as log:
+        for command in commands:
+            print(f"== ./dev {command}", file=log, flush=True)
+            codes.append(subprocess.run([root / "dev", *shlex.split(command)], stdout=log,
+                                        stderr=log, stdin=subprocess.DEVNULL,
+                                        check=False).returncode)
+    return "FAILED" if set(codes) - {0, SKIP} else "skipped" if SKIP in codes else "passed"
+
+
+def main(root: pathlib.Path, words: list[str]) -> int:
+    if words == ["--list"]:
+        for name, commands in PARTS.items():
+            print(f"{name:13}{'; '.join(f'./dev {each}' for each in commands)}")
+        return 0
+    if unknown := [word for word in words if word not in PARTS]:
+        print(f"there is no part '{unknown[0]}'; the parts are: {' '.join(PARTS)}", file=sys.stderr)
+        return 2
+    logs = pathlib.Path("build", "release-check")
+    (root / logs).mkdir(parents=True, exist_ok=True)
+    rows, passed = [f"{'part':13}{'result':9}{'minutes':>8}  log"], True
+    for name in words or PARTS:
+        print(f"running {name}", flush=True)
+        began, log = time.monotonic(), logs / f"{name}.log"
+        result = run_part(root, PARTS[name], root / log)
+        rows.append(f"{name:13}{result:9}{(time.monotonic() - began) / 60:8.1f}  {log}")
+        passed = passed and result == "passed"
+    print("", *rows, sep="\n")
+    return 0 if passed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(pathlib.Path(__file__).resolve().parents[2], sys.argv[1:]))

@@ -1,0 +1,109 @@
+"""The programs around test runs do their jobs, shown on made-up trees."""
+
+import contextlib
+import io
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE))
+import failures  # noqa: E402  (the path first)
+import registered  # noqa: E402
+import release_check  # noqa: E402
+
+TWO_CLASSES = """
+class Base:
+    def test_it(self): pass
+class One(Base): pass
+class Two(Base): pass
+"""
+
+
+class Tree(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def file(self, name, text):
+        path = self.root / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text, encoding="utf-8")
+        path.chmod(0o755)
+        return str(path)
+
+
+class Registered(Tree):
+    def test_a_program_or_class_that_nothing_runs_is_named(self):
+        self.file("dev", "python3 tests/long_test.py")
+        self.file("tests/long_test.py", TWO_CLASSES)
+        program = self.file("tests/kafka/a_test.py", TWO_CLASSES)
+        self.assertRegex("".join(registered.unregistered(self.root, [])),
+                         r"^tests/kafka/a_test.py never runs[^/]*$")
+        first = ["python3", program, "build", "One"]
+        self.assertRegex("".join(registered.unregistered(self.root, [first])), "class Two never")
+        for commands in ([first, [*first[:3], "Two"]], [first[:3]]):
+            self.assertEqual(registered.unregistered(self.root, commands), [])
+
+
+class Failures(Tree):
+    def test_the_kept_command_repeats_the_failed_test_alone_with_its_seed(self):
+        self.file("build/release/CTestTestfile.cmake", """
+            add_test("a (b)" sh -c "echo LANCE_SEED=\\${LANCE_SEED:-7} then \\$LANCE_SEED; exit 1")
+            add_test("a b" true)""")
+        build = self.root / "build" / "release"
+        subprocess.run(["ctest", "--test-dir", build, "--output-junit", "junit.xml"],
+                       capture_output=True, check=False)
+        (kept,) = failures.keep(build)
+        again = subprocess.run(kept.read_text(encoding="utf-8").partition("\n")[0], shell=True,
+                               capture_output=True, text=True, check=False).stdout
+        self.assertIn("LANCE_SEED=7 then 7", again)
+        self.assertIn("1 tests failed out of 1", again)
+
+    def test_a_test_that_fails_within_a_broker_leaves_its_log(self):
+        for name in ("lance", "lnc"):  # This stand-in logs a line, and writes its ready file.
+            self.file(f"bin/{name}", '#!/bin/sh\necho the cause\necho {} >"$2.new"\n'
+                                     'mv "$2.new" "$2"\nexec sleep 60\n')
+        program = self.file("x_test.py", """import harness
+class Story(harness.Test):
+    def test_it(self):
+        harness.seed()
+        with harness.Broker(), self.subTest("part"):
+            self.fail()
+harness.main()
+""")
+        ran = subprocess.run([sys.executable, "-B", program, self.root / "bin"], text=True,
+                             capture_output=True, check=False, env=os.environ | {
+                                 "PYTHONPATH": str(HERE.parent / "system"), "LANCE_SEED": "42",
+                                 "LANCE_FAILURES": str(self.root / "kept")})
+        self.assertIn("the cause", ran.stdout)
+        kept = self.root / "kept" / "x_test.Story.test_it"
+        self.assertIn("the cause", (kept / "broker-1.log").read_text(encoding="utf-8"))
+        self.assertRegex((kept / "command.txt").read_text(encoding="utf-8"),
+                         r"^LANCE_SEED=42 .*x_test.py \S+bin Story.test_it\n")
+
+
+class ReleaseCheck(Tree):
+    def check(self, *parts):
+        self.file("dev", '#!/bin/sh\necho ran "$@"\ncase $1 in image) exit 77;; upgrade) exit 1;; esac\n')
+        with contextlib.redirect_stdout(io.StringIO()) as printed:
+            return release_check.main(self.root, list(parts)), printed.getvalue()
+
+    def test_all_parts_run_after_a_failure_and_stand_in_one_table(self):
+        code, table = self.check()
+        self.assertEqual(code, 1)
+        for row in ("packages +passed", "image +skipped", "upgrades +FAILED", "soak +passed"):
+            self.assertRegex(table, row)
+
+    def test_a_part_runs_alone_and_a_skipped_one_has_not_passed(self):
+        self.assertEqual(self.check("clients")[0], 0)
+        logs = self.root / "build" / "release-check"
+        self.assertEqual([each.name for each in logs.iterdir()], ["clients.log"])
+        self.assertIn("ran kafka --nodes 3", (logs / "clients.log").read_text(encoding="utf-8"))
+        self.assertEqual(self.check("image")[0], 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
