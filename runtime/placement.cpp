@@ -204,22 +204,21 @@ class layout {
       lane.node = numa() ? cpu.node : -1;
       cores_.push_back(cpu.core);
     }
-    stages_.push_back(what);
     plan.lanes.push_back(lane);
     return static_cast<unsigned>(plan.lanes.size() - 1);
   }
 
   void choose_idling(placement& plan, bool limited) const {
-    const bool room = pinned_ && !limited && !plan.fused && stock_.core_free();
-    if (request_.idle == idle_request::spin && !room)
+    if (request_.idle != idle_request::spin)
+      return;
+    if (!pinned_ || limited || plan.fused || !stock_.core_free()) {
       plan.why.emplace_back("lanes.idle = spin needs a pinned lane for each stage and a core "
                             "without a lane: the lanes park instead.");
-    if (request_.idle == idle_request::park || !room)
       return;
+    }
     unsigned spinning = 0;
     for (std::size_t i = 0; i < plan.lanes.size(); ++i) {
-      const bool wanted = request_.idle == idle_request::spin || stages_[i] == stage::io;
-      if (!wanted || !stock_.alone(cores_[i]))
+      if (!stock_.alone(cores_[i]))
         continue;
       plan.lanes[i].idle = idle_policy::spin;
       ++spinning;
@@ -242,7 +241,6 @@ class layout {
   const placement_request& request_;
   cpu_stock stock_;
   bool pinned_;
-  std::vector<stage> stages_;
   std::vector<int> cores_;
 };
 

@@ -147,17 +147,19 @@ TEST_CASE("few cores fuse the stages of a shard") {
   CHECK(plan.lanes[1].cpu >= 1);
 }
 
-TEST_CASE("many cores give every stage a lane and let the I/O lanes spin") {
+TEST_CASE("many cores give every stage a lane and let idle lanes sleep") {
   const auto plan = checked(made(16));
   CHECK_FALSE(plan.fused);
   CHECK(plan.lanes.size() == 12);
   CHECK(plan.shards.size() == 4);
   CHECK(plan.network_lanes.size() == 4);
   for (const auto& shard : plan.shards) {
-    CHECK(plan.lanes[shard.io_lane].idle == idle_policy::spin);
+    CHECK(plan.lanes[shard.io_lane].idle == idle_policy::park);
     CHECK(plan.lanes[shard.ingest_lane].idle == idle_policy::park);
   }
   CHECK(checked(made(128)).shards.size() == 32);
+  for (const auto& lane : checked(made(128)).lanes)
+    CHECK(lane.idle == idle_policy::park);
 }
 
 TEST_CASE("hardware threads are not mistaken for cores") {
