@@ -116,6 +116,8 @@ std::string batch_refusal_text(errc code, std::uint32_t topic) {
   if (code == errc::invalid_request)
     return wire::error_text(code, "invalid batch: the payload does not match its header; check its "
                                   "compression and its record count");
+  if (code == errc::throttled)
+    return wire::error_text(code, too_many_producers);
   auto text = refusal_text(code, topic);
   if (left_undone(code))
     text.append("; ").append(wire::not_stored);

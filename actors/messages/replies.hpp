@@ -26,6 +26,11 @@ namespace lance::actors {
 /// (wire::surely_not_stored).
 [[nodiscard]] std::string batch_refusal_text(errc code, std::uint32_t topic);
 
+/// Why a log answers the first batch of a producer with errc::throttled.
+inline constexpr std::string_view too_many_producers =
+    "too many idempotent producers within an hour: they have an eighth of node.memory_bytes, and "
+    "one partition has at most 1,000,000; reuse producers";
+
 /// To a frame whose payload is above the limit of the node, or of strangers to it. `node` names
 /// another one than the client speaks with; empty: that one.
 [[nodiscard]] std::string too_large_text(std::uint64_t payload_bytes, std::uint64_t limit,

@@ -8,6 +8,7 @@
 #include "actors/shard/record_count.hpp"
 #include "cluster/replica/control_entry.hpp"
 #include "runtime/check.hpp"
+#include "runtime/log.hpp"
 
 namespace lance::actors {
 
@@ -104,6 +105,13 @@ caf::behavior ingestion_actor::make_behavior() {
         blocked_ = false;
       },
       [this](const shard_idle&) { make_room(); },
+      [this](const enforce_retention&) {
+        auto rows_left =
+            storage::producer_table::rows_to_search(options_.storage.producer_bytes_max);
+        const auto now_ns = home_lane().time().steady_ns();
+        for (auto& [id, slot] : logs_)
+          slot.appender.forget_silent_producers(now_ns, rows_left);
+      },
       [this](const end_segment& wanted) {
         auto found = logs_.find(wanted.log.value);
         if (found == logs_.end())
@@ -346,6 +354,14 @@ bool ingestion_actor::judge(log_slot& slot, const incoming_batch& batch,
     break;
   case producer_verdict::no_room:
     why = errc::throttled;
+    if (const auto told = full_lines_.take(home_lane().time().steady_ns()))
+      runtime::log(runtime::log_level::warning, "producer_refused",
+                   {{"log", batch.log.value},
+                    {"bytes", storage::producer_table::bytes_of_all()},
+                    {"limit", options_.storage.producer_bytes_max},
+                    {"remedy", "reuse producers, or give the node more memory (node.memory_bytes); "
+                               "a producer is forgotten after an hour of silence"},
+                    {"suppressed", told->held_back}});
     break;
   }
   metrics_.add(counter::producer_refusals);

@@ -12,6 +12,7 @@
 #include <caf/actor.hpp>
 
 #include "actors/messages/cluster_messages.hpp"
+#include "actors/messages/event_limit.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/shard/outcome_post.hpp"
 #include "runtime/lane.hpp"
@@ -101,6 +102,7 @@ class ingestion_actor final : public runtime::resident_actor<> {
   std::deque<append_control> controls_; // of Raft groups: one for each at most
   std::vector<log_slot*> touched_;
   outcome_post refusals_;
+  event_limit full_lines_; // of producers for which there is no room
   bool stopped_ = false; // the disk is too full for clients' batches
   bool blocked_ = false; // appends wait for buffers, messages or a grant
   std::atomic<bool> fed_{false};

@@ -55,6 +55,10 @@ class log_replica final : private cluster::replica_owner {
   void configure(const open_log& wanted);
   /// Gives back the buffer that a follower keeps for its next batch.
   void make_room() { replica_->make_room(); }
+  /// See storage::producer_table::forget_silent().
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
+    replica_->forget_silent_producers(steady_ns, rows_left);
+  }
   /// The files are closed; with `deleted`, what is not written yet is dropped. Over when ended().
   void end(bool deleted);
   /// Leaves operations as they are that can never end, because their lane has ended.

@@ -93,8 +93,15 @@ void log_upkeep::follow_last_segment(shard_log& log) {
 }
 
 void log_upkeep::enforce_retention() {
-  for (auto& [id, log] : shard_.logs)
+  auto rows_left =
+      storage::producer_table::rows_to_search(shard_.options.storage.producer_bytes_max);
+  for (auto& [id, log] : shard_.logs) {
     enforce_retention(log);
+    if (log.ends() || shard_.closing || log.files == nullptr)
+      continue;
+    log.files->forget_silent_producers(shard_.now_ns(), rows_left);
+    log.replica.forget_silent_producers(shard_.now_ns(), rows_left);
+  }
 }
 
 void log_upkeep::change_retention(shard_log& log, const storage::retention_policy& wanted) {

@@ -111,6 +111,12 @@ class replica final : private runtime::blocking_job {
   /// Gives back the buffer that a follower keeps for its next batch, if none came lately: there may
   /// be more logs than buffers, and one that gets none waits.
   void make_room();
+  /// See storage::producer_table::forget_silent().
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
+    first_producers_.forget_silent(steady_ns, rows_left);
+    if (copies_ != nullptr)
+      copies_->forget_silent_producers(steady_ns, rows_left);
+  }
   /// As raft::unlinked().
   void unlinked(moment at, node_id node);
   /// As raft::linked().

@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t fan_out = 16;
 constexpr unsigned bits_per_level = 4;
 constexpr unsigned levels_max = 64 / bits_per_level;
-/// Copying a leaf of 6 KiB is what a change costs after a copy of the table.
+/// Copying a leaf of up to 6 KiB is what a change costs after a copy of the table.
 constexpr std::size_t leaf_rows = 32;
 constexpr std::uint64_t looks_apart_ns = 1 * s_in_ns;
 /// More than clocks differ by that run evenly.
@@ -36,14 +36,98 @@ std::uint64_t next_edition() noexcept {
   return last.fetch_add(1, std::memory_order_relaxed) + 1;
 }
 
+std::atomic<std::uint64_t> rows_of_all_tables{0};
+
+/// A produced_batch in 32 bytes.
+struct stored_batch {
+  static constexpr record_number no_record{~std::uint64_t{0}};
+
+  stored_batch() = default;
+  explicit stored_batch(const produced_batch& from) noexcept
+      : first_sequence(from.first_sequence), last_sequence(from.last_sequence), number(from.number),
+        first_record(from.first_record.value_or(no_record)) {}
+  [[nodiscard]] produced_batch unpacked() const noexcept {
+    return {first_sequence, last_sequence, number,
+            first_record == no_record ? std::nullopt : std::optional{first_record}};
+  }
+
+  std::uint64_t first_sequence = 0;
+  std::uint64_t last_sequence = 0;
+  batch_number number{};
+  record_number first_record = no_record;
+};
+
 } // namespace
+
+/// A producer_row in 64 bytes. Short-lived producers send one batch, and need no more than that.
+struct producer_table::stored_row {
+  using earlier_batches = std::array<stored_batch, producer_row::batches_max - 1>;
+
+  stored_row() = default;
+  stored_row(const stored_row& other)
+      : producer(other.producer), seen_ns(other.seen_ns), epoch(other.epoch), count(other.count),
+        newest(other.newest),
+        earlier(other.count > 1 ? std::make_unique<earlier_batches>(*other.earlier) : nullptr) {}
+  stored_row(stored_row&&) noexcept = default;
+  stored_row& operator=(stored_row&&) noexcept = default;
+
+  void push(const produced_batch& batch) {
+    if (count > 0) {
+      if (earlier == nullptr)
+        earlier = std::make_unique<earlier_batches>();
+      std::shift_right(earlier->begin(), earlier->end(), 1);
+      earlier->front() = newest;
+    }
+    newest = stored_batch{batch};
+    count = std::min<std::uint32_t>(count + 1, producer_row::batches_max);
+  }
+  [[nodiscard]] producer_row unpacked() const noexcept {
+    producer_row row{producer, epoch, count, seen_ns, {newest.unpacked()}};
+    for (std::size_t i = 1; i < count; ++i)
+      row.batches[i] = (*earlier)[i - 1].unpacked();
+    return row;
+  }
+
+  std::uint64_t producer = 0;
+  std::uint64_t seen_ns = 0;
+  std::uint32_t epoch = 0;
+  std::uint32_t count = 0; ///< of batches
+  stored_batch newest;
+  std::unique_ptr<earlier_batches> earlier; ///< the newest first; may be null while count is 1
+};
 
 /// A leaf has rows, another node children.
 struct producer_table::node {
+  ~node() { rows_of_all_tables.fetch_sub(counted, std::memory_order_relaxed); }
+
+  /// Brings the count of the process up to date after `rows` has changed.
+  void recount() noexcept {
+    if (const auto before = std::exchange(counted, rows.size()); before != counted)
+      rows_of_all_tables.fetch_add(counted - before, std::memory_order_relaxed);
+  }
+  /// Adds a row. The leaf grows in small steps, because doubling would waste a third of it.
+  stored_row& add(stored_row row) {
+    if (rows.size() == rows.capacity())
+      rows.reserve(rows.size() + 1 + rows.size() / 4);
+    rows.push_back(std::move(row));
+    recount();
+    return rows.back();
+  }
+
   std::uint64_t edition = 0;
-  std::vector<producer_row> rows;
+  std::vector<stored_row> rows;
+  std::size_t counted = 0;
   std::unique_ptr<std::array<node_ptr, fan_out>> children;
 };
+
+std::uint64_t producer_table::bytes_of_all() noexcept {
+  return rows_of_all_tables.load(std::memory_order_relaxed) * row_bytes;
+}
+
+std::size_t producer_table::rows_to_search(std::uint64_t bytes_max) noexcept {
+  constexpr std::size_t in_a_few_ms = 200'000;
+  return bytes_of_all() > bytes_max / 2 ? in_a_few_ms : 0;
+}
 
 producer_table::producer_table(const producer_table& other) noexcept
     : root_(other.root_), size_(other.size_), deleted_(other.deleted_), silence_(other.silence_) {
@@ -75,8 +159,8 @@ producer_table::node& producer_table::own(node_ptr& which) const {
   auto fresh = std::make_shared<node>();
   fresh->edition = edition_;
   if (which != nullptr) {
-    fresh->rows.reserve(which->rows.size() + 1);
-    fresh->rows = which->rows;
+    fresh->rows = std::vector<stored_row>(which->rows);
+    fresh->recount();
     if (which->children != nullptr)
       fresh->children = std::make_unique<std::array<node_ptr, fan_out>>(*which->children);
   }
@@ -84,64 +168,106 @@ producer_table::node& producer_table::own(node_ptr& which) const {
   return *which;
 }
 
-const producer_row* producer_table::look_up(std::uint64_t producer) const noexcept {
+const producer_table::stored_row* producer_table::look_up(std::uint64_t producer) const noexcept {
   const auto place = scattered(producer);
   const auto* at = root_.get();
   for (unsigned level = 0; at != nullptr && at->children != nullptr; ++level)
     at = (*at->children)[child_of(place, level)].get();
   if (at == nullptr)
     return nullptr;
-  const auto found = std::ranges::find(at->rows, producer, &producer_row::producer);
+  const auto found = std::ranges::find(at->rows, producer, &stored_row::producer);
   return found == at->rows.end() ? nullptr : &*found;
 }
 
 // To be changed; a new one where there is none. With `now_ns` it takes the place of others that may
 // be forgotten.
-producer_row& producer_table::row_of(std::uint64_t producer, std::optional<std::uint64_t> now_ns) {
+producer_table::stored_row& producer_table::row_of(std::uint64_t producer,
+                                                   std::optional<std::uint64_t> now_ns) {
   const auto place = scattered(producer);
   auto* at = &own(root_);
   for (unsigned level = 0;; ++level) {
     if (at->children == nullptr) {
-      const auto found = std::ranges::find(at->rows, producer, &producer_row::producer);
+      const auto found = std::ranges::find(at->rows, producer, &stored_row::producer);
       if (found != at->rows.end())
         return *found;
       if (now_ns && size_ >= rows_kept)
         forget_in(*at, *now_ns);
       if (now_ns && size_ >= rows_max && !at->rows.empty()) {
-        at->rows.erase(std::ranges::min_element(at->rows, {}, &producer_row::seen_ns));
+        at->rows.erase(std::ranges::min_element(at->rows, {}, &stored_row::seen_ns));
         --size_;
       }
       if (at->rows.size() < leaf_rows || level == levels_max) {
         ++size_;
-        auto& row = at->rows.emplace_back();
+        auto& row = at->add({});
         row.producer = producer;
         return row;
       }
       at->children = std::make_unique<std::array<node_ptr, fan_out>>();
-      for (const auto& row : std::exchange(at->rows, {}))
-        own((*at->children)[child_of(scattered(row.producer), level)]).rows.push_back(row);
+      for (auto& row : std::exchange(at->rows, {})) {
+        auto& leaf = own((*at->children)[child_of(scattered(row.producer), level)]);
+        leaf.add(std::move(row));
+      }
+      at->recount();
     }
     at = &own((*at->children)[child_of(place, level)]);
   }
 }
 
-void producer_table::forget_in(node& leaf, std::uint64_t now_ns) {
-  for (auto& row : leaf.rows) // of a clock that was ahead: its silence counts from now on
-    row.seen_ns = std::min(row.seen_ns, now_ns);
-  const auto from_ns = std::min(silence_.from_ns, now_ns);
-  size_ -= std::erase_if(leaf.rows, [=](const auto& row) {
-    return now_ns - std::max(row.seen_ns, from_ns) > keep_ns;
+bool producer_table::is_silent(const stored_row& row, std::uint64_t now_ns) const noexcept {
+  return now_ns - std::min(std::max(row.seen_ns, silence_.from_ns), now_ns) > keep_ns;
+}
+
+// Returns whether forget_in() would change a leaf below this node. Other nodes stay shared.
+bool producer_table::changes_by(const node& below, std::uint64_t now_ns) const noexcept {
+  if (below.children != nullptr)
+    return std::ranges::any_of(*below.children, [&](const node_ptr& each) {
+      return each != nullptr && changes_by(*each, now_ns);
+    });
+  return std::ranges::any_of(below.rows, [&](const stored_row& row) {
+    return row.seen_ns > now_ns || is_silent(row, now_ns);
   });
 }
 
+void producer_table::forget_in(node& leaf, std::uint64_t now_ns) {
+  for (auto& row : leaf.rows) // of a clock that was ahead: its silence counts from now on
+    row.seen_ns = std::min(row.seen_ns, now_ns);
+  size_ -= std::erase_if(leaf.rows, [&](const auto& row) { return is_silent(row, now_ns); });
+  leaf.recount();
+}
+
 void producer_table::forget_all(node_ptr& below, std::uint64_t now_ns) {
-  if (below == nullptr)
+  if (below == nullptr || !changes_by(*below, now_ns))
     return;
   auto& mine = own(below);
-  if (mine.children == nullptr)
-    return forget_in(mine, now_ns);
-  for (auto& each : *mine.children)
-    forget_all(each, now_ns);
+  if (mine.children == nullptr) {
+    forget_in(mine, now_ns);
+    mine.rows.shrink_to_fit();
+  } else {
+    for (auto& each : *mine.children)
+      forget_all(each, now_ns);
+  }
+  const auto absent = [](const node_ptr& each) { return each == nullptr; };
+  if (mine.children == nullptr ? mine.rows.empty() : std::ranges::all_of(*mine.children, absent))
+    below.reset();
+}
+
+// Rows have the elapsed time of the leaders that wrote them, which this node's clock does not show.
+// So the present is taken to be the time of the last batch, plus what has passed here since.
+//
+// A file does not say whether that time leapt between its rows. Therefore the first search waits
+// for as long as clients send a batch again.
+bool producer_table::forget_silent(std::uint64_t steady_ns, std::size_t& rows_left) {
+  if (!silence_.quiet_ns)
+    silence_.quiet_ns = steady_ns;
+  if (!silence_.search_ns)
+    silence_.search_ns = steady_ns + search_every_ns;
+  if (rows_left == 0 || steady_ns < *silence_.search_ns)
+    return false;
+  silence_.search_ns = steady_ns + search_every_ns;
+  const auto before = size_;
+  rows_left -= std::min(rows_left, before);
+  forget_all(root_, silence_.last_ns + (steady_ns - std::min(*silence_.quiet_ns, steady_ns)));
+  return size_ < before;
 }
 
 producer_judgement producer_table::judge(const producer_stamp& stamp) const noexcept {
@@ -158,15 +284,16 @@ producer_judgement producer_table::judge(const producer_stamp& stamp) const noex
   if (stamp.epoch > row->epoch)
     return {begins ? producer_verdict::fresh : producer_verdict::gap, {}};
   if (counts_records)
-    return judge_records(*row, stamp);
-  const auto newest = row->newest().last_sequence;
+    return judge_records(row->unpacked(), stamp);
+  const auto newest = row->newest.last_sequence;
   if (stamp.sequence == 0)
     return {producer_verdict::gap, {}};
   if (stamp.sequence <= newest) {
-    producer_judgement same{producer_verdict::duplicate, row->newest().number};
-    for (std::size_t i = 0; i < row->count; ++i)
-      if (row->batches[i].first_sequence == stamp.sequence)
-        same.first_record = row->batches[i].first_record;
+    const auto known = row->unpacked();
+    producer_judgement same{producer_verdict::duplicate, known.newest().number};
+    for (std::size_t i = 0; i < known.count; ++i)
+      if (known.batches[i].first_sequence == stamp.sequence)
+        same.first_record = known.batches[i].first_record;
     return same;
   }
   // Written so that the last number there is has no successor.
@@ -223,12 +350,11 @@ void producer_table::appended(const producer_stamp& stamp, batch_number number,
   if (row.epoch != stamp.epoch)
     row.count = 0;
   row.epoch = stamp.epoch;
-  row.count = std::min<std::uint32_t>(row.count + 1, producer_row::batches_max);
-  std::shift_right(row.batches.begin(), row.batches.begin() + row.count, 1);
   const auto last = stamp.sequence + std::max(stamp.records, 1U) - 1;
-  row.batches.front() = {stamp.sequence, last, number, first_record};
-  std::fill(row.batches.begin() + row.count, row.batches.end(), produced_batch{});
-  row.seen_ns = now_ns;
+  row.push({stamp.sequence, last, number, first_record});
+  row.seen_ns = silence_.last_ns = now_ns;
+  silence_.last_batch = number;
+  silence_.quiet_ns.reset();
 }
 
 // Elapsed time leaps when the next leader's machine has run for longer than the one before: nobody
@@ -248,7 +374,16 @@ void producer_table::appended(const batch_header& header) {
 }
 
 void producer_table::restore(const producer_row& row) {
-  row_of(row.producer, std::nullopt) = row;
+  auto& stored = row_of(row.producer, std::nullopt);
+  stored.seen_ns = row.seen_ns;
+  stored.epoch = row.epoch;
+  stored.count = 0;
+  for (auto i = row.count; i-- > 0;)
+    stored.push(row.batches[i]);
+  if (row.newest().number >= silence_.last_batch) {
+    silence_.last_batch = row.newest().number;
+    silence_.last_ns = row.seen_ns;
+  }
 }
 
 producer_table producer_table::before(batch_number end) const {
@@ -275,7 +410,7 @@ bool producer_table::survives_cut(batch_number end) const {
 
 std::optional<producer_row> producer_table::find(std::uint64_t producer) const {
   const auto* found = look_up(producer);
-  return found == nullptr ? std::nullopt : std::optional{*found};
+  return found == nullptr ? std::nullopt : std::optional{found->unpacked()};
 }
 
 std::vector<producer_row> producer_table::rows() const {
@@ -287,7 +422,8 @@ std::vector<producer_row> producer_table::rows() const {
   while (!next.empty()) {
     const auto* at = next.back();
     next.pop_back();
-    all.insert(all.end(), at->rows.begin(), at->rows.end());
+    for (const auto& row : at->rows)
+      all.push_back(row.unpacked());
     if (at->children != nullptr)
       for (const auto& each : *at->children)
         if (each != nullptr)

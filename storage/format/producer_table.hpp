@@ -14,6 +14,9 @@
 // nothing else but `now`, which only says who may be forgotten: so replicas agree, but for
 // producers that have been silent for longer than any client sends a batch again.
 //
+// All tables of the process are counted together, so that a node can bound them: at the bound a
+// leader refuses new producers. No table forgets a producer that may still send a batch again.
+//
 // A copy takes no longer than a pointer, and may be read on another thread: both share what neither
 // has changed since. Rows lie in small leaves below a tree over scattered ids; what changes is
 // copied from the leaf up, once. One owner; copies are made on its thread.
@@ -96,7 +99,7 @@ enum class producer_verdict : std::uint8_t {
   gap,       ///< one before it is missing
   stale,     ///< of an epoch that was fenced off
   unknown,   ///< neither the producer's first batch nor one of a producer known here
-  no_room,   ///< the next one, of one producer more than the table holds
+  no_room,   ///< the next one, of one producer more than the table or the node holds
 };
 
 struct producer_judgement {
@@ -108,16 +111,27 @@ struct producer_judgement {
 
 class producer_table {
  public:
-  /// So many are kept however long they are silent: 2 MB.
+  /// A table keeps so many however long they are silent, while the node has memory for them.
   static constexpr std::size_t rows_kept = 10'000;
   /// Beyond that a producer is forgotten when it has been silent for an hour. Clients give a batch
   /// up after 2 minutes (ours, Java's) or 5 (librdkafka); what is sent again later than that is
   /// stored twice.
   static constexpr std::uint64_t keep_ns = 3600 * s_in_ns;
-  /// A bound that only a runaway client meets: 278 new producers a second. 220 MB.
+  /// A bound that only a runaway client meets: 278 new producers a second.
   static constexpr std::size_t rows_max = 1'000'000;
   /// What files of version 1 hold.
   static constexpr std::size_t rows_max_v1 = 10'000;
+  /// Memory of a producer with five batches. Each one counts so much from its first batch on,
+  /// because the later batches of a known producer are never refused.
+  static constexpr std::uint64_t row_bytes = 256;
+  /// forget_silent() searches a table this long after it first saw it, and then at this interval.
+  static constexpr std::uint64_t search_every_ns = 300 * s_in_ns;
+
+  /// Returns the memory of all tables of this process, in units of row_bytes. Any thread.
+  [[nodiscard]] static std::uint64_t bytes_of_all() noexcept;
+  /// Returns how many rows one round of forget_silent() over many tables may search: none while
+  /// less than half of `bytes_max` is used.
+  [[nodiscard]] static std::size_t rows_to_search(std::uint64_t bytes_max) noexcept;
 
   producer_table() = default;
   producer_table(const producer_table& other) noexcept;
@@ -131,6 +145,12 @@ class producer_table {
   /// them once a second. exhausted: there is none, and the batch must not be taken.
   result<> make_room(const producer_stamp& stamp, std::uint64_t now_ns,
                      std::size_t most = rows_max);
+
+  /// Forgets the producers that have been silent for keep_ns, however few the table has. The owner
+  /// calls this about once a minute with this node's steady clock, by which the silence since the
+  /// last batch is measured. A search lowers `rows_left`; with 0 the table only notes the time.
+  /// Returns whether it forgot a producer.
+  bool forget_silent(std::uint64_t steady_ns, std::size_t& rows_left);
 
   /// The batch stands in the log, in the order of numbers. Also for what recovery reads, whatever
   /// it finds: the log is right. Among many, forgets some that have been silent for long.
@@ -153,6 +173,9 @@ class producer_table {
   /// The files need not be written.
   [[nodiscard]] bool empty() const noexcept { return size_ == 0 && deleted_.last().empty(); }
   [[nodiscard]] std::optional<producer_row> find(std::uint64_t producer) const;
+  [[nodiscard]] bool knows(std::uint64_t producer) const noexcept {
+    return look_up(producer) != nullptr;
+  }
   /// Ascending by producer.
   [[nodiscard]] std::vector<producer_row> rows() const;
 
@@ -162,13 +185,16 @@ class producer_table {
 
  private:
   struct node;
+  struct stored_row;
   using node_ptr = std::shared_ptr<node>;
 
   [[nodiscard]] static producer_judgement judge_records(const producer_row& row,
                                                         const producer_stamp& stamp) noexcept;
-  [[nodiscard]] const producer_row* look_up(std::uint64_t producer) const noexcept;
+  [[nodiscard]] const stored_row* look_up(std::uint64_t producer) const noexcept;
   node& own(node_ptr& which) const;
-  producer_row& row_of(std::uint64_t producer, std::optional<std::uint64_t> now_ns);
+  stored_row& row_of(std::uint64_t producer, std::optional<std::uint64_t> now_ns);
+  [[nodiscard]] bool is_silent(const stored_row& row, std::uint64_t now_ns) const noexcept;
+  [[nodiscard]] bool changes_by(const node& below, std::uint64_t now_ns) const noexcept;
   void forget_in(node& leaf, std::uint64_t now_ns);
   void forget_all(node_ptr& below, std::uint64_t now_ns);
 
@@ -179,6 +205,11 @@ class producer_table {
     std::uint64_t looked_ns = 0;                         ///< for those that may be forgotten
     moment newest{~std::uint64_t{0}, ~std::uint64_t{0}}; ///< of all batches
     std::uint64_t from_ns = 0; ///< what elapsed time says of before has not passed: it leapt
+    // For forget_silent():
+    batch_number last_batch{};               ///< the newest batch of any producer
+    std::uint64_t last_ns = 0;               ///< elapsed time of that batch
+    std::optional<std::uint64_t> quiet_ns{}; ///< steady time of the first call after that batch
+    std::optional<std::uint64_t> search_ns{}; ///< steady time of the next search
   };
   silence silence_;
   /// Nodes that bear it belong to this table alone and are changed in place. Copying ends that.

@@ -71,6 +71,11 @@ class appender {
   [[nodiscard]] producer_judgement judge(const producer_stamp& stamp, std::uint64_t elapsed_ns,
                                          std::uint32_t formats = runtime::newest_formats);
 
+  /// See producer_table::forget_silent().
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
+    producers_.forget_silent(steady_ns, rows_left);
+  }
+
   void set_grant(const append_grant& grant) noexcept { grant_ = grant; }
   /// The segment takes no more batches: the next one begins another. Returns which segment that is,
   /// for storage::log::end_segment() once all runs were collected; nothing when there is none.

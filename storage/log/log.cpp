@@ -161,6 +161,10 @@ const segment_facts& log::segment_at(std::size_t at) const noexcept {
   return core_->segments[at]->facts();
 }
 
+void log::forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
+  core_->writer.forget_silent_producers(steady_ns, rows_left);
+}
+
 const producer_table& log::producers() const noexcept {
   return core_->writer.producers();
 }

@@ -199,6 +199,8 @@ class log {
   [[nodiscard]] bool ending() const noexcept;
   /// What the durable batches say of idempotent producers.
   [[nodiscard]] const producer_table& producers() const noexcept;
+  /// See producer_table::forget_silent().
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left);
   /// Nothing can be dropped: what it holds of producers could not be written yet for want of room.
   [[nodiscard]] bool producers_owed() const noexcept;
   /// While held, no further space is allocated but for batches that were accepted: the disk is

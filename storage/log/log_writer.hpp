@@ -76,6 +76,9 @@ class log_writer final : private writer_host {
   [[nodiscard]] byte_offset durable_end() const noexcept { return durable_.offset; }
   [[nodiscard]] record_number durable_records() const noexcept { return durable_.record; }
   [[nodiscard]] const producer_table& producers() const noexcept { return closer_.producers(); }
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
+    closer_.forget_silent_producers(steady_ns, rows_left);
+  }
   /// The file `producers` does not hold for all closed segments: none may be dropped.
   [[nodiscard]] bool producers_owed() const noexcept { return closer_.owes_producers(); }
   [[nodiscard]] spare_shelf& shelf() noexcept { return space_.shelf(); }

@@ -44,6 +44,11 @@ class segment_closer {
   /// A batch counts as durable.
   void appended(const batch_header& header);
   [[nodiscard]] const producer_table& producers() const noexcept { return producers_; }
+  /// See producer_table::forget_silent().
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
+    if (producers_.forget_silent(steady_ns, rows_left))
+      saved_ = false; // else the next start would load them again
+  }
   /// What opening could not write is not written yet: no segment may be deleted.
   [[nodiscard]] bool owes_producers() const noexcept { return !owed_.empty(); }
   void write_owed();
