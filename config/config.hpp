@@ -23,6 +23,7 @@ struct node_section {
   std::string data_dir = "./data";
   std::string ready_file;
   std::uint64_t drain_timeout_ms = 25'000;
+  std::uint64_t memory_bytes = 0;
 };
 
 struct network_section {
@@ -30,7 +31,7 @@ struct network_section {
   std::string peer_bind = "127.0.0.1:1993";
   std::string advertised;
   std::string nic_pci_addr;
-  std::uint64_t max_connections = 1024;
+  std::uint64_t max_connections = 0;
   std::uint64_t max_frame_bytes = 16 * MiB;
   std::uint64_t idle_timeout_ms = 0;
   bool tcp_nodelay = true;

@@ -53,6 +53,8 @@ class judgement {
       wrong("io.segment_bytes", "must be a multiple of 4KiB, which O_DIRECT writes in");
     if (io.preallocate > io.segment_bytes)
       wrong("io.preallocate", "must not be larger than io.segment_bytes");
+    if (const auto limit = values_.node.memory_bytes; limit != 0 && limit < 64 * MiB)
+      wrong("node.memory_bytes", "must be 0 (automatic) or at least 64MiB");
     if (io.buffer_bytes != 0 && io.buffer_bytes < runtime::shard_memory_min)
       wrong("io.buffer_bytes", "must be 0 (automatic) or at least 48MiB, which one shard needs "
                                "for the largest frame");

@@ -78,6 +78,10 @@ constexpr key key_table[] = {
     {"node", "drain_timeout_ms", kind::duration,
      [](config& c) -> field { return &c.node.drain_timeout_ms; },
      "Maximum time for a shutdown to finish and acknowledge received requests.", 100, day_ms},
+    {"node", "memory_bytes", kind::size, [](config& c) -> field { return &c.node.memory_bytes; },
+     "Memory that the node divides among buffers, connections and the state of clients; 0: the "
+     "limit of its control group, or the memory of the machine.",
+     0, 64 * 1024 * 1024 * mib},
 
     with_flag({"network", "bind", kind::address, [](config& c) -> field { return &c.network.bind; },
                "Address for clients; port 0: a free port."},
@@ -94,11 +98,14 @@ constexpr key key_table[] = {
      "PCI address of the network card, to place network lanes near it; empty: ignored."},
     {"network", "max_connections", kind::integer,
      [](config& c) -> field { return &c.network.max_connections; },
-     "Maximum number of client connections; further ones are closed immediately.", 1, 1'000'000},
+     "Maximum number of client connections; further ones are closed immediately. 0: as many as "
+     "memory and file descriptors allow.",
+     0, 1'000'000},
     {"network", "max_frame_bytes", kind::size,
      [](config& c) -> field { return &c.network.max_frame_bytes; },
-     "Maximum payload of a frame; the connection is closed if a client exceeds it.", 4 * kib,
-     static_cast<std::int64_t>(storage::max_payload_bytes)},
+     "Maximum size of a batch or frame; a larger one is rejected with TOO_LARGE, or with "
+     "MESSAGE_TOO_LARGE for Kafka's clients.",
+     4 * kib, static_cast<std::int64_t>(storage::max_payload_bytes)},
     {"network", "idle_timeout_ms", kind::duration,
      [](config& c) -> field { return &c.network.idle_timeout_ms; },
      "Idle connections are closed after this time, at least five minutes; 0: never.", 0,
@@ -212,7 +219,7 @@ constexpr key key_table[] = {
     {"lanes", "cpus", kind::integer_list, [](config& c) -> field { return &c.lanes.cpus; },
      "CPUs for the lanes; empty: chosen from those that this process may use.", 0, 4095},
     {"lanes", "idle", kind::choice, [](config& c) -> field { return choice(c.lanes.idle); },
-     "What an idle lane does: spin, park (sleep), or auto, which spins only if a core is free.", 0,
+     "What an idle lane does: park (sleep), or spin, which keeps a core busy; auto is park.", 0,
      unbounded, "auto|spin|park"},
 
     depending(with_flag({"replication", "mode", kind::choice,

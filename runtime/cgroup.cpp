@@ -21,7 +21,7 @@ std::optional<std::uint64_t> number_after(const fs::path& path, std::string_view
   for (std::string line; std::getline(file, line);) {
     if (!line.starts_with(name))
       continue;
-    const auto digit = std::min(line.find_first_not_of(' ', name.size()), line.size());
+    const auto digit = std::min(line.find_first_not_of(" \t", name.size()), line.size());
     return number_in<std::uint64_t>(std::string_view{line}.substr(digit));
   }
   return std::nullopt;

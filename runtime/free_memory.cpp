@@ -21,6 +21,14 @@ std::uint64_t free_memory(const std::string& root) {
   return least.value_or(0);
 }
 
+std::uint64_t free_memory_within(std::uint64_t limit_bytes, const std::string& root) {
+  const auto free = free_memory(root);
+  const auto kib = number_after(root + "/proc/self/status", "VmRSS:");
+  if (limit_bytes == 0 || !kib)
+    return free;
+  return std::min(free, limit_bytes - std::min(limit_bytes, *kib * 1024));
+}
+
 void release_free_heap() noexcept {
 #ifdef __GLIBC__
   ::malloc_trim(0);

@@ -11,6 +11,10 @@ namespace lance::runtime {
 /// Reads a few small files. `root` is before every path: "" for the real machine.
 [[nodiscard]] std::uint64_t free_memory(const std::string& root = "");
 
+/// The same for a process that is to stay below `limit_bytes` of resident memory; 0: no limit.
+[[nodiscard]] std::uint64_t free_memory_within(std::uint64_t limit_bytes,
+                                               const std::string& root = "");
+
 /// Gives the system what the allocator holds and nothing uses. May take milliseconds.
 void release_free_heap() noexcept;
 

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include <sched.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -171,6 +172,8 @@ machine read_machine(const machine_question& question, const machine_sources& so
   read_cpus(answer, sources);
   read_cpu_quota(answer, sources.root);
   read_memory_limit(answer, sources.root);
+  if (rlimit files{}; sources.root.empty() && ::getrlimit(RLIMIT_NOFILE, &files) == 0)
+    answer.open_files = files.rlim_max;
   if (!question.nic_pci_addr.empty()) {
     const auto card = sources.root + "/sys/bus/pci/devices/" + question.nic_pci_addr;
     std::error_code ignored;

@@ -20,6 +20,8 @@ struct machine {
   std::uint64_t cpu_throttled = 0; ///< periods in which that quota was used up and all waited
   /// Of the machine's memory and the limits of the cgroups (memory_groups.hpp), the least.
   std::uint64_t memory_limit_bytes = 0;
+  /// The hard limit of file descriptors, to which a node raises its soft one.
+  std::uint64_t open_files = ~std::uint64_t{0};
   int node_count = 1;
   bool nic_found = false; ///< the named network card is there
   int nic_node = -1;      ///< memory node of the named network card; -1: unknown

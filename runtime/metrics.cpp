@@ -25,6 +25,14 @@ constexpr metric_row ratio(gauge which, std::string_view name, std::string_view 
   return made;
 }
 
+constexpr metric_row share_row(gauge which, std::string_view kind) {
+  auto made = row(which, "lance_client_state_saturation_ratio",
+                  "Share in use of the memory for a kind of state that clients create, 0 to 1.",
+                  "kind", kind);
+  made.largest = true;
+  return made;
+}
+
 constexpr metric_row failure(counter which, std::string_view type) {
   return row(which, "lance_errors_total", "Requests and operations that failed, by type.", "type",
              type);
@@ -237,7 +245,12 @@ constexpr metric_table table{
         ratio(gauge::buffer_pool_saturation, "lance_buffer_pool_saturation_ratio",
               "Share in use of the buffer pool with the fewest free buffers, 0 to 1."),
         ratio(gauge::connection_saturation, "lance_connection_saturation_ratio",
-              "Open connections as a share of network.max_connections, 0 to 1."),
+              "Open connections as a share of the most that the node takes, 0 to 1."),
+        share_row(gauge::share_of_groups, "groups"),
+        share_row(gauge::share_of_fetch_sessions, "fetch_sessions"),
+        share_row(gauge::share_of_relayed_answers, "relayed_answers"),
+        share_row(gauge::share_of_requests, "requests"),
+        share_row(gauge::share_of_producers, "producers"),
         row(gauge::disk_total_bytes, "lance_disk_total_bytes",
             "Size of the data directory's file system, without the space reserved for root."),
         row(gauge::disk_free_bytes, "lance_disk_free_bytes",

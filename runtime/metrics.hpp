@@ -128,6 +128,11 @@ enum class gauge : std::uint8_t {
   memory_saturation,
   buffer_pool_saturation,
   connection_saturation,
+  share_of_groups, ///< share_of_*: one family, as memory_shares.hpp names them
+  share_of_fetch_sessions,
+  share_of_relayed_answers,
+  share_of_requests,
+  share_of_producers,
   disk_total_bytes,
   disk_free_bytes,
   disk_watermark, ///< storage::disk_level

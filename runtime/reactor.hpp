@@ -52,6 +52,9 @@ class socket_handle {
   virtual void resume_receive() = 0;
   /// No more received() soon: what the kernel already handed over may still come.
   virtual void pause_receive() = 0;
+  /// While on, a pause within received() takes effect at once, at the cost of a submission for each
+  /// receive. It applies from the next pause on. Reactors that always work so ignore it.
+  virtual void receive_singly(bool /*on*/) {}
   /// Sends all of `data`, which stays untouched until sent(). One at a time.
   virtual void send(byte_view data) = 0;
   /// After the last sent(): the peer reads to the end of what was sent; receiving goes on.

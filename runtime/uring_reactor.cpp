@@ -46,6 +46,7 @@ class uring_stream final : public socket_handle {
     arm();
   }
   void pause_receive() override;
+  void receive_singly(bool on) override { singly_ = on; }
   void send(byte_view data) override;
   void end_sending() override;
   void close() override;
@@ -79,6 +80,7 @@ class uring_stream final : public socket_handle {
   send_operation send_;
   byte_view unsent_;
   bool wanted_ = false;
+  bool singly_ = false;
   bool armed_ = false;
   bool cancelling_ = false;
   bool ended_ = false;
@@ -273,7 +275,7 @@ void uring_stream::arm() {
     return;
   armed_ = true;
   home_.ring_->receive_provided(receive_, socket_, receive_group,
-                                home_.ring_->capabilities().multishot_receive);
+                                home_.ring_->capabilities().multishot_receive && !singly_);
 }
 
 void uring_stream::pause_receive() {

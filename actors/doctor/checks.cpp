@@ -234,6 +234,11 @@ verdict judge_data_directory(const facts& known) {
   if (std::ranges::find(far, disk.file_system) != far.end())
     return warned(what + ": a network file system can lose acknowledged records",
                   "set node.data_dir to a directory on a disk of this machine");
+  if (!disk.fast_commit_device.empty())
+    return warned(what + ": with the feature fast_commit, ext4 may not mount after a power loss, "
+                         "and its repair can lose acknowledged records",
+                  "tune2fs -O ^fast_commit " + disk.fast_commit_device +
+                      "  # while the file system is not mounted");
   return well(what);
 }
 
@@ -402,11 +407,13 @@ constexpr check checks[] = {
        // Each connection is one; listeners, rings and the logs' segments and indexes take the rest.
        constexpr std::uint64_t for_files = 1024;
        constexpr std::uint64_t least = 128; // below, not even the internal logs can be opened
-       const auto connections = known.wanted.values.network.max_connections;
-       const auto needed = std::to_string(connections + for_files);
        if (!known.kernel.open_files)
          return skipped("not known: /proc/self/limits has no entry");
        const auto soft = known.kernel.open_files->soft;
+       const std::uint64_t connections =
+           connections_allowed(known.wanted.values, known.chosen.memory_limit_bytes(),
+                               std::max(soft, connections_at_least + for_files));
+       const auto needed = std::to_string(connections + for_files);
        const auto what = "the limit is " +
                          (soft == limit::unlimited ? "unlimited" : std::to_string(soft)) +
                          " descriptors; " + std::to_string(connections) +

@@ -71,6 +71,8 @@ facts gather(const config::loaded& wanted, const std::string& root) {
       runtime::missing_uring_operations().value_or(std::vector<std::string>{});
   known.clock = probe_clock();
   known.disk = probe_disk(values.node.data_dir);
+  if (known.disk.file_system == "ext4")
+    known.disk.fast_commit_device = read_fast_commit_device(root, known.disk.device_number);
   known.governors = read_governors(root, known.chosen.machine);
   known.node_distances = read_node_distances(root);
   known.card = read_card(root, values.network.nic_pci_addr, interface_with(values.network.bind));

@@ -54,6 +54,8 @@ struct disk_facts {
   std::uint64_t flushes = 0;      ///< measured; 0: none
   std::uint64_t flush_ns_p50 = 0; ///< 4 KiB written and flushed
   std::uint64_t flush_ns_max = 0;
+  std::string device_number;      ///< "8:1"
+  std::string fast_commit_device; ///< has an ext4 with fast_commit; empty: none was found
 };
 
 struct governor {

@@ -15,7 +15,9 @@
 #include <netdb.h>
 #include <sys/file.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <sys/timex.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -141,6 +143,10 @@ disk_facts probe_disk(const std::string& data_dir, storage::alignment_question a
   struct statfs kind {};
   if (::statfs(found.looked_at.c_str(), &kind) == 0)
     found.file_system = file_system_name(kind.f_type);
+  struct stat place {};
+  if (::stat(found.looked_at.c_str(), &place) == 0)
+    found.device_number =
+        std::to_string(major(place.st_dev)) + ':' + std::to_string(minor(place.st_dev));
   struct statvfs space {};
   if (::statvfs(found.looked_at.c_str(), &space) == 0) {
     // As storage/disk/posix_disk counts: what is kept back for root is in neither.

@@ -1,6 +1,7 @@
 #include "actors/doctor/proc_facts.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <filesystem>
 #include <fstream>
@@ -209,6 +210,31 @@ std::vector<std::vector<int>> read_node_distances(const std::string& root) {
       table.back().push_back(number_in<int>(word).value_or(0));
   }
   return table;
+}
+
+std::string read_fast_commit_device(const std::string& root, const std::string& device_number) {
+  std::error_code failed;
+  const auto name =
+      fs::read_symlink(root + "/sys/dev/block/" + device_number, failed).filename().string();
+  if (name.empty())
+    return {};
+  auto device = "/dev/" + name;
+
+  // The superblock begins at byte 1,024. Its numbers are little-endian.
+  constexpr std::size_t magic_at = 0x38;
+  constexpr std::size_t compatible_features_at = 0x5c;
+  constexpr char fast_commit_in_second_byte = 0x04;
+  std::array<char, 128> block{};
+  if (std::ifstream disk{root + device, std::ios::binary};
+      disk.seekg(1024).read(block.data(), block.size()) && block[magic_at] == '\x53' &&
+      block[magic_at + 1] == '\xef')
+    return (block[compatible_features_at + 1] & fast_commit_in_second_byte) != 0 ? device : "";
+
+  std::ifstream counts{root + "/proc/fs/ext4/" + name + "/fc_info"};
+  for (std::string line; std::getline(counts, line);)
+    if (const auto words = words_of(line); words.size() == 2 && words[1] == "commits")
+      return number_in<std::uint64_t>(words[0]).value_or(0) > 0 ? device : "";
+  return {};
 }
 
 card_facts read_card(const std::string& root, const std::string& pci_address,

@@ -4,39 +4,22 @@
 #include <utility>
 
 #include "actors/kafka/session.hpp"
+#include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "wire/frame.hpp"
-#include "wire/kafka/expander.hpp"
 
 namespace lance::actors::kafka {
 
 namespace {
 
-// The client sends the others again.
-std::vector<std::int32_t> records_without_key(std::span<const byte_view> pieces) {
-  std::vector<std::byte> payload;
-  for (const auto piece : pieces)
-    payload.insert(payload.end(), piece.begin(), piece.end());
-  const auto head = wire::kafka::read_batch_head(payload.data());
-  wire::kafka::expander expander;
-  const auto records =
-      expander.expand(head.compression, byte_view{payload}.subspan(wire::kafka::batch_head_bytes),
-                      wire::kafka::expanded_bytes_max);
-  std::vector<std::int32_t> found;
-  if (!records)
-    return found;
-  wire::kafka::record_reader reader{head, *records};
-  for (std::int32_t at = 0; const auto record = reader.next(); ++at)
-    if (!record->key)
-      found.push_back(at);
-  return found;
-}
+constexpr std::string_view batch_too_large =
+    "the batch is larger than the topic's max.message.bytes or the node's network.max_frame_bytes";
 
 } // namespace
 
 task<> session::produce() {
   const bool flexible = head_.version >= api_->flexible;
-  while (!connection_.replies().has_room() || connection_.replies().awaits_body())
+  while (!connection_.has_credit(calls_.bytes()) || connection_.replies().awaits_body())
     co_await input_.again();
   connection_.begin_request(connection_.now_ns());
 
@@ -58,11 +41,14 @@ task<> session::produce() {
   for (std::int64_t i = 0; i < topics; ++i) {
     const auto name_bytes = co_await input_.length(flexible, sizeof(std::int16_t));
     if (name_bytes > static_cast<std::int64_t>(wire::topic_name_bytes_max) ||
-        call.topics.size() == produce_calls::partitions_max)
+        call.topics.size() == produce_calls::partitions_max ||
+        call.bytes > produce_calls::call_bytes_max)
       co_await end("a topic name is too long, or there are too many topics");
     const auto name =
         co_await input_.bytes(name_bytes < 0 ? 0 : static_cast<std::size_t>(name_bytes));
-    call.topics.emplace_back(as_text(name));
+    calls_.add_topic(call, as_text(name));
+    if (connection_.spend(name.size()))
+      co_await input_.again();
     const auto partitions = co_await input_.length(flexible, sizeof(std::int32_t));
     for (std::int64_t j = 0; j < partitions; ++j) {
       const auto index = wire::kafka::load_be<std::int32_t>((co_await input_.bytes(4)).data());
@@ -70,10 +56,8 @@ task<> session::produce() {
       const auto bytes = records < 0 ? std::size_t{0} : static_cast<std::size_t>(records);
       if (call.partitions.size() == produce_calls::partitions_max)
         co_await end("the request has too many partitions");
-      const auto number = produce_calls::number_of(ticket, call.partitions.size());
-      call.partitions.push_back(
-          {.topic = static_cast<std::uint32_t>(call.topics.size() - 1), .index = index});
-      ++call.open;
+      const auto number = calls_.add_partition(call, index);
+      std::size_t work = 0;
 
       const auto known = host_.view();
       const auto topic = known.topics.find(std::string_view{call.topics.back()});
@@ -81,26 +65,32 @@ task<> session::produce() {
                            ? known.topics.log_of({*topic, static_cast<std::uint32_t>(index)})
                            : std::nullopt;
       const auto rules = topic ? known.topics.find(*topic)->rules : batch_rules{};
-      const auto fault = !known_acks               ? error_code::invalid_required_acks
-                         : !log                    ? error_code::unknown_topic_or_partition
-                         : bytes > rules.bytes_max ? error_code::message_too_large
-                                                   : error_code::none;
+      out_ = {};
+      out_.number = number;
+      auto fault = !known_acks ? error_code::invalid_required_acks
+                   : !log      ? error_code::unknown_topic_or_partition
+                               : error_code::none;
+      while (fault == error_code::none && !admit_batch(call, *log, bytes, rules, fault))
+        co_await input_.again();
       if (fault != error_code::none) {
         co_await input_.skip(bytes);
-        complete_partition(number, fault, -1);
+        complete_partition(number, fault, -1,
+                           fault == error_code::message_too_large ? batch_too_large : "");
       } else {
         co_await input_.payload(bytes);
-        out_ = {};
-        out_.number = number;
         call.partitions.back().log = *log;
         if (const auto why = validate_batch(bytes, *log, rules.needs_keys)) {
           complete_partition(number, why->code, -1, why->why);
+          work = clock_check_bytes; // how far it was decompressed is not known
         } else {
           while (!route_batch())
             co_await input_.again();
+          work = bytes + out_.growth;
         }
         input_.release();
       }
+      if (connection_.spend(work))
+        co_await input_.again();
       if (flexible)
         co_await read_tags();
     }
@@ -114,16 +104,64 @@ task<> session::produce() {
   answer_if_done(call);
 }
 
-// The batch is what it says, and ready to go as LWP's: to a shard or another node.
+bool session::find_route(log_id log, error_code& fault) {
+  if (run_ && run_->log == log)
+    return true;
+  run_.reset();
+  const auto route = host_.route(connection_, log);
+  if (route.refusal) {
+    fault = wire::kafka::code_of_batch(*route.refusal);
+    return true;
+  }
+  if (forwarded_.would_be_overtaken(log.value, route.way))
+    return false; // the answer that is awaited looks at it again
+  run_ = {log, route};
+  return true;
+}
+
+// Permission, size and quota are judged by the batch's length alone, before its bytes are gathered
+// or decompressed.
+bool session::admit_batch(produce_calls::call& call, log_id log, std::size_t bytes,
+                          const batch_rules& rules, error_code& fault) {
+  if (!find_route(log, fault))
+    return false;
+  if (fault == error_code::none &&
+      (bytes > rules.bytes_max || bytes > connection_.client.payload_limit))
+    fault = error_code::message_too_large;
+  if (fault != error_code::none || !run_->route.has_quota)
+    return true;
+  call.has_quota = out_.has_quota = true;
+  auto header = wire::ingest_header(log, 0, 0, 1);
+  header.payload_length = static_cast<std::uint32_t>(bytes);
+  const auto wait_ns = host_.quota_wait(connection_, {header, sums, {}});
+  if (wait_ns == 0)
+    return true;
+  if (host_.hold_unread_batch(connection_, wait_ns, call.wants_answer))
+    return false;
+  if (call.wants_answer)
+    fault = wire::kafka::code_of_batch(errc::throttled);
+  else // with acks=0 a refusal would lose the records unnoticed
+    host_.count_produced(connection_, log, bytes);
+  return true;
+}
+
+// Validates the record batch, and builds the LWP header with which it goes to a shard or to another
+// node.
 std::optional<wire::kafka::refusal> session::validate_batch(std::size_t bytes, log_id log,
                                                             bool needs_keys) {
-  const auto judged =
-      host_.judge_records(input_.pieces(), tools_->chosen.count_records || needs_keys);
+  const auto judged = host_.judge_records(input_.pieces(), tools_->chosen.count_records ||
+                                                               needs_keys || out_.has_quota);
   if (!judged)
     return judged.error();
+  out_.growth = judged->growth(bytes);
+  if (out_.has_quota && out_.growth > 0)
+    host_.count_produced(connection_, log, out_.growth);
   if (needs_keys && judged->keyless) {
     auto& call = calls_.of(out_.number);
-    produce_calls::at(call, out_.number).faulty = records_without_key(input_.pieces());
+    wire::kafka::record_reader reader{judged->head, judged->records};
+    for (std::int32_t at = 0; const auto record = reader.next(); ++at)
+      if (!record->key && !calls_.add_faulty(call, at))
+        break;
     return wire::kafka::refusal{error_code::invalid_record,
                                 "records of a compacted topic need keys"};
   }
@@ -140,29 +178,14 @@ std::optional<wire::kafka::refusal> session::validate_batch(std::size_t bytes, l
 
 bool session::route_batch() {
   const auto log = out_.batch.log;
-  if (!run_ || run_->log != log) {
-    run_.reset();
-    const auto route = host_.route(connection_, log);
-    if (route.refusal) {
-      complete_partition(out_.number, wire::kafka::code_of_batch(*route.refusal), -1);
-      return true;
-    }
-    if (forwarded_.would_be_overtaken(log.value, route.way))
-      return false; // the answer that is awaited looks at it again
-    run_ = {log, route};
+  auto fault = error_code::none;
+  if (!find_route(out_.batch.log, fault))
+    return false;
+  if (fault != error_code::none) {
+    complete_partition(out_.number, fault, -1);
+    return true;
   }
   const client_frame frame{out_.header, sums, input_.pieces()};
-  if (run_->route.has_quota && !out_.paid) {
-    calls_.of(out_.number).has_quota = true;
-    const auto wait_ns = host_.quota_wait(connection_, frame);
-    if (wait_ns > 0 && host_.hold_for_quota(connection_, wait_ns))
-      return false;
-    if (wait_ns > 0) {
-      complete_partition(out_.number, wire::kafka::code_of_batch(errc::throttled), -1);
-      return true;
-    }
-    out_.paid = true;
-  }
   bool taken = false;
   if (run_->route.way.at == place::node) {
     taken = host_.forward(connection_, out_.number, frame);
@@ -199,13 +222,22 @@ bool session::ingest() {
 void session::settled(std::span<const ingest_outcome> outcomes) {
   for (const auto& each : outcomes)
     if (!each.done)
-      complete_partition(each.ticket, wire::kafka::code_of_batch(each.refusal), -1);
+      reject_partition(each.ticket, each.refusal);
     else if (each.first_record)
       complete_partition(each.ticket, error_code::none,
                          static_cast<std::int64_t>(each.first_record->value));
     else // a repeated batch, whose place is not known any more: clients take this for success
       complete_partition(each.ticket, error_code::duplicate_sequence_number, -1);
   connection_.activate();
+}
+
+// A log answers `throttled` only to a producer for which it has no room. That lasts for longer than
+// a client retries, so the client gets an error that it passes on with its message.
+void session::reject_partition(std::uint64_t number, errc why) {
+  if (why == errc::throttled)
+    complete_partition(number, error_code::policy_violation, -1, too_many_producers);
+  else
+    complete_partition(number, wire::kafka::code_of_batch(why), -1);
 }
 
 void session::complete_partition(std::uint64_t number, error_code error, std::int64_t first_record,
@@ -227,12 +259,15 @@ void session::answer_if_done(produce_calls::call& call) {
     return;
   if (call.has_quota)
     call.throttle_ms = throttle_ms(true);
-  count_answered(wire::kafka::produce_request::api.key, call.began_ns);
   const bool silent = !call.wants_answer;
+  constexpr std::size_t entries_at_once = 256;
+  while (!silent && !calls_.encode_answer(call, entries_at_once))
+    if (connection_.spend(clock_check_bytes))
+      return half_answered_.push_back(call.ticket);
+  count_answered(wire::kafka::produce_request::api.key, call.began_ns);
   const bool failed = silent && call.failed();
-  connection_.replies().complete(call.ticket,
-                                 silent ? std::vector<std::byte>{} : produce_calls::answer(call));
-  calls_.remove(call.ticket);
+  connection_.replies().complete(call.ticket, std::move(call.answer.frame));
+  calls_.remove(call);
   if (failed)
     connection_.close();
 }

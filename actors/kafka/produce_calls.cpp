@@ -1,6 +1,8 @@
 #include "actors/kafka/produce_calls.hpp"
 
 #include <algorithm>
+#include <span>
+#include <utility>
 
 #include "runtime/check.hpp"
 
@@ -18,6 +20,7 @@ bool produce_calls::call::failed() const noexcept {
 produce_calls::call& produce_calls::begin(std::uint64_t ticket) {
   auto& fresh = calls_[ticket];
   fresh.ticket = ticket;
+  count(fresh, sizeof fresh);
   return fresh;
 }
 
@@ -28,25 +31,81 @@ produce_calls::call& produce_calls::of(std::uint64_t number) noexcept {
   return found->second;
 }
 
-std::vector<std::byte> produce_calls::answer(const call& to) {
-  produce_response response;
-  response.throttle_time_ms = to.throttle_ms;
-  response.responses.resize(to.topics.size());
-  for (std::size_t i = 0; i < to.topics.size(); ++i)
-    response.responses[i].name = to.topics[i];
-  for (const auto& each : to.partitions) {
-    auto& one = response.responses[each.topic].partition_responses.emplace_back();
+void produce_calls::add_topic(call& to, std::string_view name) {
+  const auto before = to.topics.capacity();
+  to.topics.emplace_back(name);
+  count(to, (to.topics.capacity() - before) * sizeof(std::string) + name.size());
+}
+
+std::uint64_t produce_calls::add_partition(call& to, std::int32_t index) {
+  const auto before = to.partitions.capacity();
+  to.partitions.push_back(
+      {.topic = static_cast<std::uint32_t>(to.topics.size() - 1), .index = index});
+  count(to, (to.partitions.capacity() - before) * sizeof(partition));
+  ++to.open;
+  return number_of(to.ticket, to.partitions.size() - 1);
+}
+
+bool produce_calls::add_faulty(call& to, std::int32_t position) {
+  if (to.faulty.size() == faulty_max)
+    return false;
+  to.faulty.push_back(position);
+  ++to.partitions.back().faulty;
+  count(to, sizeof position);
+  return true;
+}
+
+void produce_calls::remove(const call& done) {
+  bytes_ -= done.bytes;
+  calls_.erase(std::uint64_t{done.ticket});
+}
+
+// This follows produce_response::layout, which can only write a whole message at once.
+bool produce_calls::encode_answer(call& of, std::size_t entries) {
+  auto& done = of.answer;
+  const auto before = done.frame.capacity();
+  wire::kafka::writer io{done.frame, of.version, of.version >= produce_response::api.flexible};
+  if (done.frame.empty()) {
+    done.frame.reserve(128); // for the usual answer of one partition
+    io(std::uint32_t{0});    // the length, once it is known
+    io(of.correlation);
+    io.end();
+    io.begin_list(of.topics.size());
+  }
+  const auto in_this_topic = [&](const partition& each) { return each.topic == done.topics; };
+  for (; entries > 0 && done.topics < of.topics.size(); --entries) {
+    const auto rest = std::span{of.partitions}.subspan(done.partitions);
+    if (!std::exchange(done.in_topic, true)) {
+      io(std::string_view{of.topics[done.topics]});
+      io.begin_list(static_cast<std::size_t>(std::ranges::partition_point(rest, in_this_topic) -
+                                             rest.begin()));
+    }
+    if (rest.empty() || !in_this_topic(rest.front())) {
+      io.end();
+      done.in_topic = false;
+      ++done.topics;
+      continue;
+    }
+    const auto& each = of.partitions[done.partitions++];
+    produce_response::topic_produce_response::partition_produce_response one;
     one.index = each.index;
     one.error_code = static_cast<std::int16_t>(each.error);
     one.base_offset = each.first_record;
-    if (!each.why.empty())
+    if (!each.why.empty() && ++done.messages <= messages_max)
       one.error_message = each.why;
-    for (const auto record : each.faulty)
-      one.record_errors.push_back({record, each.why});
+    for (std::size_t i = 0; i < each.faulty; ++i)
+      one.record_errors.push_back({of.faulty[done.faulty++], each.why});
+    io(one);
   }
-  return response_frame(
-      {.key = produce_response::api.key, .version = to.version, .correlation = to.correlation},
-      response);
+  const bool whole = done.topics == of.topics.size();
+  if (whole) {
+    io(of.throttle_ms);
+    io.end();
+    wire::kafka::store_be(done.frame.data(), static_cast<std::uint32_t>(done.frame.size() -
+                                                                        wire::kafka::length_bytes));
+  }
+  count(of, done.frame.capacity() - before);
+  return whole;
 }
 
 } // namespace lance::actors::kafka

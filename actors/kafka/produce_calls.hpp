@@ -25,10 +25,9 @@ class produce_calls {
     std::int32_t index = 0;
     log_id log{};
     wire::kafka::error_code error = wire::kafka::error_code::none;
-    std::string_view why{};             ///< a literal
-    std::vector<std::int32_t> faulty{}; ///< records of the batch, where only some are the reason
+    std::uint16_t faulty = 0; ///< records of the batch that are the reason, next in call::faulty
+    std::string_view why{};   ///< a literal
     std::int64_t first_record = -1;
-    bool forwarded = false; ///< another node has it
   };
   struct call {
     std::uint64_t ticket = 0; ///< its place in the reply queue
@@ -42,6 +41,17 @@ class produce_calls {
     std::size_t open = 0;         ///< batches without an outcome
     std::vector<std::string> topics{};
     std::vector<partition> partitions{};
+    std::vector<std::int32_t> faulty{}; ///< positions in their batches, in the order of partitions
+    std::size_t bytes = 0;              ///< of memory, as produce_calls::bytes() has them
+    /// The answer as far as it is encoded, and how many of each list it has.
+    struct {
+      std::vector<std::byte> frame;
+      std::size_t topics = 0;
+      std::size_t partitions = 0;
+      std::size_t faulty = 0;
+      std::size_t messages = 0;
+      bool in_topic = false;
+    } answer{};
     [[nodiscard]] bool done() const noexcept { return whole && open == 0; }
     [[nodiscard]] bool failed() const noexcept;
   };
@@ -56,6 +66,13 @@ class produce_calls {
   }
   /// Partitions of one request: more of them are cut into several by every client.
   static constexpr std::size_t partitions_max = 200'000;
+  /// Memory of one request. Only many long names reach it.
+  static constexpr std::size_t call_bytes_max = 24 * MiB;
+  /// An answer lists at most so many records, more than a batch of librdkafka has. Clients fail the
+  /// records of a rejected batch that are not listed, too.
+  static constexpr std::size_t faulty_max = 16'384;
+  /// An answer has a message for at most so many partitions. The others have their code.
+  static constexpr std::size_t messages_max = 1024;
 
   /// Stays where it is until remove().
   call& begin(std::uint64_t ticket);
@@ -63,20 +80,33 @@ class produce_calls {
   [[nodiscard]] static partition& at(call& of, std::uint64_t number) noexcept {
     return of.partitions[number & ((std::uint64_t{1} << partition_bits) - 1)];
   }
-  void remove(std::uint64_t ticket) { calls_.erase(ticket); }
+  void add_topic(call& to, std::string_view name);
+  /// Adds a partition of the last topic, which has no outcome yet, and returns its number.
+  std::uint64_t add_partition(call& to, std::int32_t index);
+  /// Lists a record of the last partition. False: the answer has no room for it.
+  bool add_faulty(call& to, std::int32_t position);
+  void remove(const call& done);
+  /// Memory of all requests.
+  [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
   /// The last request has not arrived whole.
   [[nodiscard]] bool any_unfinished() const noexcept {
     return !calls_.empty() && !calls_.rbegin()->second.whole;
   }
 
-  /// Its answer as a frame.
-  [[nodiscard]] static std::vector<std::byte> answer(const call& to);
+  /// Encodes so many further topics and partitions. True: call::answer has the whole frame.
+  [[nodiscard]] bool encode_answer(call& of, std::size_t entries);
 
  private:
   static constexpr unsigned partition_bits = 20;
   static constexpr std::uint64_t batch_mark = std::uint64_t{1} << 63U;
 
+  void count(call& of, std::size_t more) noexcept {
+    of.bytes += more;
+    bytes_ += more;
+  }
+
   std::map<std::uint64_t, call> calls_; ///< by ticket
+  std::size_t bytes_ = 0;
 };
 
 } // namespace lance::actors::kafka

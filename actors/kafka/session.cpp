@@ -62,6 +62,8 @@ session::session(connection& on, protocol_host& host, assembly_budget& budget,
 bool session::read(received_bytes& from) {
   run_.reset();
   input_.attach(from);
+  for (const auto ticket : std::exchange(half_answered_, {}))
+    answer_if_done(calls_.of(produce_calls::number_of(ticket, 0)));
   if (!std::exchange(begun_, true))
     running_.begin();
   if (input_.now() == input::state::idle && (answer_ || fetched_ || waits_for_time_))
@@ -132,6 +134,8 @@ task<> session::run() {
         co_await serve();
     }
     in_request_ = false;
+    if (connection_.spend(0))
+      co_await input_.again();
   }
 }
 
@@ -172,6 +176,8 @@ task<> session::read_tags() {
     co_await input_.length(true, 0); // the field's number
     const auto bytes = co_await input_.length(true, 0);
     co_await input_.skip(static_cast<std::size_t>(bytes + 1));
+    if (connection_.spend(0))
+      co_await input_.again();
   }
 }
 
@@ -200,8 +206,8 @@ task<> session::serve() {
     send(*std::move(response));
   }
   texts_.clear();
-  if (body_.capacity() > small_frame_bytes * 16)
-    body_ = {};
+  if (body_.capacity() > pending_bytes_min / 2)
+    body_ = std::vector<std::byte>{}; // frees its memory, which `= {}` does not
 }
 
 // A new cluster raises its formats within seconds, and a client asks only once what there is.
@@ -288,7 +294,7 @@ bool session::relay(std::uint64_t ticket, std::vector<std::byte> frame) {
   forwarded_.answered(produce_calls::at(call, ticket).log.value);
   if (wire::classify(judged.header) != wire::frame_kind::ack) {
     const auto why = wire::parse_error(as_text(payload));
-    complete_partition(ticket, wire::kafka::code_of_batch(why.code), -1);
+    reject_partition(ticket, why.code);
   } else if (const auto first = wire::place_told(judged.header)) {
     complete_partition(ticket, error_code::none, static_cast<std::int64_t>(first->value));
   } else {

@@ -51,6 +51,9 @@ class session final : public client_protocol, private request_context {
   [[nodiscard]] std::size_t unfinished_replies() const noexcept override {
     return calls_.any_unfinished() ? 1 : 0;
   }
+  [[nodiscard]] std::size_t held_bytes() const noexcept override {
+    return calls_.bytes() + body_.capacity();
+  }
   void encode_replies() override;
   void tick() override;
   void settled(std::span<const ingest_outcome> outcomes) override;
@@ -103,8 +106,13 @@ class session final : public client_protocol, private request_context {
     std::uint64_t number = 0; ///< under which its outcome comes
     wire::frame_header header{};
     incoming_batch batch{};
-    bool paid = false; ///< its quota has been taken
+    bool has_quota = false;
+    std::size_t growth = 0; ///< bytes that decompression added
   };
+  /// Both return false if the batch has to wait, and set `fault` if it is rejected.
+  [[nodiscard]] bool find_route(log_id log, error_code& fault);
+  [[nodiscard]] bool admit_batch(produce_calls::call& call, log_id log, std::size_t bytes,
+                                 const batch_rules& rules, error_code& fault);
   [[nodiscard]] std::optional<wire::kafka::refusal> validate_batch(std::size_t bytes, log_id log,
                                                                    bool needs_keys);
   /// False: come again.
@@ -112,6 +120,7 @@ class session final : public client_protocol, private request_context {
   [[nodiscard]] bool ingest();
   void complete_partition(std::uint64_t number, error_code error, std::int64_t first_record,
                           std::string_view why = {});
+  void reject_partition(std::uint64_t number, errc why);
   void answer_if_done(produce_calls::call& call);
 
   // fetches
@@ -153,6 +162,7 @@ class session final : public client_protocol, private request_context {
 
   // Batches:
   produce_calls calls_;
+  std::vector<std::uint64_t> half_answered_; ///< tickets of calls whose encoding a turn has ended
   outgoing_batch out_;
   struct batch_run {
     log_id log;

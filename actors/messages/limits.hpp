@@ -12,6 +12,18 @@ namespace lance::actors {
 /// a flush of this class of disks lets pass meanwhile; beyond it the connection is not read.
 inline constexpr std::size_t replies_outstanding_max = 4096;
 
+/// A connection whose requests and unsent replies take more memory than this is not read.
+inline constexpr std::size_t pending_bytes_max = 1 * MiB;
+/// The same while the memory for requests is scarce. A connection that has no more than this is
+/// never closed for its memory.
+inline constexpr std::size_t pending_bytes_min = 16 * KiB;
+
+/// A network actor gives its lane back after this time, so that the lane serves its sockets, timers
+/// and other actors. The step that has begun is finished first.
+inline constexpr std::uint64_t turn_limit_ns = 5 * ms_in_ns;
+/// A connection compares the clock with that limit each time it has handled so many bytes.
+inline constexpr std::size_t clock_check_bytes = 64 * KiB;
+
 /// Up to here a torn frame is gathered in the connection's own memory instead of pooled buffers:
 /// with the largest number of connections that stays below the pools themselves.
 inline constexpr std::size_t small_frame_bytes = 4096;
@@ -40,7 +52,7 @@ inline constexpr std::uint64_t stalled_peer_ns = 30 * s_in_ns;
 inline constexpr std::uint64_t contended_peer_ns = 2 * s_in_ns;
 
 /// Of the receive buffers, connections that wait for room for a large torn frame may hold so much;
-/// a further one is closed, because nothing would be left for the healthy.
+/// a further one is parked (connection::park), or closed if there is no memory for that.
 inline constexpr std::uint32_t assembly_waiters_share = 8;
 
 /// Messages under way between two actors. One carries up to a turn's frames of a log (and memory
@@ -81,7 +93,7 @@ inline constexpr std::uint64_t quota_hold_ns = 10 * s_in_ns;
 /// node as much as taking it.
 inline constexpr std::uint64_t quota_refusal_ns = 1 * s_in_ns;
 /// Of the receive buffers, connections that wait for quota hold up to three each: so many wait at a
-/// time, the others are refused.
+/// time, the others are refused. Parked connections hold none, and do not count.
 inline constexpr std::uint32_t quota_waiters_share = 8;
 /// Waits shorter than this are not worth a timer of their own; longer ones are looked at again,
 /// since quotas change while the node runs.

@@ -8,6 +8,13 @@
 
 namespace lance::actors {
 
+namespace {
+
+/// A connection gives back spare memory, and receives at full speed again, after so much quiet.
+constexpr std::uint64_t connection_quiet_ns = 10 * s_in_ns;
+
+} // namespace
+
 connection::connection(connection_host& host, std::uint16_t network, std::uint32_t number)
     : host_(host), network_(network), number_(number) {}
 
@@ -36,7 +43,8 @@ void connection::reset() {
   closing_ = draining_ = parting_ = peer_done_ = unreadable_ = holds_request_ = false;
   sending_ = sending_body_ = false;
   out_size_ = 0;
-  replies_ = reply_queue{};
+  parked_ = false;
+  singly_until_ns_ = 0;
 }
 
 void connection::open_with(runtime::socket_handle& handle) {
@@ -52,7 +60,7 @@ void connection::received(runtime::buffer_ref buffer, std::uint32_t size) {
     return;
   last_receive_ns_ = host_.now_ns();
   inputs_.add(std::move(buffer), size);
-  if (inputs_.buffers() > inputs_waiting_max && receiving_) {
+  if ((inputs_.buffers() > inputs_waiting_max || singly_until_ns_ != 0) && receiving_) {
     receiving_ = false;
     handle_->pause_receive(); // TCP pushes back until the waiting inputs are read
   }
@@ -78,6 +86,8 @@ void connection::work() {
     if (protocol_ == nullptr)
       return close();
   }
+  parked_ = false;
+  memory_scarce_ = host_.memory_is_scarce();
   holds_request_ = protocol_ != nullptr && !protocol_->read(inputs_);
   if (closing_)
     return;
@@ -86,11 +96,41 @@ void connection::work() {
       host_.waits_no_longer(*this);
     inputs_.keep_apart(); // the answer may take its time
   }
-  if (!receiving_ && !peer_done_ && !draining_ && inputs_.buffers() <= 1) {
+  if (!receiving_ && !peer_done_ && !draining_ && !parked_ && inputs_.buffers() <= 1) {
     receiving_ = true;
+    last_receive_ns_ = host_.now_ns(); // the pause was not the client's silence
     handle_->resume_receive();
   }
   flush();
+  if (memory_scarce_)
+    replies_.shrink();
+}
+
+bool connection::yields() {
+  spent_bytes_ = 0;
+  if (!host_.turn_is_over())
+    return false;
+  host_.activate(*this);
+  return true;
+}
+
+// A client that has to wait may have megabytes in its socket. They stay there only if the
+// connection takes one buffer at a time from now on.
+void connection::park() {
+  inputs_.copy_out();
+  parked_ = true;
+  if (std::exchange(singly_until_ns_, host_.now_ns() + connection_quiet_ns) == 0)
+    handle_->receive_singly(true);
+  if (std::exchange(receiving_, false))
+    handle_->pause_receive();
+}
+
+// Answers of other nodes have a share of their own (keep_answer).
+std::size_t connection::held_bytes() const noexcept {
+  if (!open() || protocol_ == nullptr)
+    return 0;
+  return replies_.memory_bytes() + (body_kept_ > 0 ? 0 : body_.frame_bytes()) +
+         protocol_->held_bytes();
 }
 
 void connection::stop_reading() {
@@ -256,6 +296,7 @@ void connection::stream_closed() {
   protocol_.reset();
   out_.reset();
   drop_body();
+  replies_ = reply_queue{};
   handle_ = nullptr;
   ++generation_; // answers that are still under way are dropped
   host_.ended(*this);
@@ -276,6 +317,12 @@ bool connection::sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarci
       close();
     return false;
   }
+  if (wanted.memory || now_ns - last_receive_ns_ > connection_quiet_ns)
+    replies_.shrink();
+  if (singly_until_ns_ != 0 && now_ns > singly_until_ns_ && !parked_) {
+    singly_until_ns_ = 0;
+    handle_->receive_singly(false);
+  }
   auto torn = client_protocol::torn::none;
   if (protocol_ != nullptr) {
     protocol_->tick();
@@ -291,7 +338,9 @@ bool connection::sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarci
                         now_ns - last_receive_ns_ > patience;
   const bool idle = idle_limit_ns > 0 && replies_.empty() && !sending_ &&
                     now_ns - last_receive_ns_ > idle_limit_ns;
-  if (!stuck_out && !stuck_in && !idle)
+  const bool hoards = wanted.memory && sending_ && now_ns - send_began_ns_ > contended_reader_ns &&
+                      held_bytes() > pending_bytes_min;
+  if (!stuck_out && !stuck_in && !idle && !hoards)
     return false;
   close();
   return true;

@@ -43,6 +43,10 @@ class connection_host {
   virtual void answer_gone(std::size_t bytes) = 0;
   /// So many replies have been handed to the socket: `began_ns` is when their requests were whole.
   virtual void replied(reply_kind kind, std::uint64_t began_ns, std::size_t count) = 0;
+  /// The lane has worked for turn_limit_ns since it last served its sockets. Reads the clock.
+  [[nodiscard]] virtual bool turn_is_over() = 0;
+  /// Requests and unsent replies take much of the memory that the lane has for them.
+  [[nodiscard]] virtual bool memory_is_scarce() const = 0;
   /// Nothing of the connection is left in the kernel: it may be used for another client.
   virtual void ended(connection& which) = 0;
   [[nodiscard]] virtual std::uint64_t now_ns() const = 0;
@@ -72,6 +76,8 @@ struct client_notes {
   std::vector<log_id> fetched_topics; ///< a partition of each topic in it
   std::uint64_t leaders_seen = 0;     ///< when they were judged
   std::uint64_t begun_ns = 0;
+  std::size_t counted_bytes = 0;        ///< connection::held_bytes(), as the lane's sum has them
+  std::size_t counted_parked_bytes = 0; ///< the same of its parked input
   unsigned failed_logins = 0;
   int descriptor = -1;    ///< valid while the connection is open
   bool inner = false;     ///< this node speaks with itself
@@ -106,11 +112,27 @@ class connection final : public runtime::stream {
     bool assembly = false; ///< the buffers that a torn request holds
     bool replies = false;  ///< the buffers that a reply lies in
     bool answers = false;  ///< the room for answers of other nodes
+    bool memory = false;   ///< the memory for requests and unsent replies
     bool send = false;     ///< the buffers that short replies are gathered in
     bool receive = false;  ///< the buffers that unread requests lie in
   };
   /// Ends a connection that holds the server up. True if it did.
   bool sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarcity wanted);
+
+  /// Memory of its requests in progress and of its unsent replies, without pooled buffers.
+  [[nodiscard]] std::size_t held_bytes() const noexcept;
+  /// When the send began that the client has not taken yet; nothing: there is none.
+  [[nodiscard]] std::optional<std::uint64_t> sending_since_ns() const noexcept {
+    return sending_ ? std::optional{send_began_ns_} : std::nullopt;
+  }
+  /// Prepares for a long wait: unread bytes move out of the receive buffers, which others need, and
+  /// no more are received until the next work(). Called within work(), while the protocol has no
+  /// view of received bytes.
+  void park();
+  /// The wait does not take place after all.
+  void unpark() noexcept { parked_ = false; }
+  [[nodiscard]] bool parked() const noexcept { return parked_; }
+  [[nodiscard]] const received_bytes& inputs() const noexcept { return inputs_; }
 
   [[nodiscard]] bool open() const noexcept { return handle_ != nullptr && !closing_; }
   [[nodiscard]] bool free() const noexcept { return handle_ == nullptr; }
@@ -140,6 +162,20 @@ class connection final : public runtime::stream {
   // -- for the protocol
   [[nodiscard]] std::uint64_t now_ns() const { return host_.now_ns(); }
   [[nodiscard]] reply_queue& replies() noexcept { return replies_; }
+  /// Whether the next request may be read: earlier ones take few enough places and little enough
+  /// memory. `protocol_bytes` is what the protocol keeps of them.
+  [[nodiscard]] bool has_credit(std::size_t protocol_bytes = 0) const {
+    const auto pending = replies_.pending_bytes() + protocol_bytes;
+    return replies_.has_room() && (replies_.empty() || pending <= pending_bytes_min ||
+                                   (pending <= pending_bytes_max && !memory_scarce_));
+  }
+  /// Counts a step of work on so many bytes. True: the lane's turn is over, and the protocol
+  /// returns to the connection, which works again in the next one.
+  [[nodiscard]] bool spend(std::size_t bytes) {
+    constexpr std::size_t step_bytes = 64; // what a step costs without any bytes
+    spent_bytes_ += bytes + step_bytes;
+    return spent_bytes_ >= clock_check_bytes && yields();
+  }
   /// A request is whole now.
   void begin_request(std::uint64_t now_ns) noexcept {
     request_ns_ = now_ns;
@@ -173,6 +209,7 @@ class connection final : public runtime::stream {
  private:
   void reset();
   void open_with(runtime::socket_handle& handle);
+  [[nodiscard]] bool yields();
   void flush();
   [[nodiscard]] bool has_send_buffer();
   void send(byte_view bytes);
@@ -199,6 +236,10 @@ class connection final : public runtime::stream {
   bool holds_request_ = false; // a whole one, which could not be handed on yet
   std::uint64_t last_receive_ns_ = 0;
   std::uint64_t request_ns_ = 0;
+  std::size_t spent_bytes_ = 0; // since the clock was last read
+  bool memory_scarce_ = false;  // as the host said when work() began
+  bool parked_ = false;
+  std::uint64_t singly_until_ns_ = 0; // it was parked lately, and receives one buffer at a time
 
   // out
   reply_queue replies_;

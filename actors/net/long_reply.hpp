@@ -53,9 +53,11 @@ class long_reply {
     return next_ < pieces_.size() ? pieces_[next_++] : byte_view{};
   }
   [[nodiscard]] bool lends() const noexcept { return lends_; }
+  /// Memory of a reply that was added whole.
+  [[nodiscard]] std::size_t frame_bytes() const noexcept { return frame_.capacity(); }
   void clear() noexcept {
     pieces_.clear();
-    frame_ = {};
+    frame_ = std::vector<std::byte>{}; // frees its memory, which `= {}` does not
     read_.reset();
     memory_.reset();
     next_ = 0;

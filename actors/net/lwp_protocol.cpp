@@ -35,11 +35,17 @@ bool lwp_protocol::read(received_bytes& from) {
       if (!dispatch(from))
         return false;
       held_ = false;
+      const auto& header = assembler_.header();
+      const bool expands = (header.flags & wire::flag::compressed) != 0 ||
+                           header.format != wire::payload_format::plain;
+      const auto work = expands ? clock_check_bytes : header.payload_length;
       assembler_.handed_on();
+      if (line_.spend(work))
+        break;
       continue;
     }
     const auto& replies = line_.replies();
-    if (replies.awaits_body() || !replies.has_room() || from.empty())
+    if (replies.awaits_body() || !line_.has_credit() || from.empty())
       break;
     assembler_.set_payload_limit(line_.client.payload_limit);
     auto rest = from.front();
@@ -49,6 +55,7 @@ bool lwp_protocol::read(received_bytes& from) {
     case assembly::frame:
       line_.begin_request(now_ns);
       paid_ = false;
+      judged_.reset();
       held_ = true;
       break;
     case assembly::need_more:
@@ -273,9 +280,16 @@ lwp_protocol::judge_records(const wire::frame_header& header) {
   if (header.format > payload_format::produced_batch ||
       (header.flags & wire::flag::compressed) != 0)
     return fail(errc::invalid_request); // such a batch has a codec of its own
+  if (judged_)
+    return judged_;
   const auto judged = host_.judge_records(assembler_.pieces(), true);
-  return judged ? result<std::optional<wire::kafka::batch_head>>{judged->head}
-                : fail(errc::invalid_request);
+  if (!judged)
+    return fail(errc::invalid_request);
+  if (const auto growth = judged->growth(header.payload_length);
+      growth > 0 && run_->route.has_quota)
+    host_.count_produced(line_, run_->log, growth);
+  judged_ = judged->head;
+  return judged_;
 }
 
 bool lwp_protocol::ingest(const incoming_batch& batch, received_bytes& from) {

@@ -61,6 +61,7 @@ class lwp_protocol final : public client_protocol {
   bool published_ = true; // it may be a client of LWP v1, which understands fewer answers
   bool held_ = false;     // the assembler's current frame could not be handed on yet
   bool paid_ = false;     // and its quota has been taken
+  std::optional<wire::kafka::batch_head> judged_; // of that frame, which is decompressed only once
   std::uint64_t quota_wait_ms_ = 0;
   unsigned keepalives_left_ = keepalives_at_once; // that are answered at once
   unsigned keepalives_owed_ = 0;                  // that are answered by and by

@@ -53,7 +53,7 @@ const std::string& network_actor::quota_name(connection& of) {
 
 std::uint64_t network_actor::quota_wait(connection& from, const client_frame& frame) {
   const auto& [header, kind, pieces, producer] = frame;
-  if (!counts(from))
+  if (!counts(from) || draining_) // a node that stops stores what it has received
     return 0;
   auto& quotas = *options_.quotas;
   const bool batch = wire::classify(header) == wire::frame_kind::ingest;
@@ -91,6 +91,11 @@ void network_actor::count_fetched(connection& by, log_id log, std::uint64_t byte
                           now_ns_, line_of(by), by.client.quota_client);
 }
 
+void network_actor::count_produced(connection& by, log_id log, std::uint64_t bytes) {
+  options_.quotas->take(quota_book::way::ingest, quota_name(by), names_.topic_of(log.value), bytes,
+                        now_ns_, line_of(by), by.client.quota_client);
+}
+
 // No longer than a request is held: a client that pauses does not notice that its quota is raised.
 std::uint64_t network_actor::quota_debt_ns(connection& of, bool batches) {
   const auto way = batches ? quota_book::way::ingest : quota_book::way::fetch;
@@ -100,36 +105,57 @@ std::uint64_t network_actor::quota_debt_ns(connection& of, bool batches) {
                   quota_hold_ns);
 }
 
-// Who waits keeps receive buffers, of which there are fewer than connections: only some may.
+// A connection that waits keeps receive buffers unless it is parked, and there are fewer of them
+// than connections.
+bool network_actor::has_room_to_hold(const connection& which) {
+  const auto most = std::max(1U, home_lane().receive_pool().count() / quota_waiters_share);
+  return which.parked() || over_quota_.size() < most ||
+         std::ranges::count_if(over_quota_, [&](const connection* each) {
+           return each != &which && !each->parked();
+         }) < most;
+}
+
+void network_actor::hold(connection& which, std::uint64_t wait_ns) {
+  const auto until = now_ns_ + std::clamp(wait_ns, quota_step_ns, quota_look_ns);
+  if (std::exchange(which.client.held_until_ns, until) == 0)
+    over_quota_.push_back(&which);
+  if (quota_timer_.deadline_ns == 0 || until < quota_timer_.deadline_ns)
+    home_lane().arm(quota_timer_, until);
+}
+
+// A request that is held is counted once, however often it asks.
+void network_actor::note_over_quota(connection& which, std::uint64_t wait_ns, bool held) {
+  if (std::exchange(which.client.over_quota_noted, true) && held)
+    return;
+  metrics_.add(held ? counter::quota_held : counter::quota_refused);
+  if (const auto told = quota_lines_.take(now_ns_))
+    runtime::log(runtime::log_level::info, "over_quota",
+                 {{"identity", quota_name(which)},
+                  {"client", which.client.quota_client},
+                  {"wait_ms", wait_ns / ms_in_ns},
+                  {"outcome", held ? "held" : "refused"},
+                  {"suppressed", told->held_back}});
+}
+
 bool network_actor::hold_for_quota(connection& which, std::uint64_t wait_ns) {
-  const bool waits = which.client.held_until_ns != 0;
-  const bool noted = std::exchange(which.client.over_quota_noted, true);
   const auto waited_ns = now_ns_ - std::min(which.request_ns(), now_ns_);
-  const bool room = waits || over_quota_.size() < std::max(1U, home_lane().receive_pool().count() /
-                                                                   quota_waiters_share);
   const bool worth_it = waited_ns + wait_ns <= quota_hold_ns;
-  const bool held = room && (worth_it || waited_ns < quota_refusal_ns);
-  if (held) {
-    const auto until = now_ns_ + std::clamp(worth_it ? wait_ns : quota_refusal_ns - waited_ns,
-                                            quota_step_ns, quota_look_ns);
-    if (!waits)
-      over_quota_.push_back(&which);
-    if (!noted)
-      metrics_.add(counter::quota_held);
-    which.client.held_until_ns = until;
-    if (quota_timer_.deadline_ns == 0 || until < quota_timer_.deadline_ns)
-      home_lane().arm(quota_timer_, until);
-  } else {
-    metrics_.add(counter::quota_refused);
+  const bool held = (worth_it || waited_ns < quota_refusal_ns) && has_room_to_hold(which);
+  if (held)
+    hold(which, worth_it ? wait_ns : quota_refusal_ns - waited_ns);
+  note_over_quota(which, wait_ns, held);
+  return held;
+}
+
+bool network_actor::hold_unread_batch(connection& which, std::uint64_t wait_ns, bool acknowledged) {
+  (void)park(which); // else it may wait with its receive buffers
+  const bool held = acknowledged ? hold_for_quota(which, wait_ns) : has_room_to_hold(which);
+  if (!held) {
+    which.unpark();
+  } else if (!acknowledged) {
+    hold(which, wait_ns);
+    note_over_quota(which, wait_ns, true);
   }
-  if (!noted || !held)
-    if (const auto told = quota_lines_.take(now_ns_))
-      runtime::log(runtime::log_level::info, "over_quota",
-                   {{"identity", quota_name(which)},
-                    {"client", which.client.quota_client},
-                    {"wait_ms", wait_ns / ms_in_ns},
-                    {"outcome", held ? "held" : "refused"},
-                    {"suppressed", told->held_back}});
   return held;
 }
 

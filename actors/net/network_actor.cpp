@@ -171,6 +171,9 @@ bool network_actor::ready() const {
 
 bool network_actor::poll() {
   now_ns_ = home_lane().time().steady_ns();
+  if (turn_.number != home_lane().turns())
+    turn_ = {home_lane().turns(), now_ns_};
+  const bool may_work = now_ns_ - turn_.began_ns <= turn_limit_ns && !turn_.over;
   const auto got = take_messages();
   if (got == mail::ended)
     return true;
@@ -189,15 +192,9 @@ bool network_actor::poll() {
     }
   }
   bool worked = !secure_.empty() && resume_secure(fed);
-  working_.swap(active_);
-  worked = worked || !working_.empty();
-  if (options_.access != nullptr && !working_.empty())
-    (void)book(); // it says how long frames may be
-  for (auto* each : working_) {
-    each->client.listed = false;
-    each->work();
-  }
-  working_.clear();
+  worked = worked || !active_.empty();
+  if (may_work && !active_.empty())
+    work_connections();
   batches_.send();
   if (!forwarding_.list.empty())
     send(routes_.forwarder, std::exchange(forwarding_, {}));
@@ -227,7 +224,7 @@ void network_actor::accepted(entrance& at, std::int32_t socket_or_error) {
     home_lane().arm(*this, now_ns_ + accept_again_ns);
     return;
   }
-  if (draining_ || client_count_ >= options_.max_connections) {
+  if (draining_ || !options_.places->try_take(1)) {
     ::close(socket_or_error);
     metrics_.add(counter::errors_backpressure);
     if (!draining_)
@@ -241,6 +238,8 @@ void network_actor::accepted(entrance& at, std::int32_t socket_or_error) {
   }
   if (begin(free_connection(), socket_or_error, at.second))
     count_in();
+  else
+    options_.places->give_back(1);
 }
 
 // The node is full, or no longer: those who have vanished are to give their places back soon.
@@ -252,9 +251,10 @@ void network_actor::press(bool on) {
       ask_when_silent(each->client.descriptor, on ? asking::pressed : asking::usual);
   if (on)
     runtime::log(runtime::log_level::warning, "connections_full",
-                 {{"connections", client_count_},
+                 {{"connections", options_.places->limit()},
                   {"remedy", "connections of vanished clients are closed within seconds; if there "
-                             "are none, raise network.max_connections"}});
+                             "are none, raise network.max_connections, or where it is 0 "
+                             "node.memory_bytes and the limit of open files"}});
 }
 
 connection& network_actor::free_connection() {
@@ -319,6 +319,9 @@ void network_actor::ended(connection& which) {
   fetches_.drop(std::exchange(which.client.fetch, 0));
   fetches_.drop(std::exchange(which.client.older_fetch, 0));
   uncount_connection(which);
+  count_memory(which);
+  if (!which.client.inner)
+    options_.places->give_back(1);
   if (options_.tls != nullptr) {
     auto& secure = *secure_[which.number()];
     std::erase(resuming_, &secure);
@@ -336,7 +339,8 @@ void network_actor::ended(connection& which) {
 void network_actor::expired(std::uint64_t now_ns) {
   now_ns_ = now_ns;
   listen();
-  const auto wanted = scarce_pools();
+  auto wanted = scarce_pools();
+  wanted.memory = requests_.scarce();
   for (auto& each : secure_)
     if ((each->shaking_hands() && now_ns - each->began_ns() > handshake_limit_ns) ||
         (each->parting() && now_ns - each->began_ns() > farewell_ns))
@@ -355,10 +359,12 @@ void network_actor::expired(std::uint64_t now_ns) {
   for (auto& each : connections_)
     if (each->sweep(now_ns, options_.idle_timeout_ns, wanted))
       metrics_.add(counter::errors_timeout);
-  if (pressed_ && client_count_ < options_.max_connections - options_.max_connections / 8)
+  for (auto& each : connections_)
+    count_memory(*each);
+  requests_.report();
+  record_batches_.release_memory();
+  if (const auto most = options_.places->limit(); options_.places->used() < most - most / 8)
     press(false);
-  metrics_.set(gauge::connection_saturation,
-               static_cast<double>(client_count_) / options_.max_connections);
   metrics_.set(gauge::queue_saturation, memory_.frames_messages.under_way());
   home_lane().arm(*this, now_ns + sweep_every_ns);
 }
@@ -489,9 +495,12 @@ void network_actor::wants_memory(connection& which) {
 }
 
 void network_actor::wants_assembly(connection& which) {
+  const bool crowded =
+      assembly_waiters_ >= home_lane().receive_pool().count() / assembly_waiters_share;
+  const bool may_wait = !crowded || park(which);
   if (which.client.waits_for_memory)
     return; // counted already; something else made it look again
-  if (assembly_waiters_ >= home_lane().receive_pool().count() / assembly_waiters_share) {
+  if (!may_wait) {
     metrics_.add(counter::errors_backpressure);
     which.close();
     return;

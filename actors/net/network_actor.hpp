@@ -24,8 +24,10 @@
 #include "actors/net/inner_line.hpp"
 #include "actors/net/lwp_protocol.hpp"
 #include "actors/net/partition_fetches.hpp"
+#include "actors/net/request_memory.hpp"
 #include "actors/net/secure_stream.hpp"
 #include "runtime/lane.hpp"
+#include "runtime/memory_shares.hpp"
 #include "runtime/metrics.hpp"
 
 namespace lance::actors {
@@ -38,7 +40,10 @@ struct network_options {
   std::array<int, 2> listeners{-1, -1};
   /// The same of a second address ([kafka] bind); -1: there is none.
   std::array<int, 2> kafka_listeners{-1, -1};
-  std::uint32_t max_connections = 1024; ///< of this actor; beyond it a connection is closed at once
+  /// Counts the clients of all network actors; beyond its limit a connection is closed at once.
+  runtime::memory_share* places = nullptr;
+  runtime::memory_share* requests = nullptr; ///< each of the node's `lanes` has an equal part of it
+  std::uint32_t lanes = 1;
   std::uint32_t max_frame_bytes = 16 * MiB;
   std::uint64_t idle_timeout_ns = 0; ///< 0: none
   bool tcp_nodelay = true;
@@ -91,6 +96,8 @@ class network_actor final : public runtime::resident_actor<>,
   bool keep_answer(std::size_t bytes) override;
   void answer_gone(std::size_t bytes) override { kept_answers_bytes_ -= bytes; }
   void replied(reply_kind kind, std::uint64_t began_ns, std::size_t count) override;
+  [[nodiscard]] bool turn_is_over() override;
+  [[nodiscard]] bool memory_is_scarce() const override { return requests_.scarce(); }
   void ended(connection& which) override;
   [[nodiscard]] std::uint64_t now_ns() const override { return now_ns_; }
 
@@ -104,6 +111,8 @@ class network_actor final : public runtime::resident_actor<>,
   bool forward(connection& from, std::uint64_t ticket, const client_frame& frame) override;
   std::uint64_t quota_wait(connection& from, const client_frame& frame) override;
   bool hold_for_quota(connection& which, std::uint64_t wait_ns) override;
+  bool hold_unread_batch(connection& which, std::uint64_t wait_ns, bool acknowledged) override;
+  void count_produced(connection& by, log_id log, std::uint64_t bytes) override;
   std::uint64_t quota_debt_ns(connection& of, bool batches) override;
   void count_fetched(connection& by, log_id log, std::uint64_t bytes) override;
   bool request(connection& from, const client_frame& frame) override;
@@ -186,6 +195,15 @@ class network_actor final : public runtime::resident_actor<>,
   void serve_node(const inner_connection& what);
   static void feed(void* self);
 
+  // network_limits.cpp
+  /// Lets the active connections work until the turn is over.
+  void work_connections();
+  void count_memory(connection& of);
+  void close_largest_holders();
+  /// False: the lane has no memory for the connection's unread input.
+  [[nodiscard]] bool park(connection& which);
+  [[nodiscard]] secure_stream* secure_of(const connection& which) const noexcept;
+
   // network_fetches.cpp
   bool fetch_partitions(connection& from, byte_view payload);
   /// The pools that connections wait for at this moment.
@@ -224,6 +242,9 @@ class network_actor final : public runtime::resident_actor<>,
   }
   bool count_connection(connection& of);
   void uncount_connection(connection& of);
+  [[nodiscard]] bool has_room_to_hold(const connection& which);
+  void hold(connection& which, std::uint64_t wait_ns);
+  void note_over_quota(connection& which, std::uint64_t wait_ns, bool held);
   void release_held(std::uint64_t now_ns);
 
   /// Brings those round who wait for quota.
@@ -259,6 +280,14 @@ class network_actor final : public runtime::resident_actor<>,
   assembly_budget budget_;
   batch_post batches_;
   record_batch_judge record_batches_;
+  request_memory requests_{*options_.requests, options_.lanes};
+  event_limit memory_lines_;
+  struct lane_turn {
+    std::uint64_t number = 0; ///< lane::turns()
+    std::uint64_t began_ns = 0;
+    bool over = false;
+  };
+  lane_turn turn_;
   std::vector<std::unique_ptr<connection>> connections_;
   std::vector<std::unique_ptr<secure_stream>> secure_; // by connection; with TLS only
   std::shared_ptr<const access_book> book_;

@@ -72,6 +72,12 @@ class protocol_host {
   /// True: the request is kept, and the connection works again after that time. False: it is to be
   /// refused.
   virtual bool hold_for_quota(connection& which, std::uint64_t wait_ns) = 0;
+  /// The same for a Kafka batch whose payload has not been read: the connection is parked, so that
+  /// any number of them can wait. `acknowledged`: the client would hear a refusal. Otherwise it
+  /// waits for as long as it takes, and false means that the batch is taken on credit.
+  virtual bool hold_unread_batch(connection& which, std::uint64_t wait_ns, bool acknowledged) = 0;
+  /// Counts further bytes of a batch against the caller's quota: what decompression added.
+  virtual void count_produced(connection& by, log_id log, std::uint64_t bytes) = 0;
   /// How long the caller should pause to be within its own quota again. `batches`: that of what it
   /// produces, else of what it fetches.
   [[nodiscard]] virtual std::uint64_t quota_debt_ns(connection& of, bool batches) = 0;
@@ -122,6 +128,8 @@ class client_protocol {
   /// Replies, the last ones, whose requests have not arrived whole: without their rest there will
   /// be none.
   [[nodiscard]] virtual std::size_t unfinished_replies() const noexcept { return 0; }
+  /// Memory of the requests that have not been answered, without pooled buffers.
+  [[nodiscard]] virtual std::size_t held_bytes() const noexcept { return 0; }
   /// Encodes the replies that are ready into the send buffer, in order, until it is full or the
   /// long one comes.
   virtual void encode_replies() = 0;

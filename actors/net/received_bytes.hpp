@@ -43,25 +43,36 @@ class received_bytes {
   void pop();
   void clear() noexcept {
     inputs_.clear();
-    first_ = 0;
+    first_ = copied_bytes_ = 0;
   }
 
   /// What is unread moves into memory of the connection, if it is little: there are fewer receive
   /// buffers than connections.
   void keep_apart();
+  /// The same for any amount: no receive buffer is held afterwards. The copies are in pieces of at
+  /// most small_frame_bytes, and each is freed when it has been read.
+  void copy_out();
+  /// Unread bytes in receive buffers, and memory that copy_out() has taken.
+  [[nodiscard]] std::size_t pooled_bytes() const noexcept;
+  [[nodiscard]] std::size_t copied_bytes() const noexcept { return copied_bytes_; }
 
  private:
   struct input {
-    runtime::buffer_ref buffer; ///< empty: the bytes lie in kept_
+    runtime::buffer_ref buffer; ///< empty: the bytes lie in `copy`, or else in kept_
     std::uint32_t begin = 0;
     std::uint32_t end = 0;
+    std::vector<std::byte> copy{};
   };
-  [[nodiscard]] std::byte* bytes_of(const input& in) noexcept {
-    return (in.buffer ? in.buffer.data() : kept_.data()) + in.begin;
+  [[nodiscard]] std::byte* bytes_of(input& in) noexcept {
+    return (in.buffer         ? in.buffer.data()
+            : in.copy.empty() ? kept_.data()
+                              : in.copy.data()) +
+           in.begin;
   }
 
   std::vector<input> inputs_;
   std::size_t first_ = 0;
+  std::size_t copied_bytes_ = 0;
   std::vector<std::byte> kept_;
   runtime::buffer_ref none_;
 };

@@ -1,6 +1,7 @@
 #include "actors/net/record_batch_judge.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "runtime/types.hpp"
 #include "wire/checksum.hpp"
@@ -15,6 +16,9 @@ namespace {
 /// Kafka's default for times ahead of the broker's: one broken clock would spoil all lookups by
 /// time.
 constexpr std::uint64_t ahead_ms_max = 3600 * 1000;
+
+/// Memory for batches up to this size is kept.
+constexpr std::size_t usual_batch_bytes = 4 * MiB;
 
 tl::unexpected<refusal> refuse(error_code code, std::string_view why) {
   return tl::unexpected{refusal{code, why}};
@@ -42,12 +46,15 @@ record_batch_judge::judge(std::span<const byte_view> pieces, std::uint64_t wall_
     return refuse(error_code::corrupt_message,
                   "the checksum of the record batch does not match its records");
   bool keyless = false;
+  byte_view records;
   if (head->compression == wire::kafka::codec::none || count_compressed) {
-    const auto facts = judge_records(*head, payload, expander_);
+    const auto facts = judge_records(*head, payload, *expander_);
+    expanded_much_ = expanded_much_ || !facts || facts->records.size() > usual_batch_bytes;
     if (!facts)
       return tl::unexpected{facts.error()};
     head->max_timestamp = std::max(head->max_timestamp, facts->max_timestamp);
     keyless = facts->keyless;
+    records = facts->records;
   }
   if (head->max_timestamp > static_cast<std::int64_t>(wall_ns / ms_in_ns + ahead_ms_max))
     return refuse(error_code::invalid_timestamp,
@@ -58,7 +65,14 @@ record_batch_judge::judge(std::span<const byte_view> pieces, std::uint64_t wall_
                       wire::combine(wire::checksum_kind::castagnoli,
                                     wire::castagnoli(payload.first(before)), sum,
                                     payload.size() - before),
-                      keyless};
+                      keyless, records};
+}
+
+void record_batch_judge::release_memory() {
+  if (std::exchange(expanded_much_, false))
+    expander_.emplace();
+  if (joined_.capacity() > usual_batch_bytes)
+    joined_ = std::vector<std::byte>{};
 }
 
 } // namespace lance::actors

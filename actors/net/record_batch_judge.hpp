@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -22,14 +23,23 @@ class record_batch_judge {
                                    ///< left it out
     std::uint32_t payload_crc = 0; ///< CRC-32C of the whole payload
     bool keyless = false;          ///< at least one of the records that were counted has no key
+    byte_view records{};           ///< those that were counted, expanded; valid until the next call
+    /// Returns by how many bytes decompression made a batch of this size larger.
+    [[nodiscard]] std::size_t growth(std::size_t batch_bytes) const noexcept {
+      const auto expanded = wire::kafka::batch_head_bytes + records.size();
+      return expanded > batch_bytes ? expanded - batch_bytes : 0;
+    }
   };
   /// `count_compressed`: the records of compressed batches are counted, too, which costs as much as
   /// expanding them.
   [[nodiscard]] wire::kafka::judged<judged_batch>
   judge(std::span<const byte_view> payload, std::uint64_t wall_ns, bool count_compressed = true);
+  /// Frees the memory that large batches have needed: up to 80 MiB. Call it every second.
+  void release_memory();
 
  private:
-  wire::kafka::expander expander_;
+  std::optional<wire::kafka::expander> expander_{std::in_place};
+  bool expanded_much_ = false;
   std::vector<std::byte> joined_; ///< a payload in one piece
 };
 

@@ -1,5 +1,5 @@
 // The order of one connection's replies: exactly one per request, in request order, whatever order
-// the answers come in. A plain ring that grows to its bound once and then allocates no more.
+// the answers come in. A plain ring that grows to its bound, and allocates no more until shrink().
 #pragma once
 
 #include <cstdint>
@@ -46,6 +46,22 @@ class reply_queue {
     return static_cast<std::size_t>(next_ - first_);
   }
 
+  /// Memory of the replies that have not left.
+  [[nodiscard]] std::size_t pending_bytes() const noexcept {
+    return size() * sizeof(reply_slot) + whole_bytes_;
+  }
+  /// The same with the unused part of the ring.
+  [[nodiscard]] std::size_t memory_bytes() const noexcept {
+    return ring_.size() * sizeof(reply_slot) + whole_bytes_;
+  }
+  /// Frees a large ring that has no reply.
+  void shrink() noexcept {
+    if (empty() && memory_bytes() > pending_bytes_min / 2) {
+      ring_ = decltype(ring_){};
+      whole_ = decltype(whole_){};
+    }
+  }
+
   /// Takes the next place in the order; the ticket finds it again.
   std::uint64_t open(const reply_slot& slot) {
     LANCE_CHECK(has_room(), size());
@@ -68,10 +84,11 @@ class reply_queue {
     slot.first_record = first_record;
   }
 
-  /// The same with a short reply that is encoded already.
+  /// The same with a reply that is encoded already.
   void complete(std::uint64_t ticket, std::vector<std::byte> bytes) {
     complete(ticket, false, errc{});
     at(ticket).whole = true;
+    whole_bytes_ += memory_of(bytes);
     whole_[ticket] = std::move(bytes);
   }
   [[nodiscard]] const reply_slot& operator[](std::uint64_t ticket) const noexcept {
@@ -92,13 +109,17 @@ class reply_queue {
   }
   void pop() noexcept {
     if (at(first_).whole)
-      whole_.erase(first_);
+      whole_bytes_ -= memory_of(whole_.extract(first_).mapped());
     ++first_;
   }
   /// Takes back the ticket opened last, whose request could not be handed on yet.
   void retract() noexcept { --next_; }
 
  private:
+  [[nodiscard]] static std::size_t memory_of(const std::vector<std::byte>& reply) noexcept {
+    constexpr std::size_t map_entry_bytes = 64;
+    return reply.capacity() + map_entry_bytes;
+  }
   [[nodiscard]] reply_slot& at(std::uint64_t ticket) noexcept {
     return ring_[ticket & (ring_.size() - 1)];
   }
@@ -113,7 +134,8 @@ class reply_queue {
   }
 
   std::vector<reply_slot> ring_;                                    // a power of two
-  std::unordered_map<std::uint64_t, std::vector<std::byte>> whole_; // few: errors, by ticket
+  std::unordered_map<std::uint64_t, std::vector<std::byte>> whole_; // encoded ones, by ticket
+  std::size_t whole_bytes_ = 0;
   std::uint64_t first_ = 0;
   std::uint64_t next_ = 0;
 };

@@ -173,6 +173,29 @@ void secure_stream::resume() {
   pump();
 }
 
+std::size_t secure_stream::pooled_bytes() const noexcept {
+  std::size_t bytes = 0;
+  for (const auto& each : inputs_)
+    bytes += each.buffer ? each.rest.size() : 0;
+  return bytes;
+}
+
+std::size_t secure_stream::copied_bytes() const noexcept {
+  std::size_t bytes = 0;
+  for (const auto& each : inputs_)
+    bytes += each.copy.size();
+  return bytes;
+}
+
+void secure_stream::copy_out() {
+  for (auto& each : inputs_)
+    if (each.buffer) {
+      each.copy.assign(each.rest.begin(), each.rest.end());
+      each.rest = each.copy;
+      each.buffer.reset();
+    }
+}
+
 void secure_stream::time_out() {
   if (std::exchange(parting_, false))
     return socket_->close();

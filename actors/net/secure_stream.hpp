@@ -12,6 +12,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "runtime/reactor.hpp"
 #include "runtime/tls.hpp"
@@ -64,12 +65,19 @@ class secure_stream final : public runtime::stream, public runtime::socket_handl
   [[nodiscard]] std::uint64_t began_ns() const noexcept { return began_ns_; }
   [[nodiscard]] const runtime::tls_session& tls() const noexcept { return *tls_; }
 
+  /// Bytes that wait to be decrypted, in receive buffers and in the stream's own memory.
+  [[nodiscard]] std::size_t pooled_bytes() const noexcept;
+  [[nodiscard]] std::size_t copied_bytes() const noexcept;
+  /// Moves those in receive buffers to the stream's own memory.
+  void copy_out();
+
   bool waits = false;  ///< the host's: it is in the list of those who want a buffer
   bool listed = false; ///< the host's: it is in the list of those to be resumed
 
   // -- runtime::socket_handle, for the connection
   void resume_receive() override;
   void pause_receive() override;
+  void receive_singly(bool on) override { socket_->receive_singly(on); }
   void send(byte_view data) override;
   void end_sending() override;
   void close() override;
@@ -84,6 +92,7 @@ class secure_stream final : public runtime::stream, public runtime::socket_handl
   struct input {
     runtime::buffer_ref buffer;
     byte_view rest;
+    std::vector<std::byte> copy{}; ///< has the bytes if there is no buffer
   };
 
   void pump();

@@ -1,14 +1,77 @@
 #include "actors/node/choice.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
+#include "actors/messages/limits.hpp"
+
 namespace lance::actors {
+
+namespace {
+
+/// Returns the size of all pools of a node in a cluster, when every buffer has been used.
+std::uint64_t bytes_of_all_pools(const config::config& values, const runtime::placement& plan) {
+  const auto& memory = plan.memory;
+  const auto for_tls =
+      values.tls.cert.empty() ? 0 : memory.receive.total() + cipher_buffers * secure_buffer_bytes;
+  const auto of_lane = assembly_buffers(values) * runtime::receive_buffer_bytes +
+                       send_buffers * send_buffer_bytes + for_tls;
+  const auto of_shard = memory.append.total() + memory.read.total(); // followers append, too
+  return memory.total + plan.network_lanes.size() * of_lane + plan.shards.size() * of_shard;
+}
+
+/// Places the lanes with fewer buffers if the pools would leave too little for the memory_shares.
+runtime::placement place_within(const config::config& values, const choice& made,
+                                runtime::placement_request request) {
+  constexpr std::uint64_t least_bytes = 64 * MiB;
+  const auto most_bytes = made.memory_limit_bytes() / 8 * 3;
+  auto plan = runtime::place(made.machine, request);
+  if (values.io.buffer_bytes != 0)
+    return plan;
+  for (auto bytes = made.memory_limit_bytes() / 4;
+       bytes > least_bytes && bytes_of_all_pools(values, plan) > most_bytes;) {
+    request.memory_bytes = bytes = std::max(bytes - bytes / 16, least_bytes);
+    plan = runtime::place(made.machine, request);
+  }
+  if (request.memory_bytes != 0)
+    plan.why.push_back("With those for followers, TLS and large requests, buffers take at most "
+                       "three eighths of the " +
+                       std::to_string(made.memory_limit_bytes() / MiB) +
+                       " MiB this process may use.");
+  return plan;
+}
+
+} // namespace
+
+std::uint32_t connections_allowed(const config::config& values, std::uint64_t memory_limit_bytes,
+                                  std::uint64_t open_files) noexcept {
+  if (values.network.max_connections != 0)
+    return static_cast<std::uint32_t>(values.network.max_connections);
+  constexpr std::uint64_t connection_bytes = 32 * KiB; // with TLS, and without requests
+  constexpr std::uint64_t most = 1'000'000;
+  const auto by_memory = std::max(memory_limit_bytes / 8 / connection_bytes, connections_at_least);
+  // Logs keep half of the descriptors. Below twice connections_at_least they keep only a few.
+  constexpr std::uint64_t few_files = 64;
+  const auto by_files = std::max(
+      open_files / 2, std::min(open_files - std::min(open_files, few_files), connections_at_least));
+  return static_cast<std::uint32_t>(
+      std::clamp<std::uint64_t>(by_files, 1, std::min(by_memory, most)));
+}
+
+// A lane can gather the largest frame beside smaller ones.
+std::uint32_t assembly_buffers(const config::config& values) noexcept {
+  return static_cast<std::uint32_t>(values.network.max_frame_bytes / (64 * KiB) + 64);
+}
 
 choice choose(const config::config& values, const runtime::machine& machine,
               const runtime::uring_capabilities& capabilities) {
   choice made;
   made.machine = machine;
+  if (const auto wanted = values.node.memory_bytes;
+      wanted != 0 && (machine.memory_limit_bytes == 0 || wanted < machine.memory_limit_bytes))
+    made.machine.memory_limit_bytes = wanted;
+  made.max_connections = connections_allowed(values, made.memory_limit_bytes(), machine.open_files);
   if (values.numa.nic_node >= 0)
     made.machine.nic_node = static_cast<int>(values.numa.nic_node);
   if (values.numa.nvme_node >= 0)
@@ -25,7 +88,7 @@ choice choose(const config::config& values, const runtime::machine& machine,
   request.numa = values.numa.enabled;
   request.memory_bytes = values.io.buffer_bytes;
   request.chunk_bytes = values.io.batch_size;
-  made.plan = runtime::place(made.machine, request);
+  made.plan = place_within(values, made, request);
   auto& memory = made.plan.memory;
   if (values.io.read_depth <= memory.reads_max())
     memory.make_room_for_reads(static_cast<std::uint32_t>(values.io.read_depth));
@@ -62,7 +125,8 @@ std::string describe_placement(const config::config& values) {
     text += " cpu" + (lane.cpu < 0 ? std::string{"*"} : std::to_string(lane.cpu)) +
             (lane.idle == runtime::idle_policy::spin ? "/spin" : "/park");
   text += "\n# shards: " + std::to_string(chosen.plan.shards.size()) +
-          "\n# memory for buffers: " + std::to_string(chosen.plan.memory.total / MiB) + " MiB\n";
+          "\n# memory for buffers: " + std::to_string(chosen.plan.memory.total / MiB) +
+          " MiB\n# connections: " + std::to_string(chosen.max_connections) + "\n";
   for (const auto& sentence : chosen.plan.why)
     text += "# " + sentence + "\n";
   if (!chosen.refusal.empty())

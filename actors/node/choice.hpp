@@ -16,14 +16,26 @@ struct choice {
   runtime::placement plan;
   runtime::uring_capabilities capabilities;
   bool use_uring = false;
-  std::string backend; ///< "io_uring", "io_uring (buffers not registered)", "pwritev"
-  std::string refusal; ///< why a node does not start with it; empty: it does
+  std::string backend;               ///< "io_uring", "io_uring (buffers not registered)", "pwritev"
+  std::string refusal;               ///< why a node does not start with it; empty: it does
+  std::uint32_t max_connections = 0; ///< of clients, on all network lanes together
 
   /// The memory that the node divides. A machine that tells nothing is taken for a small one.
   [[nodiscard]] std::uint64_t memory_limit_bytes() const noexcept {
     return machine.memory_limit_bytes > 0 ? machine.memory_limit_bytes : 256 * MiB;
   }
 };
+
+/// Clients that a node takes without network.max_connections, however little memory it has.
+inline constexpr std::uint64_t connections_at_least = 1024;
+
+/// Returns network.max_connections, or for 0 as many connections as memory and descriptors allow.
+[[nodiscard]] std::uint32_t connections_allowed(const config::config& values,
+                                                std::uint64_t memory_limit_bytes,
+                                                std::uint64_t open_files) noexcept;
+
+/// Returns how many buffers a network lane has for requests that arrive in pieces.
+[[nodiscard]] std::uint32_t assembly_buffers(const config::config& values) noexcept;
 
 /// The choice for a machine as it was read; pure.
 [[nodiscard]] choice choose(const config::config& values, const runtime::machine& machine,

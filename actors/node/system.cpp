@@ -51,6 +51,7 @@ storage::options storage_options(const config::config& values, const choice& cho
   options.read_depth = static_cast<std::uint32_t>(values.io.read_depth);
   options.scrub_bytes_per_s = values.io.scrub_bytes_per_s;
   options.scrub_interval_ns = values.io.scrub_interval_s * s_in_ns;
+  options.producer_bytes_max = runtime::memory_shares::of_producers(chosen.memory_limit_bytes());
   // The cache lives in the append pool and leaves half of it for what is being written.
   // The largest batch must always find room beside it.
   const auto total = chosen.plan.memory.append.total();
@@ -333,7 +334,9 @@ void server::parts::begin_serving(const config::config& values) {
                 {"fused", chosen.plan.fused},
                 {"tls", certificates != nullptr},
                 {"auth", values.auth.enabled},
-                {"buffers_mib", chosen.plan.memory.total / MiB}});
+                {"buffers_mib", chosen.plan.memory.total / MiB},
+                {"memory_mib", chosen.memory_limit_bytes() / MiB},
+                {"max_connections", chosen.max_connections}});
 }
 
 bool server::serves(const config::config& values) {
@@ -389,6 +392,18 @@ void server::parts::show_load() {
   own_metrics->set(gauge::read_ops_per_second, rates.read_ops);
   own_metrics->set(gauge::read_bytes_per_second, rates.read_bytes);
   own_metrics->set(gauge::memory_saturation, memory->saturation());
+  const auto show = [this](gauge which, std::uint64_t used, std::uint64_t limit) {
+    own_metrics->set(which, static_cast<double>(used) / static_cast<double>(std::max(limit, 1UL)));
+  };
+  const auto& shares = memory->shares;
+  for (const auto& [which, share] : {std::pair{gauge::share_of_groups, &shares.groups},
+                                     {gauge::share_of_fetch_sessions, &shares.fetch_sessions},
+                                     {gauge::share_of_relayed_answers, &shares.relayed_answers},
+                                     {gauge::share_of_requests, &shares.requests},
+                                     {gauge::connection_saturation, &memory->places}})
+    show(which, share->used(), share->limit());
+  show(gauge::share_of_producers, storage::producer_table::bytes_of_all(),
+       storage.producer_bytes_max);
   own_metrics->set(gauge::read_cache_bytes, static_cast<double>(memory->read_caches.held()));
   own_metrics->set(gauge::reread_bytes, static_cast<double>(memory->read_caches.held()));
 }

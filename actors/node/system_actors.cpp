@@ -116,7 +116,9 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
     options.listeners = descriptors_of(listeners.common[i]);
     if (!listeners.kafka.empty())
       options.kafka_listeners = descriptors_of(listeners.kafka[i]);
-    options.max_connections = connections_per_lane(values, plan);
+    options.places = &with_.memory.places;
+    options.requests = &with_.memory.shares.requests;
+    options.lanes = static_cast<std::uint32_t>(plan.network_lanes.size());
     options.max_frame_bytes = static_cast<std::uint32_t>(values.network.max_frame_bytes);
     options.idle_timeout_ns = values.network.idle_timeout_ms * ms_in_ns;
     options.tcp_nodelay = values.network.tcp_nodelay;
@@ -212,6 +214,7 @@ void node_actors::spawn_upkeep(const config::config& values) {
   options.retention_interval_ns = values.retention.interval_s * s_in_ns;
   options.recycled = &with_.memory.recycled;
   options.cache_memory = &with_.memory.read_caches;
+  options.memory_limit_bytes = with_.chosen.machine.memory_limit_bytes;
   options.extents = with_.disk.extents.get();
   options.give_up = with_.give_up;
   options.directory_lost = [&home = *with_.disk.directory] { return home.lost(); };

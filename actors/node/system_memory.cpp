@@ -40,17 +40,11 @@ result<std::unique_ptr<node_memory::shard>> make_shard_memory(const runtime::mem
 
 } // namespace
 
-std::uint32_t connections_per_lane(const config::config& values,
-                                   const runtime::placement& plan) noexcept {
-  return static_cast<std::uint32_t>(
-      std::max<std::uint64_t>(1, values.network.max_connections / plan.network_lanes.size()));
-}
-
 node_memory::node_memory(const config::config& values, const choice& chosen)
     : recycled(values.io.recycle_bytes),
       read_caches(values.io.reread_bytes == 0 ? 0 : values.io.read_cache,
                   static_cast<std::uint32_t>(chosen.plan.shards.size())),
-      shares(chosen.memory_limit_bytes()) {}
+      shares(chosen.memory_limit_bytes()), places(chosen.max_connections) {}
 
 result<> node_memory::reserve(const config::config& values, const choice& chosen, bool tls,
                               bool alone, std::string& explanation) {
@@ -60,9 +54,7 @@ result<> node_memory::reserve(const config::config& values, const choice& chosen
     return tl::unexpected{why};
   };
   const auto& plan = chosen.plan;
-  // A torn frame of the largest size, beside others.
-  const auto assembly =
-      static_cast<std::uint32_t>(values.network.max_frame_bytes / (64 * KiB) + 64);
+  const auto assembly = assembly_buffers(values);
   for (const auto lane : plan.network_lanes) {
     auto made =
         network_memory::make(assembly, tls ? plan.memory.receive.count : 0, plan.lanes[lane].node);
@@ -76,7 +68,7 @@ result<> node_memory::reserve(const config::config& values, const choice& chosen
       return failed(made.error(), "no memory for append buffers");
     shards.push_back(std::move(*made));
   }
-  read_caches.set_free(runtime::free_memory());
+  read_caches.set_free(runtime::free_memory_within(chosen.machine.memory_limit_bytes));
   return {};
 }
 

@@ -21,10 +21,6 @@
 
 namespace lance::actors {
 
-/// Connections of clients that one network lane takes.
-[[nodiscard]] std::uint32_t connections_per_lane(const config::config& values,
-                                                 const runtime::placement& plan) noexcept;
-
 class node_memory {
  public:
   struct shard {
@@ -51,6 +47,7 @@ class node_memory {
   storage::recycle_budget recycled;  ///< of all shards
   storage::cache_memory read_caches; ///< of all shards
   runtime::memory_shares shares;     ///< of the memory limit, for state that clients create
+  runtime::memory_share places;      ///< counts the connections of clients, not bytes
 };
 
 } // namespace lance::actors

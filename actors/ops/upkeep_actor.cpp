@@ -87,11 +87,13 @@ void upkeep_actor::make_due(void (upkeep_actor::*run)()) {
 void upkeep_actor::retain() {
   for (const auto& shard : routes_.storage)
     send(shard, enforce_retention{});
+  for (const auto& shard : routes_.ingestion) // leaders forget silent producers
+    send(shard, enforce_retention{});
 }
 
 void upkeep_actor::watch_memory() {
   if (options_.cache_memory != nullptr)
-    options_.cache_memory->set_free(runtime::free_memory());
+    options_.cache_memory->set_free(runtime::free_memory_within(options_.memory_limit_bytes));
 }
 
 // Without room for it the next start knows less.

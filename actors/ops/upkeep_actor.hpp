@@ -28,6 +28,7 @@ struct upkeep_options {
   storage::recycle_budget* recycled = nullptr;
   /// What the read caches may take; told how much memory is free.
   storage::cache_memory* cache_memory = nullptr;
+  std::uint64_t memory_limit_bytes = 0; ///< of the node; 0: none
   /// Saves where the logs begin and end, when it is time for that.
   storage::log_extents* extents = nullptr;
   /// Why the data directory is not this node's any more; empty while it is (data_dir::lost()).

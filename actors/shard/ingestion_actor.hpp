@@ -103,8 +103,8 @@ class ingestion_actor final : public runtime::resident_actor<> {
   std::vector<log_slot*> touched_;
   outcome_post refusals_;
   event_limit full_lines_; // of producers for which there is no room
-  bool stopped_ = false; // the disk is too full for clients' batches
-  bool blocked_ = false; // appends wait for buffers, messages or a grant
+  bool stopped_ = false;   // the disk is too full for clients' batches
+  bool blocked_ = false;   // appends wait for buffers, messages or a grant
   std::atomic<bool> fed_{false};
 };
 

@@ -54,7 +54,8 @@ struct options {
   /// Reads from disk under way at one time, per shard: enough to keep the device busy (QD 4-8).
   /// While somebody writes, read_budget finds how many of them do not push the writes aside.
   std::uint32_t read_depth = 8;
-  /// Memory for the idempotent producers of all logs of the process. Beyond it new ones are refused.
+  /// Memory for the idempotent producers of all logs of the process. Beyond it new ones are
+  /// refused.
   std::uint64_t producer_bytes_max = ~std::uint64_t{0};
   /// Closed segments of one log held open at a time; the least recently read is closed first.
   std::uint32_t open_segments = 16;

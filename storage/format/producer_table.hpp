@@ -206,9 +206,9 @@ class producer_table {
     moment newest{~std::uint64_t{0}, ~std::uint64_t{0}}; ///< of all batches
     std::uint64_t from_ns = 0; ///< what elapsed time says of before has not passed: it leapt
     // For forget_silent():
-    batch_number last_batch{};               ///< the newest batch of any producer
-    std::uint64_t last_ns = 0;               ///< elapsed time of that batch
-    std::optional<std::uint64_t> quiet_ns{}; ///< steady time of the first call after that batch
+    batch_number last_batch{};                ///< the newest batch of any producer
+    std::uint64_t last_ns = 0;                ///< elapsed time of that batch
+    std::optional<std::uint64_t> quiet_ns{};  ///< steady time of the first call after that batch
     std::optional<std::uint64_t> search_ns{}; ///< steady time of the next search
   };
   silence silence_;

@@ -224,6 +224,7 @@ judged<record_facts> judge_records(const batch_head& head, byte_view payload, ex
   if (!records)
     return refuse(error_code::corrupt_message, "the records cannot be decompressed");
   record_facts facts;
+  facts.records = *records;
   record_reader walk{head, *records};
   while (const auto each = walk.next()) {
     facts.max_timestamp = std::max(facts.max_timestamp, each->timestamp);

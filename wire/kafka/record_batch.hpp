@@ -135,6 +135,7 @@ class record_reader {
 struct record_facts {
   std::int64_t max_timestamp = -1; ///< of the records; some producers do not set it in the head
   bool keyless = false;            ///< at least one has no key
+  byte_view records{};             ///< expanded; valid until the expander is used again
 };
 
 /// What a batch may expand to.

@@ -146,6 +146,12 @@ class connection_bench final : public connection_host, public protocol_host {
     ++quota_over;
     return quota_holds;
   }
+  bool hold_unread_batch(connection& which, std::uint64_t wait_ns, bool) override {
+    if (quota_holds)
+      which.park();
+    return hold_for_quota(which, wait_ns);
+  }
+  void count_produced(connection&, log_id, std::uint64_t size) override { produced_bytes += size; }
   std::uint64_t quota_debt_ns(connection&, bool) override { return 0; }
   void count_fetched(connection&, log_id, std::uint64_t) override {}
   bool request(connection& from, const client_frame& frame) override {
@@ -176,6 +182,7 @@ class connection_bench final : public connection_host, public protocol_host {
   std::string logged_in_as;
   wire::kafka::judged<record_batch_judge::judged_batch>
   judge_records(std::span<const byte_view> payload, bool count_compressed) override {
+    ++batches_judged;
     return judge.judge(payload, wall, count_compressed);
   }
   void wants_memory(connection&) override { ++hungry_for_memory; }
@@ -203,6 +210,8 @@ class connection_bench final : public connection_host, public protocol_host {
   void replied(reply_kind, std::uint64_t, std::size_t count) override {
     replies += static_cast<int>(count);
   }
+  bool turn_is_over() override { return turn_over; }
+  bool memory_is_scarce() const override { return memory_scarce; }
   void ended(connection&) override { ++ends; }
   std::uint64_t now_ns() const override { return now; }
 
@@ -333,6 +342,10 @@ class connection_bench final : public connection_host, public protocol_host {
   int quota_asked = 0;
   int quota_over = 0;
   bool quota_holds = true;
+  std::uint64_t produced_bytes = 0; // counted after the quota was asked
+  int batches_judged = 0;
+  bool turn_over = false;
+  bool memory_scarce = false;
   bool room_for_answers = true;
   std::size_t kept_bytes = 0; // of answers
   int hungry_for_memory = 0;
