@@ -492,9 +492,10 @@ struct segment_ended {
   storage::segment_id segment;
 };
 /// Upkeep to storage, ingestion and metadata: how full the disk is, when that changes. At
-/// stop_writes clients' batches and new topics are refused, and no log allocates but the journal.
+/// stop_writes clients' batches and new topics are refused, and only internal logs allocate.
 struct disk_changed {
   storage::disk_level level = storage::disk_level::ok;
+  bool groups_have_room = true; ///< as watermark::groups_have_room()
 };
 /// Storage to upkeep: a log met a full disk, or has room again.
 struct log_space {

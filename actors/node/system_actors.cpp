@@ -235,7 +235,7 @@ std::vector<caf::actor> node_actors::answered() const {
 void node_actors::tell_routes() {
   auto& self = *supervisor_;
   const auto to_answer = answered();
-  const disk_changed disk{with_.disk.first_level};
+  const disk_changed disk{with_.disk.first_level, with_.disk.groups_have_room};
   with_.cluster.tell_routes(ingestion_, storage_, networks_, metadata_, groups_);
   for (std::size_t i = 0; i < storage_.size(); ++i) {
     const shard_routes routes{ingestion_[i], storage_[i], to_answer, metadata_, upkeep_, groups_};

@@ -70,6 +70,7 @@ result<> node_disk::open(const config::config& values, const storage::options& c
   watch = std::make_unique<disk_watch>(*files, path, watermark_limits(values, chosen),
                                        metrics.make_set());
   first_level = watch->look(runtime::real_clock{}.steady_ns()).level;
+  groups_have_room = watch->machine().groups_have_room();
   return {};
 }
 

@@ -109,13 +109,14 @@ void upkeep_actor::watch_disk() {
     if (auto why = options_.directory_lost(); !why.empty())
       return options_.end_now(std::move(why));
   const auto before = watch_->level();
+  const bool groups_had_room = watch_->machine().groups_have_room();
   looked_ns_ = clock_.steady_ns();
   const auto verdict = watch_->look(looked_ns_);
   for (auto& each : duties_)
     if (each.run == &upkeep_actor::retain)
       each.period_ns = pressed() ? std::min(pressed_period_ns, options_.retention_interval_ns)
                                  : options_.retention_interval_ns;
-  if (verdict.changed)
+  if (verdict.changed || watch_->machine().groups_have_room() != groups_had_room)
     tell_level(verdict.level);
   if (verdict.level > before)
     make_due(&upkeep_actor::retain);
@@ -129,7 +130,7 @@ void upkeep_actor::tell_level(disk_level level) {
   if (options_.recycled != nullptr) // before retention runs: what it drops must make room
     options_.recycled->hold(level != disk_level::ok);
   for (const auto& each : routes_.storage)
-    send(each, disk_changed{level});
+    send(each, disk_changed{level, watch_->machine().groups_have_room()});
   for (const auto& each : routes_.ingestion)
     send(each, disk_changed{level});
   send(routes_.metadata, disk_changed{level});

@@ -56,7 +56,7 @@ void shard_context::wake_at(std::uint64_t due_ns) {
 }
 
 bool shard_context::lacks_space(log_id log) const noexcept {
-  return disk_full && log != meta_log;
+  return disk_full && log != meta_log && !(groups_have_room && is_group_log(log));
 }
 
 } // namespace lance::actors

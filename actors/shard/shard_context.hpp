@@ -85,7 +85,8 @@ struct shard_context {
 
   bool closing = false;        ///< the node stops: no log takes anything any more
   caf::actor handing_over_for; ///< the node stops: hears when no log is led here; null: it does not
-  bool disk_full = false;      ///< no log allocates space but `__meta`
+  bool disk_full = false;      ///< only internal logs allocate space
+  bool groups_have_room = true; ///< else only `__meta` does
 
   // In the order in which they need each other.
   std::unique_ptr<log_readers> readers;

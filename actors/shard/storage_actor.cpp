@@ -104,7 +104,10 @@ caf::behavior storage_actor::make_behavior() {
       [this](const enforce_retention&) { shard_.upkeep->enforce_retention(); },
       [this](const drop_before& wanted) { shard_.upkeep->drop_before(wanted); },
       [this](const segment_ended& what) { shard_.upkeep->segment_ended(what); },
-      [this](const disk_changed& what) { shard_.upkeep->disk_changed(what.level); },
+      [this](const disk_changed& what) {
+        shard_.groups_have_room = what.groups_have_room;
+        shard_.upkeep->disk_changed(what.level);
+      },
       // -- the node stops: in this order
       [this](const hand_over_logs& wanted) {
         shard_.handing_over_for = wanted.requester;

@@ -35,6 +35,7 @@ watermark_verdict watermark::sample(const disk_space& now, bool ballast_held,
   verdict.level = short_of_room_ ? disk_level::stop_writes : judge(used_share_);
   verdict.changed = verdict.level != level_;
   level_ = verdict.level;
+  groups_have_room_ = level_ != disk_level::stop_writes || spendable >= group_room_bytes;
 
   const bool needed =
       accepted_waits_ || journal_blocked_ || now.free_bytes < bytes_to_release_at(now.total_bytes);

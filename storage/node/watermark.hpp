@@ -54,6 +54,10 @@ class watermark {
   /// Ten samples in which retention, deletions or an operator could have made room.
   static constexpr std::uint64_t patience_ns = 10 * s_in_ns;
 
+  /// Above stop_writes the logs of consumer groups still grow while this much is free beside the
+  /// ballast. Their steps between two samples then leave the journal its least_free_bytes.
+  static constexpr std::uint64_t group_room_bytes = 48 * MiB;
+
   explicit watermark(const watermark_limits& limits) : limits_(limits) {}
 
   /// A log met a full disk; `accepted`: with something it has accepted already.
@@ -66,6 +70,7 @@ class watermark {
 
   [[nodiscard]] disk_level level() const noexcept { return level_; }
   /// Of the last sample.
+  [[nodiscard]] bool groups_have_room() const noexcept { return groups_have_room_; }
   [[nodiscard]] double used_share() const noexcept { return used_share_; }
 
  private:
@@ -77,6 +82,7 @@ class watermark {
   double used_share_ = 0;
   bool met_full_ = false;      // since the last sample
   bool short_of_room_ = false; // met a full disk, and there is not more room than then
+  bool groups_have_room_ = true;
   bool accepted_waits_ = false;
   bool journal_blocked_ = false;
   std::uint64_t blocked_since_ns_ = 0; // without ballast; 0: not so
