@@ -150,7 +150,7 @@ exit_code describe(context& shared, const topic_options& options) {
     return shared.give_up(topic.error());
   const auto cluster = cluster_of(server, *topic);
   take_deletions(shared, *topic);
-  shared.io.out.put(shared.json ? as_json(*topic, cluster.logs) + "\n"
+  shared.io.out.put(shared.json ? printable_json(as_json(*topic, cluster.logs)) + "\n"
                                 : printable(many_lines(*topic, cluster)));
   return exit_code::done;
 }
@@ -160,7 +160,7 @@ exit_code unfence(context& shared, const topic_options& options) {
   if (!topic)
     return shared.give_up(topic.error());
   if (shared.json)
-    shared.io.out.put(wire::encode(*topic) + "\n");
+    shared.io.out.put(printable_json(wire::encode(*topic)) + "\n");
   else
     shared.io.out.put("unfenced " + options.name + "\n" + many_lines(*topic));
   return exit_code::done;

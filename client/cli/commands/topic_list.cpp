@@ -139,7 +139,7 @@ exit_code list_topics(context& shared) {
     return exit_code::done;
   }
   for (const auto& each : *listed)
-    shared.io.out.put(as_json(each) + "\n");
+    shared.io.out.put(printable_json(as_json(each)) + "\n");
   return exit_code::done;
 }
 

@@ -55,7 +55,7 @@ CLI::Validator is_start() {
       [](std::string_view text) {
         return parse_start(text, runtime::real_clock{}.wall_ns()).has_value();
       },
-      "a position: earliest, latest, a byte offset, record:N, or @TIME with TIME such as "
+      "a position: earliest, latest, record:N, byte:N (or N), or @TIME with TIME such as "
       "2025-01-31T12:00:00Z, 1738324800 or -5m");
 }
 

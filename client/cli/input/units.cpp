@@ -1,5 +1,6 @@
 #include "client/cli/input/units.hpp"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <chrono>
@@ -7,6 +8,7 @@
 #include <initializer_list>
 #include <utility>
 
+#include "client/records/text.hpp"
 #include "runtime/units.hpp"
 
 namespace lance::client::cli {
@@ -139,22 +141,34 @@ std::string in_time_units(std::uint64_t seconds, Show show) {
   return text;
 }
 
+// Returns the length of the character at the front of a text. 0: it is not UTF-8, or a terminal
+// would obey it instead of showing it.
+std::size_t shown_bytes(std::string_view text) noexcept {
+  const auto byte_at = [&](std::size_t at) { return static_cast<unsigned char>(text[at]); };
+  const auto first = byte_at(0);
+  if (first < 0x80)
+    return first >= 0x20 && first != 0x7f ? 1 : 0;
+  const std::size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
+  if (!valid_utf8(as_bytes(text.substr(0, length))))
+    return 0;
+  const bool control = first == 0xc2 && byte_at(1) < 0xa0;
+  // U+2028 to U+202E and U+2066 to U+2069 end a line or change the direction of the text.
+  const bool layout =
+      first == 0xe2 && ((byte_at(1) == 0x80 && byte_at(2) >= 0xa8 && byte_at(2) <= 0xae) ||
+                        (byte_at(1) == 0x81 && byte_at(2) >= 0xa6 && byte_at(2) <= 0xa9));
+  return control || layout ? 0 : length;
+}
+
 std::string escaped(std::string_view text, bool keep_line_ends) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string shown;
   shown.reserve(text.size());
-  // U+0080 to U+009F, which some terminals obey as well, are two bytes of UTF-8.
-  const auto obeyed = [&](std::size_t at) {
-    const auto last = at + 1 < text.size() ? static_cast<unsigned char>(text[at + 1]) : 0U;
-    return text[at] == '\xc2' && last >= 0x80 && last < 0xa0;
-  };
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const auto c = static_cast<unsigned char>(text[at]);
-    const bool plain = (c >= 0x20 && c != 0x7f) || (c == '\n' && keep_line_ends);
-    if (plain && !obeyed(at) && (at == 0 || !obeyed(at - 1)))
-      shown += text[at];
+  while (!text.empty()) {
+    const auto length = keep_line_ends && text.front() == '\n' ? 1 : shown_bytes(text);
+    if (length > 0)
+      shown += text.substr(0, length);
     else
-      shown.append("\\x") += {digits[c >> 4U], digits[c & 15U]};
+      append_hex(shown.append("\\x"), as_bytes(text.substr(0, 1)));
+    text.remove_prefix(std::max<std::size_t>(length, 1));
   }
   return shown;
 }
@@ -190,7 +204,8 @@ std::optional<start_position> parse_start(std::string_view text, std::uint64_t n
     return time ? std::optional{start_position{kind::time, *time}} : std::nullopt;
   }
   const bool record = text.starts_with("record:");
-  text.remove_prefix(record ? std::string_view{"record:"}.size() : 0);
+  if (record || text.starts_with("byte:"))
+    text.remove_prefix(text.find(':') + 1);
   const auto number = take_number(text);
   if (!number || !text.empty())
     return std::nullopt;
@@ -250,6 +265,21 @@ std::string show_count(std::uint64_t count, std::string_view one) {
 
 std::string printable(std::string_view lines) {
   return escaped(lines, true);
+}
+
+std::string printable_json(std::string_view json) {
+  std::string shown;
+  shown.reserve(json.size());
+  for (std::size_t at = 0; at < json.size(); ++at) {
+    const bool two_bytes = json[at] == '\xc2' && at + 1 < json.size() &&
+                           (static_cast<unsigned char>(json[at + 1]) & 0xe0U) == 0x80;
+    at += two_bytes ? 1 : 0;
+    if (two_bytes || json[at] == '\x7f')
+      append_hex(shown.append("\\u00"), as_bytes(json.substr(at, 1)));
+    else
+      shown += json[at];
+  }
+  return shown;
 }
 
 std::string printable_in_line(std::string_view text) {

@@ -21,7 +21,7 @@ namespace lance::client::cli {
 [[nodiscard]] std::optional<std::uint64_t> parse_time_ns(std::string_view text,
                                                          std::uint64_t now_ns);
 
-/// `earliest`, `latest`, `N` (a byte offset), `record:N`, `@TIME`.
+/// `earliest`, `latest`, `N` or `byte:N` (a byte offset), `record:N`, `@TIME`.
 [[nodiscard]] std::optional<start_position> parse_start(std::string_view text,
                                                         std::uint64_t now_ns);
 
@@ -44,5 +44,8 @@ namespace lance::client::cli {
 [[nodiscard]] std::string printable(std::string_view lines);
 /// The same for a part of a line: line ends become `\\x0a`.
 [[nodiscard]] std::string printable_in_line(std::string_view text);
+/// Escapes the control characters that JSON allows in strings, U+007F to U+009F. The value of the
+/// JSON text stays the same.
+[[nodiscard]] std::string printable_json(std::string_view json);
 
 } // namespace lance::client::cli

@@ -55,7 +55,7 @@ struct context {
 
   /// A result as a line on stdout: with --json the first, else the second.
   void answer(const std::string& as_json, const std::string& text) const {
-    io.out.put((json ? as_json : text) + "\n");
+    io.out.put((json ? printable_json(as_json) : printable(text)) + "\n");
   }
   template <class Json>
   requires requires(const Json& value) { value.dump(); }

@@ -3,12 +3,14 @@
 
 #include <string>
 
+#include "client/cli/input/units.hpp"
+
 namespace lance::client::cli {
 
 /// Of a value of the JSON library: compact. Bytes that are not UTF-8 get a mark in their place.
 template <class Json>
 [[nodiscard]] std::string json_text(const Json& value) {
-  return value.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return printable_json(value.dump(-1, ' ', false, Json::error_handler_t::replace));
 }
 
 } // namespace lance::client::cli

@@ -1,5 +1,6 @@
 // What people see of many things, as a table, or of one, line by line. Each column is described
-// once: its name, the member, and how that is shown. Pure; any thread.
+// once: its name, the member, and how that is shown. Cells and values may hold any text of a
+// client: control characters and line ends in them are escaped. Pure; any thread.
 #pragma once
 
 #include <functional>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/input/units.hpp"
 #include "wire/layout.hpp"
 
 namespace lance::client::cli {
@@ -62,7 +64,7 @@ template <class Row>
   for (const auto& each : columns) {
     lines.front().emplace_back(each.name);
     for (std::size_t at = 0; at < rows.size(); ++at)
-      lines[at + 1].push_back(each.cell(rows[at]));
+      lines[at + 1].push_back(printable_in_line(each.cell(rows[at])));
   }
   return aligned(lines);
 }
@@ -76,7 +78,7 @@ class fact_lines {
   template <class T>
   void add(std::string_view name, const T& value) {
     text_.append(name).append(name.size() < indent_ ? indent_ - name.size() : 0, ' ');
-    text_.append(plainly{}(value)) += '\n';
+    text_.append(printable_in_line(plainly{}(value))) += '\n';
   }
   /// No line where there is no value.
   template <class T>
@@ -84,7 +86,7 @@ class fact_lines {
     if (value)
       add(name, *value);
   }
-  void add_line(const std::string& whole) { text_ += whole + "\n"; }
+  void add_line(const std::string& whole) { text_ += printable_in_line(whole) + "\n"; }
   [[nodiscard]] std::string take() { return std::move(text_); }
 
  private:

@@ -154,7 +154,7 @@ outcome<cluster_picture> look_at_cluster(const connection_options& servers, dead
 std::string lines_of(const std::vector<wire::finding>& findings) {
   std::string text;
   for (const auto& each : findings)
-    text += each.problem + "\n  " + each.remedy + "\n";
+    text += printable_in_line(each.problem) + "\n  " + printable_in_line(each.remedy) + "\n";
   return text;
 }
 
