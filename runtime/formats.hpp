@@ -16,6 +16,8 @@
 //                          tokens for SCRAM; quotas; the rights create and describe; deleted
 //                          offsets; control batches that delete records; users with passwords
 //       4  (0.4.0)         data directories with a uuid of version 10
+//                          consumer groups: patterns of topics, members with more than 255 topics,
+//                          negative offsets, the protocol of the last commit
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -27,6 +29,7 @@ namespace lance::runtime {
 inline constexpr std::uint32_t oldest_formats = 1;
 inline constexpr std::uint32_t newest_formats = 4;
 inline constexpr std::uint32_t idle_groups_level = 2;
+inline constexpr std::uint32_t group_extensions_level = 4;
 inline constexpr std::uint32_t acknowledging_level = 2; ///< reports say how leaders acknowledge
 inline constexpr std::uint32_t kafka_level =
     3; ///< Kafka's clients, settings of topics, dots in their names

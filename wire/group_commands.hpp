@@ -213,7 +213,8 @@ struct classic_group_request {
   }
   friend bool operator==(const classic_group_request&, const classic_group_request&) = default;
 };
-/// CommitClassicGroup (4E), answered by GroupReply (4F) with a Kafka error code, 2 bytes.
+/// CommitClassicGroup (4E), answered by GroupReply (4F) with a Kafka error code, 2 bytes; from
+/// format level 4 on with one code for each offset, if they differ.
 struct commit_classic_group_request {
   std::string group{};
   std::string member{};   ///< empty, without a generation: a consumer that assigns itself
@@ -350,6 +351,7 @@ struct group_description {
   std::string protocol_type{};
   std::string state{};
   std::string protocol{};
+  std::string committer{}; ///< protocol of the last commit: "kafka", "lwp"; empty: not known
   static void layout(auto& self, auto& io) {
     io("name", self.name);
     io("coordinator", self.coordinator);
@@ -362,6 +364,7 @@ struct group_description {
     io("protocol_type", self.protocol_type, {.sparse = true});
     io("state", self.state, {.sparse = true});
     io("protocol", self.protocol, {.sparse = true});
+    io("committer", self.committer, {.sparse = true});
   }
   friend bool operator==(const group_description&, const group_description&) = default;
 };

@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/groups/group_sizes.hpp"
+
 namespace lance::actors {
 
 using cluster::classic_answer;
@@ -49,6 +51,16 @@ bool classic_groups::has_members(std::string_view group) const {
   return core != nullptr && !core->row().members.empty();
 }
 
+std::size_t classic_groups::uncommitted_bytes() const {
+  std::size_t bytes = 0;
+  for (const auto& [name, one] : led_) {
+    const auto* state = table_.find(name);
+    const auto committed = state != nullptr && state->classic ? memory_of(*state->classic) : 0;
+    bytes += cluster::growth(committed, one.core.memory_bytes());
+  }
+  return bytes;
+}
+
 bool classic_groups::release(std::string_view group) {
   const auto known = led_.find(group);
   if (known == led_.end())
@@ -72,8 +84,34 @@ classic_groups::led_group& classic_groups::lead(const std::string& group) {
 
 // --- requests ------------------------------------------------------------------------------------
 
+// A client whose member has left, or whose session has ended, has to ask for a new id.
+bool classic_groups::has_stale_id(const std::string& group,
+                                  const cluster::classic_join& join) const {
+  const auto* core = find(group);
+  return !join.member.id.empty() && (core == nullptr || core->member_of(join) == nullptr) &&
+         !announced_.contains(std::hash<std::string>{}(join.member.id));
+}
+
+void classic_groups::note_answer(const classic_answer& answer) {
+  constexpr std::size_t announced_max = 4'096; // clients use their id within a round trip
+  const auto id = std::hash<std::string>{}(answer.member);
+  if (answer.error == error_code::none)
+    announced_.erase(id);
+  if (answer.error != error_code::member_id_required)
+    return;
+  announced_.insert(id);
+  announced_order_.push_back(id);
+  if (announced_order_.size() > announced_max) {
+    announced_.erase(announced_order_.front());
+    announced_order_.pop_front();
+  }
+}
+
 void classic_groups::ask(const std::string& group, classic_request request,
                          const continuation& then) {
+  if (const auto* join = std::get_if<cluster::classic_join>(&request);
+      join != nullptr && has_stale_id(group, *join))
+    return then({.error = error_code::unknown_member_id, .member = join->member.id});
   if (!led_.contains(group) && led_.size() >= cluster::groups_max)
     return then({.error = error_code::group_max_size_reached});
   auto& one = lead(group);
@@ -127,9 +165,11 @@ void classic_groups::pump(const std::string& group) {
 }
 
 void classic_groups::give_answers(led_group& one) {
-  for (const auto& answer : one.core.take_answers())
+  for (const auto& answer : one.core.take_answers()) {
+    note_answer(answer);
     if (const auto waits = one.waiting.extract(answer.ticket))
       waits.mapped()(answer);
+  }
 }
 
 void classic_groups::write(const std::string& group, cluster::classic_row row) {

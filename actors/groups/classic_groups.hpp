@@ -5,8 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -49,6 +51,8 @@ class classic_groups {
   [[nodiscard]] const cluster::classic_group* find(std::string_view group) const;
   /// Those that are joining, too.
   [[nodiscard]] bool has_members(std::string_view group) const;
+  /// Estimates the memory of what members have sent and the table does not have yet.
+  [[nodiscard]] std::size_t uncommitted_bytes() const;
   /// The group goes, or changes its kind. False: not now, a change of it is under way.
   bool release(std::string_view group);
 
@@ -60,6 +64,9 @@ class classic_groups {
   };
 
   led_group& lead(const std::string& group);
+  [[nodiscard]] bool has_stale_id(const std::string& group,
+                                  const cluster::classic_join& join) const;
+  void note_answer(const cluster::classic_answer& answer);
   void pump(const std::string& group);
   void write(const std::string& group, cluster::classic_row row);
   void written(const std::string& group, const journal_writer::outcome& what);
@@ -71,6 +78,9 @@ class classic_groups {
   const std::uint64_t& now_ns_;
   const observer rebalanced_;
   std::map<std::string, led_group, std::less<>> led_;
+  /// The hashes of the member ids that were given out, and with which no client has joined yet.
+  std::set<std::size_t> announced_;
+  std::deque<std::size_t> announced_order_; ///< the oldest first; some are used already
   cluster::group_ticket last_ticket_ = 0;
   std::uint64_t charge_ = 0; ///< outcomes of entries with an older number are ignored
 };

@@ -20,7 +20,7 @@ using wire::kafka::error_code;
 
 namespace {
 
-// In which nodes hand these requests on, whatever version the client speaks.
+// Nodes hand responses on in this version, whatever version the client speaks.
 constexpr std::int16_t version = 0;
 
 // Kafka's names of server-side assignors, but for the one that it does not have.
@@ -53,6 +53,33 @@ std::string_view state_of(const group_row& row) noexcept {
 }
 
 } // namespace
+
+std::vector<topic_id> topics_of(const consumer_member& member, const topic_directory& topics) {
+  std::vector<topic_id> ids;
+  for (const auto& name : member.names)
+    if (const auto id = topics.find(name))
+      ids.push_back(*id);
+  for (const auto id : member.matches)
+    if (topics.find(id) != nullptr)
+      ids.push_back(id);
+  std::ranges::sort(ids);
+  ids.erase(std::ranges::unique(ids).begin(), ids.end());
+  return ids;
+}
+
+std::size_t memory_of_names(const std::vector<std::string>& names) noexcept {
+  std::size_t bytes = 0;
+  for (const auto& name : names)
+    bytes += sizeof name + name.size();
+  return bytes;
+}
+
+std::size_t memory_of(const consumer_member& member) noexcept {
+  const auto sharers = static_cast<std::size_t>(member.pattern.use_count());
+  return sizeof member + member.client.size() + member.host.size() + memory_of_names(member.names) +
+         member.matches.capacity() * sizeof(topic_id) +
+         (member.pattern ? member.pattern->memory_bytes() / sharers : 0);
+}
 
 bool speaks_consumer_protocol(const wire::classic_group_request& asked) noexcept {
   return asked.key == consumer_group_heartbeat_request::api.key ||
@@ -151,16 +178,21 @@ std::vector<std::byte> describe_consumers(std::string_view group,
     auto& one = told.members.emplace_back();
     one.member_id = one.client_id = member.name;
     one.member_epoch = told.group_epoch;
-    if (const auto known_here = by_process.find(member.process); known_here != by_process.end()) {
+    const auto known_here = by_process.find(member.process);
+    if (known_here == by_process.end()) {
+      for (const auto topic : member.topics)
+        one.subscribed_topic_names.push_back(keep(topics.name_of(topic)));
+    } else {
       const auto& [id, each] = *known_here->second;
+      one.subscribed_topic_names.assign(each.names.begin(), each.names.end());
+      if (each.pattern)
+        one.subscribed_topic_regex = each.pattern->text();
       one.member_id = id;
       one.client_id = each.client;
       one.client_host = each.host;
     }
     if (member.is_static)
       one.instance_id = member.name;
-    for (const auto topic : member.topics)
-      one.subscribed_topic_names.push_back(keep(topics.name_of(topic)));
     one.assignment.topic_partitions = places(member.number, &cluster::group_place::owner);
     one.target_assignment.topic_partitions = places(member.number, &cluster::group_place::target);
   }

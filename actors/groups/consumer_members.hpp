@@ -8,11 +8,13 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "actors/groups/topic_pattern.hpp"
 #include "actors/messages/topic_directory.hpp"
 #include "cluster/groups/group_table.hpp"
 #include "cluster/groups/held_partitions.hpp"
@@ -33,11 +35,27 @@ struct consumer_member {
   std::uint32_t rebalance_timeout_ms = 0; ///< within which it stops reading what it loses
   std::uint64_t release_by_ns = 0;        ///< 0: it loses nothing
   bool restarts = false;                  ///< a static member that said so
-  bool stops = false;      ///< none of its topics exists any more, and it still reads some
-  bool is_complete = true; ///< else it joined at another coordinator, and said there what it wants
+  bool stops = false; ///< none of its topics exists any more, and it still reads some
+  /// The member joined at another coordinator, and is asked so many more times to repeat what it
+  /// subscribed to there.
+  std::uint8_t subscription_requests = 0;
+  bool awaits_seat = false;                 ///< its subscription enters the row with the next batch
+  bool seat_refused = false;                ///< that failed, and its next heartbeat gets the reason
+  std::uint32_t epoch = 0;                  ///< of the last response
+  std::shared_ptr<topic_pattern> pattern{}; ///< shared with the members that have the same one
+  std::vector<topic_id> matches{};          ///< those of the pattern that it may describe
+  std::uint64_t matches_version = 0;        ///< as topic_pattern::version(); 0: not known yet
+  std::uint64_t matched_ns = 0;
   cluster::held_partitions held{{}};
 };
 using consumer_members = std::map<std::string, consumer_member, std::less<>>; ///< by member id
+
+/// Returns the existing topics that the member names or its pattern matches, ascending.
+[[nodiscard]] std::vector<topic_id> topics_of(const consumer_member& member,
+                                              const topic_directory& topics);
+/// These estimate what the group's row does not count (cluster/groups/group_sizes.hpp).
+[[nodiscard]] std::size_t memory_of_names(const std::vector<std::string>& names) noexcept;
+[[nodiscard]] std::size_t memory_of(const consumer_member& member) noexcept;
 
 [[nodiscard]] bool speaks_consumer_protocol(const wire::classic_group_request& asked) noexcept;
 

@@ -8,6 +8,7 @@
 #include "actors/messages/replies.hpp"
 #include "runtime/log.hpp"
 #include "wire/batch_commands.hpp"
+#include "wire/control_json.hpp"
 #include "wire/error_reply.hpp"
 
 namespace lance::actors {
@@ -25,6 +26,11 @@ constexpr auto read_again = std::chrono::milliseconds{20};
 constexpr auto look_every = std::chrono::milliseconds{100};
 /// It takes its room in small steps, as the journal does.
 constexpr std::uint64_t allocate_bytes = 4 * MiB;
+/// Requests wait this long for a coordinator on this node to become ready, and at most this many.
+constexpr std::uint64_t early_wait_ns = 5 * s_in_ns;
+constexpr std::size_t early_requests_max = 256;
+/// New logs have their leaders within this time.
+constexpr std::uint64_t first_election_ns = 2 * s_in_ns;
 
 // Requests that make a cluster's first group, or come right before that.
 bool may_be_first(command code) noexcept {
@@ -80,6 +86,7 @@ caf::behavior group_actor::make_behavior() {
         for (const auto& one : logs_)
           if (one->core.in_charge())
             one->core.tick(clock_.steady_ns());
+        look_at_early();
         look_at_lags();
       },
   };
@@ -99,6 +106,8 @@ group_actor::open_group_log* group_actor::find(log_id log) {
 
 void group_actor::place(const groups_placed& what) {
   logs_known_ = true;
+  if (logs_.empty())
+    first_placed_ns_ = clock_.steady_ns();
   for (std::uint32_t number = 0; number < what.starts.size(); ++number) {
     const auto log = group_log_at(number);
     const bool fresh = number == logs_.size();
@@ -239,11 +248,16 @@ void group_actor::look_at_topics() {
 void group_actor::look_at_lags() {
   if (!options_.lags->rested())
     return;
-  std::vector<wire::group_description> led;
-  for (const auto& one : logs_)
-    if (one->core.in_charge())
-      one->core.describe_all(led, clock_.steady_ns());
-  options_.lags->look(std::move(led));
+  lag_slice slice;
+  for (; lag_log_ < logs_.size(); ++lag_log_, lag_group_.clear()) {
+    const auto& core = logs_[lag_log_]->core;
+    if (core.in_charge() && !core.fill(slice, lag_group_, clock_.steady_ns()))
+      break;
+  }
+  slice.last = lag_log_ == logs_.size();
+  if (slice.last)
+    lag_log_ = 0;
+  options_.lags->look(std::move(slice));
 }
 
 // -- requests --------------------------------------------------------------------------------
@@ -262,14 +276,42 @@ void group_actor::handle(const control_request& request) {
     if (!may_be_first(request.code))
       return refuse(request.from, errc::unknown_member, "there are no consumer groups");
     send(routes_.metadata, groups_wanted{});
-    return refuse(request.from, errc::forward_failed,
-                  "the internal logs of consumer groups are being created; try again");
+    return refuse_or_hold(request,
+                          "the internal logs of consumer groups are being created; try again");
   }
   auto& one = *find(log_of_group(*group, static_cast<std::uint32_t>(logs_.size())));
   if (!one.core.in_charge())
-    return refuse(request.from, errc::forward_failed,
-                  "the group's coordinator is not ready yet, or has just changed; try again");
+    return refuse_or_hold(
+        request, "the group's coordinator is not ready yet, or has just changed; try again");
   one.core.handle(request, clock_.steady_ns());
+}
+
+// librdkafka never repeats an OffsetFetch that the coordinator it knows has answered with
+// NOT_COORDINATOR, so a consumer with assign() would not start. Such a request waits instead.
+void group_actor::refuse_or_hold(const control_request& request, const std::string& sentence) {
+  if (request.code != command::get_group_positions || early_.size() >= early_requests_max ||
+      request.payload.size() > wire::json_request_bytes_max)
+    return refuse(request.from, errc::forward_failed, sentence);
+  early_.push_back({request, clock_.steady_ns()});
+}
+
+// After log_opening the client's node asks again, and then knows which node leads the log.
+void group_actor::look_at_early() {
+  const auto now_ns = clock_.steady_ns();
+  for (auto& each : std::exchange(early_, {})) {
+    const auto count = static_cast<std::uint32_t>(logs_.size());
+    const auto* one =
+        count == 0 ? nullptr : find(log_of_group(*wire::group_of(each.request.payload), count));
+    const bool elsewhere =
+        one != nullptr && !one->here && now_ns - first_placed_ns_ >= first_election_ns;
+    if (one != nullptr && one->core.in_charge())
+      handle(each.request);
+    else if (elsewhere || now_ns - each.since_ns >= early_wait_ns)
+      refuse(each.request.from, errc::log_opening,
+             "the group's coordinator is not ready yet, or has just changed; try again");
+    else
+      early_.push_back(std::move(each));
+  }
 }
 
 void group_actor::list(const control_request& request) {

@@ -59,6 +59,12 @@ class group_actor final : public caf::event_based_actor, private group_log_host 
     std::optional<journal_settled> settled; ///< of the newest term
   };
 
+  /// Asks for committed offsets at a coordinator that will be ready in a moment.
+  struct early_request {
+    control_request request;
+    std::uint64_t since_ns = 0;
+  };
+
   // -- group_log_host
   void write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) override;
   void count_segments(log_id log) override;
@@ -73,6 +79,8 @@ class group_actor final : public caf::event_based_actor, private group_log_host 
   void read(read_reply& reply);
   void look(log_id log);
   void handle(const control_request& request);
+  void refuse_or_hold(const control_request& request, const std::string& sentence);
+  void look_at_early();
   void list(const control_request& request);
   void see(const topics_seen& what);
   void look_at_topics();
@@ -90,6 +98,10 @@ class group_actor final : public caf::event_based_actor, private group_log_host 
   bool logs_known_ = false;                           ///< also where there are none
   bool topics_changed_ = false;                       ///< the next tick tells the groups
   std::vector<std::unique_ptr<open_group_log>> logs_; ///< by number
+  std::vector<early_request> early_;
+  std::uint64_t first_placed_ns_ = 0; ///< when this node heard of the logs
+  std::size_t lag_log_ = 0;           ///< the log and the last group of the look under way
+  std::string lag_group_;
 };
 
 } // namespace lance::actors

@@ -17,7 +17,7 @@ namespace {
 const cluster::partition_offset* committed_at(const group_state& group,
                                               cluster::topic_partition at) {
   const auto found = group.offsets.find(at);
-  return found == group.offsets.end() ? nullptr : &found->second;
+  return found == group.offsets.end() || found->second.is_negative() ? nullptr : &found->second;
 }
 
 std::string name_of(const cluster::group_row& row, cluster::member_number member) {
@@ -113,9 +113,11 @@ wire::group_summary summary_of(const group_state& group, const cluster::classic_
 }
 
 wire::group_description description_of(const group_state& group, const cluster::classic_group* led,
-                                       const topic_directory& topics) {
+                                       const topic_directory& topics, unread_partitions unread) {
   const auto& row = group.row;
   wire::group_description told;
+  if (group.committer != cluster::committer_kind::unknown)
+    told.committer = group.committer == cluster::committer_kind::kafka ? "kafka" : "lwp";
   told.name = row.name;
   told.generation = row.generation;
   told.strategy = row.strategy;
@@ -164,14 +166,28 @@ wire::group_description description_of(const group_state& group, const cluster::
   }
   for (const auto& [at, reader] : readers)
     add(at, reader, reader);
-  // Of topics that nobody reads now, all partitions too: one without an offset is yet to be read.
-  std::optional<topic_id> known;
-  for (const auto& [of, offset] : group.offsets)
-    if (std::exchange(known, of.topic) != of.topic)
-      for (cluster::topic_partition at{of.topic, 0}; topics.log_of(at); ++at.partition)
-        if (row.find(at) == nullptr && !readers.contains(at))
-          add(at, {}, {});
+  const auto add_without_member = [&](cluster::topic_partition at) {
+    if (row.find(at) == nullptr && !readers.contains(at))
+      add(at, {}, {});
+  };
+  if (unread == unread_partitions::listed) {
+    for (const auto topic : committed_topics(group))
+      for (cluster::topic_partition at{topic, 0}; topics.log_of(at); ++at.partition)
+        add_without_member(at);
+  } else {
+    for (const auto& [at, offset] : group.offsets)
+      if (!offset.is_negative() && topics.log_of(at))
+        add_without_member(at);
+  }
   return told;
+}
+
+std::vector<topic_id> committed_topics(const group_state& group) {
+  std::vector<topic_id> topics;
+  for (auto at = group.offsets.begin(); at != group.offsets.end();
+       at = group.offsets.upper_bound({topics.back(), ~std::uint32_t{0}}))
+    topics.push_back(at->first.topic);
+  return topics;
 }
 
 std::vector<cluster::partition_offset> offsets_of(const std::vector<wire::group_offset>& told) {

@@ -25,10 +25,16 @@ namespace lance::actors {
 /// `led`: the core of a classic group; null where it has none, because it has no members.
 [[nodiscard]] wire::group_summary summary_of(const cluster::group_table::group_state& group,
                                              const cluster::classic_group* led);
+/// A topic in which a group has offsets may have partitions with neither an offset nor a member.
+enum class unread_partitions : std::uint8_t { listed, left_out };
 /// Without coordinator and recent rebalances, which are not in the table.
 [[nodiscard]] wire::group_description description_of(const cluster::group_table::group_state& group,
                                                      const cluster::classic_group* led,
-                                                     const topic_directory& topics);
+                                                     const topic_directory& topics,
+                                                     unread_partitions unread);
+/// Returns the topics in which the group has offsets, ascending.
+[[nodiscard]] std::vector<topic_id>
+committed_topics(const cluster::group_table::group_state& group);
 /// As the table has them.
 [[nodiscard]] std::vector<cluster::partition_offset>
 offsets_of(const std::vector<wire::group_offset>& told);

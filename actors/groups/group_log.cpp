@@ -5,6 +5,7 @@
 #include "actors/groups/consumer_protocol.hpp"
 #include "actors/groups/group_answers.hpp"
 #include "cluster/entries/entry.hpp"
+#include "cluster/groups/group_sizes.hpp"
 #include "runtime/log.hpp"
 
 namespace lance::actors {
@@ -31,7 +32,10 @@ std::string_view sentence_of(errc code) noexcept {
   case errc::rebalancing:
     return "the group is rebalancing; try again";
   case errc::throttled:
-    return "the consumer group, or the table of consumer groups, is full";
+    return "a limit of consumer groups is reached: 1,000 members and 400,000 subscribed topics in "
+           "a "
+           "group; 10,000 groups, 1,000,000 offsets and 64 MiB of their metadata in each internal "
+           "log (groups.partitions)";
   case errc::invalid_name:
     return "names of consumer groups and members are text of 1 to 255 bytes without control "
            "characters";
@@ -65,7 +69,8 @@ group_log::group_log(log_id log, const group_settings& settings, group_log_host&
       journal_({[this](byte_view entry) { return apply(entry); }, [this] { return snapshot(); }},
                *this),
       classic_(table_, journal_, now_ns_,
-               [this](const auto& group, const auto& what) { host_.rebalanced(group, what); }) {
+               [this](const auto& group, const auto& what) { host_.rebalanced(group, what); }),
+      memory_(settings.memory) {
   journal_.refuse_all(errc::forward_failed);
 }
 
@@ -97,6 +102,8 @@ result<> group_log::read(byte_offset at, byte_view entry, std::uint64_t now_ns) 
   if (const auto taken = journal_.read(entry); !taken)
     return taken;
   position_ = byte_offset{at.value + entry.size()};
+  if (!in_charge_)
+    count_memory();
   return {};
 }
 
@@ -124,6 +131,10 @@ std::vector<std::byte> group_log::bytes_of(group_entry entry) const {
                                                          : entry);
 }
 
+bool group_log::has_extensions() const noexcept {
+  return runtime::level_of(settings_.formats) >= runtime::group_extensions_level;
+}
+
 std::vector<std::vector<std::byte>> group_log::snapshot() const {
   auto entries = table_.snapshot(runtime::level_of(settings_.formats) < 2);
   entries.insert(entries.begin(), cluster::encode_summary_begins());
@@ -137,6 +148,7 @@ void group_log::take_charge(std::uint64_t now_ns) {
   now_ns_ = now_ns;
   in_charge_ = true;
   ++charge_;
+  writing_bytes_ = 0;
   journal_.open();
   for (const auto& [name, group] : table_.groups())
     if (!group.row.members.empty())
@@ -156,7 +168,9 @@ void group_log::give_up_charge() {
   classic_.give_up_charge();
   forgetting_.clear();
   unused_since_ns_.clear();
+  committed_by_kafka_.clear();
   journal_.refuse_all(errc::forward_failed);
+  count_memory();
 }
 
 group_log::led_group& group_log::lead(const std::string& group, std::uint64_t now_ns) {
@@ -191,10 +205,16 @@ void group_log::pump(const std::string& group, std::uint64_t now_ns) {
   const auto entry = known->second.core.plan(now_ns);
   if (!entry)
     return;
-  journal_.append(bytes_of(*entry), [this, group, charge = charge_](const auto& what) {
-    if (charge == charge_ && in_charge_)
-      planned_is_settled(group, what);
-  });
+  const auto joined_bytes =
+      std::holds_alternative<cluster::group_changed>(*entry) ? known->second.joining_bytes : 0;
+  journal_.append(
+      bytes_of(*entry), [this, group, joined_bytes, charge = charge_](const auto& what) {
+        if (charge != charge_ || !in_charge_)
+          return;
+        if (const auto led = led_.find(group); led != led_.end())
+          led->second.joining_bytes -= std::min(led->second.joining_bytes, joined_bytes);
+        planned_is_settled(group, what);
+      });
 }
 
 void group_log::planned_is_settled(const std::string& group, const journal_writer::outcome& what) {
@@ -268,6 +288,7 @@ void group_log::answer_left(const std::string& group, led_group& one) {
 
 void group_log::look_at_topics(std::uint64_t now_ns) {
   now_ns_ = now_ns;
+  ++topics_version_;
   if (!in_charge_)
     return;
   std::vector<std::string> names;
@@ -306,6 +327,8 @@ void group_log::forget_unused_groups() {
     const auto* known = table_.find(one.first);
     return known == nullptr || !known->unused();
   });
+  std::erase_if(committed_by_kafka_,
+                [&](const auto& name) { return table_.find(name) == nullptr; });
   for (const auto& [name, group] : table_.groups())
     if (group.unused())
       unused_since_ns_.try_emplace(name, now_ns_);
@@ -328,9 +351,13 @@ void group_log::forget_unused_groups() {
 void group_log::tick(std::uint64_t now_ns) {
   now_ns_ = now_ns;
   std::vector<std::string> due;
-  for (const auto& [name, one] : led_)
-    if (const auto next = one.core.next_deadline_ns(); next && *next <= now_ns)
+  for (auto& [name, one] : led_) {
+    const bool batch = one.batch_due && now_ns >= one.batch_until_ns;
+    if (batch)
+      seat_batch(name, one);
+    if (const auto next = one.core.next_deadline_ns(); batch || (next && *next <= now_ns))
       due.push_back(name);
+  }
   for (const auto& name : due)
     pump(name, now_ns);
   classic_.tick();
@@ -339,6 +366,9 @@ void group_log::tick(std::uint64_t now_ns) {
     look_at_unused_ns_ = now_ns + s_in_ns;
     forget_silent_consumers();
     forget_unused_groups();
+    count_memory();
+  } else if (memory_.has_estimates()) {
+    count_memory();
   }
 }
 
@@ -371,7 +401,9 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
     return set_offsets(to, wire::decode_set_group_offsets(payload));
   case command::set_group_positions:
     if (const auto asked = wire::decode_set_group_positions(payload);
-        asked && table_.find(*group) == nullptr)
+        asked && table_.find(*group) == nullptr) {
+      if (!admit(*group, cluster::group_memory_bytes, memory_claim::newcomer))
+        return host_.refuse(to, errc::throttled, memory_.refusal());
       return make_group(asked->group, [this, to, asked](const auto& what) {
         if (!what.made && what.refusal == errc::throttled)
           refuse(to, what.refusal);
@@ -380,14 +412,15 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
         else
           set_offsets(to, asked); // another one may have made it meanwhile
       });
-    else
+    } else {
       return set_offsets(to, asked);
+    }
   case command::delete_group:
     return remove(to, std::string{*group});
   case command::remove_group_member:
     return send_away(to, payload, now_ns);
   case command::classic_group:
-    return handle_classic(to, payload);
+    return handle_classic(to, payload, request.who.get());
   case command::commit_classic_group:
     return commit_classic(to, wire::decode_commit_classic_group(payload));
   case command::get_group_positions:
@@ -437,6 +470,9 @@ void group_log::join(const control_request& request, std::uint64_t now_ns,
   if (!classic_.release(asked->group)) // its last member is leaving
     return refuse(to, errc::rebalancing);
   auto& one = lead(asked->group, now_ns);
+  const auto admitted_before = one.joining_bytes;
+  if (!admit_member(asked->group, one, asked->member, topics))
+    return host_.refuse(to, errc::throttled, memory_.refusal());
   tell_topics(one, topics);
   cluster::join_request wanted;
   wanted.member = asked->member;
@@ -449,6 +485,8 @@ void group_log::join(const control_request& request, std::uint64_t now_ns,
   wanted.strategy = asked->strategy;
   wanted.reset = asked->reset;
   const auto number = one.core.join(wanted);
+  if (!number)
+    one.joining_bytes = admitted_before;
   if (!number && one.core.is_barred(asked->process))
     return host_.refuse(to, errc::fenced,
                         "an operator removed this member from the consumer group (lnc group kick); "
@@ -478,7 +516,7 @@ void group_log::heartbeat(const reply_address& to, byte_view payload, std::uint6
 void group_log::append(const reply_address& to, result<group_entry> planned) {
   if (!planned)
     return refuse(to, planned.error().code);
-  journal_.append(bytes_of(*std::move(planned)), [this, to](const journal_writer::outcome& what) {
+  write_counted(*std::move(planned), [this, to](const journal_writer::outcome& what) {
     if (!what.made)
       host_.refuse(to, what.refusal, "the change of the consumer group could not be saved");
     else if (what.refusal != errc{})
@@ -488,6 +526,15 @@ void group_log::append(const reply_address& to, result<group_entry> planned) {
   });
 }
 
+void group_log::append_offsets(const reply_address& to, const std::string& group,
+                               result<group_entry> planned, memory_claim claim) {
+  if (planned && !admit(group, growth_by(*planned), claim))
+    return host_.refuse(to, errc::throttled, memory_.refusal());
+  if (planned && std::holds_alternative<cluster::group_offsets_committed>(*planned))
+    note_committer(group, cluster::committer_kind::lwp);
+  append(to, std::move(planned));
+}
+
 void group_log::commit(const reply_address& to, const result<wire::commit_group_request>& asked,
                        std::uint64_t now_ns) {
   if (!asked)
@@ -495,8 +542,10 @@ void group_log::commit(const reply_address& to, const result<wire::commit_group_
   const auto known = led_.find(asked->group);
   if (known == led_.end())
     return refuse(to, errc::unknown_member);
-  append(to, known->second.core.plan_commit(member_number{asked->member}, asked->generation,
-                                            offsets_of(asked->offsets), now_ns));
+  append_offsets(to, asked->group,
+                 known->second.core.plan_commit(member_number{asked->member}, asked->generation,
+                                                offsets_of(asked->offsets), now_ns),
+                 memory_claim::member);
 }
 
 void group_log::leave(const reply_address& to, byte_view payload, std::uint64_t now_ns) {
@@ -554,7 +603,7 @@ void group_log::set_offsets(const reply_address& to,
     return host_.refuse(to, errc::invalid_request,
                         "members of the consumer group read some of these partitions and would "
                         "overwrite the offsets: stop them first");
-  append(to, std::move(planned));
+  append_offsets(to, asked->group, std::move(planned), memory_claim::newcomer);
 }
 
 void group_log::remove(const reply_address& to, const std::string& group) {
@@ -575,14 +624,17 @@ void group_log::describe(const reply_address& to, const std::string& group, std:
   const auto* state = table_.find(group);
   if (state == nullptr)
     return host_.refuse(to, errc::unknown_member, no_such_group(group));
-  host_.reply(to, command::topic_response, as_bytes(encode(described(*state, now_ns))));
+  host_.reply(to, command::topic_response,
+              as_bytes(encode(described(*state, unread_partitions::listed, now_ns))));
 }
 
 wire::group_description group_log::described(const cluster::group_table::group_state& group,
-                                             std::uint64_t now_ns) const {
+                                             unread_partitions unread, std::uint64_t now_ns) const {
   const auto* classic = classic_.find(group.row.name);
-  auto told = description_of(group, classic, topics_);
+  auto told = description_of(group, classic, topics_, unread);
   told.coordinator = settings_.node;
+  if (committed_by_kafka_.contains(group.row.name))
+    told.committer = "kafka";
   const std::deque<cluster::rebalance_event>* recent = nullptr;
   if (classic != nullptr) {
     recent = &classic->recent();
@@ -603,10 +655,17 @@ wire::group_description group_log::described(const cluster::group_table::group_s
   return told;
 }
 
-void group_log::describe_all(std::vector<wire::group_description>& all,
-                             std::uint64_t now_ns) const {
-  for (const auto& [name, group] : table_.groups())
-    all.push_back(described(group, now_ns));
+bool group_log::fill(lag_slice& slice, std::string& last_group, std::uint64_t now_ns) const {
+  const auto& groups = table_.groups();
+  for (auto at = groups.upper_bound(last_group); at != groups.end(); ++at) {
+    if (slice.full())
+      return false;
+    slice.add(
+        {described(at->second, unread_partitions::left_out, now_ns), committed_topics(at->second)},
+        topics_);
+    last_group = at->first;
+  }
+  return true;
 }
 
 std::vector<wire::group_summary> group_log::list() const {
@@ -629,12 +688,12 @@ void group_log::reply_code(const reply_address& to, cluster::error_code code) {
   host_.reply(to, command::group_reply, wire::encode_kafka_code(static_cast<std::int16_t>(code)));
 }
 
-void group_log::handle_classic(const reply_address& to, byte_view payload) {
+void group_log::handle_classic(const reply_address& to, byte_view payload, const caller* who) {
   const auto asked = wire::decode_classic_group(payload);
   if (!asked)
     return refuse(to, asked.error().code);
   if (speaks_consumer_protocol(*asked))
-    return handle_consumer(to, *asked);
+    return handle_consumer(to, *asked, who);
   auto request = read_classic(*asked);
   if (!request)
     return refuse(to, request.error().code);
@@ -652,43 +711,15 @@ void group_log::handle_classic(const reply_address& to, byte_view payload) {
     led_.erase(group); // it has no members
     join->new_id = new_member_id(asked->client, random_digits());
   }
+  if (const auto* leave = std::get_if<cluster::classic_leave>(&*request);
+      leave != nullptr && has_assigned_members(group))
+    return remove_consumers(to, group, form, *leave);
+  if (!admit_classic(group, *request))
+    return host_.reply(to, command::group_reply,
+                       response_of(form, {.error = cluster::error_code::group_max_size_reached}));
   classic_.ask(group, *std::move(request), [this, to, form](const auto& answer) {
     host_.reply(to, command::group_reply, response_of(form, answer));
   });
-}
-
-void group_log::commit_classic(const reply_address& to,
-                               const result<wire::commit_classic_group_request>& asked) {
-  using cluster::error_code;
-  if (!asked)
-    return refuse(to, asked.error().code);
-  if (find_seat(asked->group, asked->member) != nullptr)
-    return commit_consumer(to, *asked);
-  const auto why = has_assigned_members(asked->group) ? error_code::unknown_member_id
-                                                      : classic_.judge_commit(asked->group, *asked);
-  if (why != error_code::none)
-    return reply_code(to, why);
-  if (table_.find(asked->group) != nullptr)
-    return append_commit(to, *asked);
-  make_group(asked->group, [this, to, asked](const auto& what) {
-    if (!what.made && what.refusal == errc::throttled)
-      reply_code(to, error_code::policy_violation);
-    else if (!what.made)
-      reply_code(to, code_of(what));
-    else
-      append_commit(to, *asked);
-  });
-}
-
-void group_log::append_commit(const reply_address& to,
-                              const wire::commit_classic_group_request& asked) {
-  using cluster::error_code;
-  auto planned = table_.plan_judged_commit(asked.group, offsets_of(asked.offsets));
-  if (!planned) // there is no room, or one partition is named twice
-    return reply_code(to, planned.error().code == errc::throttled ? error_code::policy_violation
-                                                                  : error_code::invalid_request);
-  journal_.append(bytes_of(*std::move(planned)),
-                  [this, to](const auto& what) { reply_code(to, code_of(what)); });
 }
 
 void group_log::tell_positions(const reply_address& to, byte_view payload) {

@@ -16,8 +16,12 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/auth/access_book.hpp"
 #include "actors/groups/classic_groups.hpp"
 #include "actors/groups/consumer_members.hpp"
+#include "actors/groups/group_answers.hpp"
+#include "actors/groups/group_memory.hpp"
+#include "actors/groups/lag_slice.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/messages/topic_directory.hpp"
 #include "actors/metadata/journal_writer.hpp"
@@ -32,6 +36,8 @@ struct group_settings {
   std::uint32_t session_timeout_ms = 30'000;        ///< of members that name none
   std::uint32_t heartbeat_ms = 3'000;               ///< how often members are to be heard
   const runtime::formats_in_use* formats = nullptr; ///< outlives it
+  const access_source* access = nullptr;            ///< which topics a pattern may match; null: all
+  runtime::memory_share* memory = nullptr;          ///< of all groups of the node; null: no bound
 };
 
 /// Carries out what a log of groups wants.
@@ -78,8 +84,9 @@ class group_log final : private journal_host {
   void handle(const control_request& request, std::uint64_t now_ns);
   /// Not of one group.
   [[nodiscard]] std::vector<wire::group_summary> list() const;
-  /// Every group as who coordinates it knows it, behind those that are in `all`.
-  void describe_all(std::vector<wire::group_description>& all, std::uint64_t now_ns) const;
+  /// Adds the groups whose names follow `last_group`, and moves that name on. Returns false if the
+  /// slice is full before the last of them.
+  [[nodiscard]] bool fill(lag_slice& slice, std::string& last_group, std::uint64_t now_ns) const;
 
  private:
   using member_number = cluster::member_number;
@@ -100,6 +107,10 @@ class group_log final : private journal_host {
     std::vector<waiting_member> leaving;
     std::uint64_t generation = 0; ///< that was told of
     consumer_members consumers{};
+    std::size_t joining_bytes = 0; ///< the memory of joins that are not in the table yet
+    /// Until then a large group collects joins and released partitions for one entry.
+    std::uint64_t batch_until_ns = 0;
+    bool batch_due = false;
   };
 
   // -- journal_host
@@ -122,6 +133,16 @@ class group_log final : private journal_host {
   void forget_unused_groups();
   /// Entries as the nodes of this cluster read them.
   [[nodiscard]] std::vector<std::byte> bytes_of(cluster::group_entry entry) const;
+  [[nodiscard]] bool has_extensions() const noexcept;
+
+  // The node's memory for groups.
+  [[nodiscard]] bool admit(std::string_view group, std::size_t bytes, memory_claim claim);
+  [[nodiscard]] bool admit_member(const std::string& group, led_group& one, std::string_view name,
+                                  std::span<const topic_id> topics);
+  [[nodiscard]] bool admit_classic(const std::string& group, const classic_request& request);
+  [[nodiscard]] std::size_t growth_by(const cluster::group_entry& entry) const;
+  void count_memory();
+  void write_counted(cluster::group_entry entry, journal_writer::continuation then);
 
   void join(const control_request& request, std::uint64_t now_ns, std::uint64_t wait_until_ns);
   void look_at_early();
@@ -135,15 +156,28 @@ class group_log final : private journal_host {
   void send_away(const reply_address& to, byte_view payload, std::uint64_t now_ns);
   void describe(const reply_address& to, const std::string& group, std::uint64_t now_ns);
   [[nodiscard]] wire::group_description described(const cluster::group_table::group_state& group,
+                                                  unread_partitions unread,
                                                   std::uint64_t now_ns) const;
   void append(const reply_address& to, result<cluster::group_entry> planned);
+  void append_offsets(const reply_address& to, const std::string& group,
+                      result<cluster::group_entry> planned, memory_claim claim);
+  void note_committer(const std::string& group, cluster::committer_kind committer);
 
   // Members that speak Kafka's consumer protocol: consumer_heartbeats.cpp.
-  void handle_consumer(const reply_address& to, const wire::classic_group_request& asked);
+  void handle_consumer(const reply_address& to, const wire::classic_group_request& asked,
+                       const caller* who);
   void join_consumer(const reply_address& to, const wire::classic_group_request& asked,
-                     const wire::kafka::consumer_group_heartbeat_request& told);
+                     const wire::kafka::consumer_group_heartbeat_request& told, const caller* who);
   void hear_consumer(const reply_address& to, const wire::classic_group_request& asked,
-                     const wire::kafka::consumer_group_heartbeat_request& told);
+                     const wire::kafka::consumer_group_heartbeat_request& told, const caller* who);
+  consumer_member& adopt_consumer(const std::string& group, led_group& one, const std::string& id);
+  [[nodiscard]] bool subscribe_consumer(const reply_address& to, const std::string& group,
+                                        led_group& one, consumer_member& member,
+                                        const wire::kafka::consumer_group_heartbeat_request& told,
+                                        bool& changed);
+  [[nodiscard]] bool match_pattern(consumer_member& member, const caller* who);
+  [[nodiscard]] bool is_batching(const std::string& group, const led_group& one) const;
+  void seat_batch(const std::string& group, led_group& one);
   void release_consumer(const reply_address& to, const wire::classic_group_request& asked,
                         const wire::kafka::consumer_group_heartbeat_request& told);
   void seat_consumer(const std::string& group, led_group& one, const std::string& id,
@@ -155,18 +189,24 @@ class group_log final : private journal_host {
   void reply_consumer(const reply_address& to, const std::string& group, led_group& one,
                       const std::string& id, bool whole);
   void refuse_consumer(const reply_address& to, cluster::error_code why, std::string_view sentence);
-  void commit_consumer(const reply_address& to, const wire::commit_classic_group_request& asked);
+  void remove_consumers(const reply_address& to, const std::string& group, const classic_form& form,
+                        const cluster::classic_leave& leave);
   void follow_topics(const std::string& group, led_group& one);
   void forget_silent_consumers();
   [[nodiscard]] const cluster::group_member* find_seat(std::string_view group,
                                                        std::string_view member_id) const;
 
-  // Other clients of Kafka.
-  [[nodiscard]] bool has_assigned_members(const std::string& group) const;
-  void handle_classic(const reply_address& to, byte_view payload);
+  // Commits of Kafka's clients: kafka_commits.cpp.
   void commit_classic(const reply_address& to,
                       const result<wire::commit_classic_group_request>& asked);
-  void append_commit(const reply_address& to, const wire::commit_classic_group_request& asked);
+  void commit_consumer(const reply_address& to, const wire::commit_classic_group_request& asked);
+  void store_commit(const reply_address& to, const wire::commit_classic_group_request& asked,
+                    std::vector<cluster::error_code> codes, member_number owner);
+  void reply_codes(const reply_address& to, const std::vector<cluster::error_code>& codes);
+
+  // Other clients of Kafka.
+  [[nodiscard]] bool has_assigned_members(const std::string& group) const;
+  void handle_classic(const reply_address& to, byte_view payload, const caller* who);
   void tell_positions(const reply_address& to, byte_view payload);
   void delete_positions(const reply_address& to, byte_view payload);
   [[nodiscard]] bool reads(const cluster::group_table::group_state& group, topic_id topic) const;
@@ -194,6 +234,11 @@ class group_log final : private journal_host {
   std::set<topic_id> forgetting_;                                     ///< entries are under way
   std::map<std::string, std::uint64_t, std::less<>> unused_since_ns_; ///< groups
   std::uint64_t look_at_unused_ns_ = 0;
+  std::uint64_t topics_version_ = 1; ///< counts the changes of the topics
+  group_memory memory_;
+  std::size_t writing_bytes_ = 0; ///< the memory of offsets on their way into the table
+  /// Below format level 4 only the coordinator knows which groups Kafka's clients committed last.
+  std::set<std::string, std::less<>> committed_by_kafka_;
 };
 
 } // namespace lance::actors

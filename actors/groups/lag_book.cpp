@@ -13,18 +13,19 @@ namespace {
 
 void for_each_group(std::string& text, const lag_book::groups& groups, std::string_view name,
                     std::string_view help,
-                    const std::function<std::uint64_t(const client::group_view&)>& value) {
+                    const std::function<std::optional<double>(const watched_group&)>& value) {
   append_gauge_head(text, name, help);
   for (const auto& each : groups)
-    append_sample(text, name, "group=" + label_value(each.group.name),
-                  static_cast<double>(value(each)));
+    if (const auto number = value(each))
+      append_sample(text, name, "group=" + label_value(each.view.group.name), *number);
 }
 
 void for_each_partition(
     std::string& text, const lag_book::groups& groups, std::string_view name, std::string_view help,
     const std::function<std::optional<double>(const client::group_lag&)>& value) {
   append_gauge_head(text, name, help);
-  for (const auto& each : groups)
+  for (const auto& watched : groups) {
+    const auto& each = watched.view;
     for (std::size_t i = 0; i < each.lags.size(); ++i) {
       const auto lag = each.lags[i] ? value(*each.lags[i]) : std::nullopt;
       if (!lag)
@@ -35,6 +36,15 @@ void for_each_partition(
                         ",partition=" + label_value(std::to_string(at.partition)),
                     *lag);
     }
+  }
+}
+
+std::optional<double> lag_records(const client::group_lag& lag) {
+  return lag.records ? std::optional{static_cast<double>(*lag.records)} : std::nullopt;
+}
+
+double lag_seconds(const client::group_lag& lag) {
+  return static_cast<double>(lag.age_ns) / static_cast<double>(s_in_ns);
 }
 
 } // namespace
@@ -53,23 +63,30 @@ std::shared_ptr<const lag_book::groups> lag_book::last() const {
 std::string lag_metrics(const lag_book::groups& groups) {
   std::string text;
   for_each_group(text, groups, "lance_consumer_group_members", "Members of a consumer group.",
-                 [](const auto& each) { return each.group.members.size(); });
+                 [](const auto& each) { return static_cast<double>(each.members); });
   for_each_group(text, groups, "lance_consumer_group_generation",
                  "Number of rebalances of a consumer group.",
-                 [](const auto& each) { return each.group.generation; });
+                 [](const auto& each) { return static_cast<double>(each.view.group.generation); });
+  for_each_group(text, groups, "lance_consumer_group_total_lag_records",
+                 "Records of all its partitions that a consumer group has not committed.",
+                 [](const auto& each) { return lag_records(each.total); });
+  for_each_group(text, groups, "lance_consumer_group_max_lag_seconds",
+                 "Age of the oldest record of all its partitions that a consumer group has not "
+                 "committed.",
+                 [](const auto& each) { return lag_seconds(each.total); });
+  for_each_group(text, groups, "lance_consumer_group_omitted_partitions",
+                 "Partitions of a consumer group that have no series of their own, because the "
+                 "page has reached its size limit.",
+                 [](const auto& each) { return static_cast<double>(each.omitted_partitions); });
   for_each_partition(text, groups, "lance_consumer_group_lag_bytes",
                      "Bytes of a partition that a consumer group has not committed.",
                      [](const auto& lag) { return std::optional{static_cast<double>(lag.bytes)}; });
-  for_each_partition(
-      text, groups, "lance_consumer_group_lag_records",
-      "Records of a partition that a consumer group has not committed.", [](const auto& lag) {
-        return lag.records ? std::optional{static_cast<double>(*lag.records)} : std::nullopt;
-      });
-  for_each_partition(
-      text, groups, "lance_consumer_group_lag_seconds",
-      "Age of the oldest record that a consumer group has not committed.", [](const auto& lag) {
-        return std::optional{static_cast<double>(lag.age_ns) / static_cast<double>(s_in_ns)};
-      });
+  for_each_partition(text, groups, "lance_consumer_group_lag_records",
+                     "Records of a partition that a consumer group has not committed.",
+                     lag_records);
+  for_each_partition(text, groups, "lance_consumer_group_lag_seconds",
+                     "Age of the oldest record that a consumer group has not committed.",
+                     lag_seconds);
   return text;
 }
 
@@ -77,8 +94,13 @@ std::string lag_json(const lag_book::groups& groups) {
   std::string text;
   for (const auto& each : groups) {
     text += text.empty() ? "" : ",";
-    text += client::json_of(each);
+    text += client::json_of(each.view);
     text.pop_back(); // the line's end
+    if (each.omitted_partitions > 0)
+      text.insert(text.size() - 1,
+                  ",\"omitted_partitions\":" + std::to_string(each.omitted_partitions) +
+                      ",\"total_lag_records\":" +
+                      (each.total.records ? std::to_string(*each.total.records) : "null"));
   }
   return "{\"groups\":[" + text + "]}";
 }

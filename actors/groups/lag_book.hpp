@@ -11,9 +11,16 @@
 
 namespace lance::actors {
 
+struct watched_group {
+  client::group_view view{}; ///< may lack members and partitions: see lag_tally
+  std::size_t members = 0;
+  client::group_lag total{}; ///< of all partitions, also the omitted ones
+  std::size_t omitted_partitions = 0;
+};
+
 class lag_book {
  public:
-  using groups = std::vector<client::group_view>;
+  using groups = std::vector<watched_group>;
 
   void keep(groups seen);
   /// Never null.
@@ -27,7 +34,8 @@ class lag_book {
 /// Prometheus text with a series for each group and partition: as many as there are, so it has a
 /// path of its own. Partitions whose log could not be asked are missing.
 [[nodiscard]] std::string lag_metrics(const lag_book::groups& groups);
-/// `{"groups":[...]}`, each as `lnc --json group describe` shows it.
+/// `{"groups":[...]}`, each as `lnc --json group describe` shows it. One with omitted partitions
+/// also has their number, and its total lag.
 [[nodiscard]] std::string lag_json(const lag_book::groups& groups);
 
 } // namespace lance::actors

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/groups/lag_tally.hpp"
 #include "actors/net/own_node.hpp"
 
 namespace lance::actors {
@@ -15,11 +16,15 @@ namespace {
 constexpr std::uint64_t rest_min_ns = 5 * s_in_ns;
 /// Longer than any pause of the node's own.
 constexpr std::chrono::milliseconds patience{2000};
+/// Pages with more details than this take monitoring systems too long.
+constexpr std::uint64_t detail_bytes_max = 64 * MiB;
 
 } // namespace
 
-lag_watch::lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics)
-    : own_node_(std::move(own_node)), book_(book), metrics_(metrics), thread_([this] { run(); }) {}
+lag_watch::lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics,
+                     std::uint64_t share_bytes)
+    : own_node_(std::move(own_node)), book_(book), metrics_(metrics),
+      detail_bytes_(std::min(share_bytes / 4, detail_bytes_max)), thread_([this] { run(); }) {}
 
 lag_watch::~lag_watch() {
   stopped_.store(true);
@@ -28,48 +33,52 @@ lag_watch::~lag_watch() {
   thread_.join();
 }
 
-void lag_watch::look(std::vector<wire::group_description> groups) {
-  wanted_ = std::move(groups);
+void lag_watch::look(lag_slice slice) {
+  slice_ = std::move(slice);
   rested_.store(false, std::memory_order_release);
   news_.wake();
 }
 
 void lag_watch::run() {
-  while (!stopped_.load()) {
-    news_.clear();
-    if (rested()) {
-      news_.wait(deadline::never());
-      continue;
-    }
-    const auto began = deadline::now_ns();
-    lag_book::groups seen;
-    if (!look_at(seen))
-      return;
-    show(seen);
-    book_.keep(std::move(seen));
-    const auto now = deadline::now_ns();
-    const auto rest = deadline::at_ns(now + std::max(rest_min_ns, 9 * (now - began)));
+  while (await_slice()) {
+    const auto busy_ns = look_at_all();
+    const auto rest = deadline::at_ns(deadline::now_ns() + std::max(rest_min_ns, 9 * busy_ns));
     while (!stopped_.load() && !rest.passed())
       stopping_.wait(rest);
     rested_.store(true, std::memory_order_release);
   }
 }
 
-// False: it is to stop.
-bool lag_watch::look_at(lag_book::groups& seen) const {
-  if (wanted_.empty())
-    return true;
+// Returns false when the watch is to stop.
+bool lag_watch::await_slice() {
+  for (news_.clear(); !stopped_.load() && rested(); news_.clear())
+    news_.wait(deadline::never());
+  return !stopped_.load();
+}
+
+// Takes the slices of one look, of which the first is there. Returns the time that it worked.
+std::uint64_t lag_watch::look_at_all() {
   client::lag_look logs{to_own_node(ending(own_node_, stopping_, stopped_), patience)};
-  for (const auto& each : wanted_) {
-    auto& one = seen.emplace_back(client::group_view{each, {}});
-    for (const auto& partition : each.partitions) {
-      if (stopped_.load())
-        return false;
-      const auto lag = logs.at(partition);
-      one.lags.push_back(lag ? std::optional{*lag} : std::nullopt);
-    }
+  lag_tally tally{detail_bytes_, [&](const auto& partition) -> std::optional<client::group_lag> {
+                    if (stopped_.load())
+                      return std::nullopt;
+                    const auto lag = logs.at(partition);
+                    return lag ? std::optional{*lag} : std::nullopt;
+                  }};
+  std::uint64_t busy_ns = 0;
+  for (bool last = false; !last;) {
+    const auto began = deadline::now_ns();
+    last = slice_.last;
+    tally.add(std::exchange(slice_, {}));
+    busy_ns += deadline::now_ns() - began;
+    rested_.store(!last, std::memory_order_release);
+    if (!await_slice())
+      return busy_ns;
   }
-  return true;
+  auto seen = tally.take();
+  show(seen);
+  book_.keep(std::move(seen));
+  return busy_ns;
 }
 
 void lag_watch::show(const lag_book::groups& seen) {
@@ -77,10 +86,9 @@ void lag_watch::show(const lag_book::groups& seen) {
   std::uint64_t records = 0;
   std::uint64_t age_ns = 0;
   for (const auto& each : seen) {
-    const auto all = client::total_lag(each);
-    members += each.group.members.size();
-    records = std::max(records, all.records.value_or(0));
-    age_ns = std::max(age_ns, all.age_ns);
+    members += each.members;
+    records = std::max(records, each.total.records.value_or(0));
+    age_ns = std::max(age_ns, each.total.age_ns);
   }
   metrics_.set(gauge::consumer_groups, static_cast<double>(seen.size()));
   metrics_.set(gauge::consumer_group_members, static_cast<double>(members));

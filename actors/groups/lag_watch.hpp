@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "actors/groups/lag_book.hpp"
+#include "actors/groups/lag_slice.hpp"
 #include "client/net/connector.hpp"
 #include "client/net/wakeup.hpp"
 #include "runtime/metrics.hpp"
@@ -16,28 +17,32 @@ namespace lance::actors {
 
 class lag_watch {
  public:
-  /// `book` and `metrics` outlive it; nobody else feeds this set.
-  lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics);
+  /// `book` and `metrics` outlive it; nobody else feeds this set. `share_bytes` is the node's
+  /// memory for consumer groups, from which the size of the book follows.
+  lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics,
+            std::uint64_t share_bytes);
   /// Stops in the middle of a request, if need be.
   ~lag_watch();
   lag_watch(const lag_watch&) = delete;
   lag_watch& operator=(const lag_watch&) = delete;
 
-  /// A look may begin. It rests between two, for nine times as long as the last one took and five
-  /// seconds at least, so that it never has more than a tenth of a processor. Any thread.
+  /// It takes a slice. It rests between two looks, for nine times as long as the last one took and
+  /// five seconds at least, so that it never has more than a tenth of a processor. Any thread.
   [[nodiscard]] bool rested() const noexcept { return rested_.load(std::memory_order_acquire); }
-  /// Begins one, at the groups as they are now. Only when rested(); one thread.
-  void look(std::vector<wire::group_description> groups);
+  /// Begins or continues a look. Only when rested(); one thread.
+  void look(lag_slice slice);
 
  private:
   void run();
-  [[nodiscard]] bool look_at(lag_book::groups& seen) const;
+  [[nodiscard]] bool await_slice();
+  [[nodiscard]] std::uint64_t look_at_all();
   void show(const lag_book::groups& seen);
 
   client::dialer own_node_;
   lag_book& book_;
   runtime::metric_set& metrics_;
-  std::vector<wire::group_description> wanted_; ///< the thread's while not rested
+  const std::size_t detail_bytes_;
+  lag_slice slice_; ///< the thread's while not rested
   std::atomic<bool> rested_{true};
   std::atomic<bool> stopped_{false};
   client::wakeup news_;     ///< to the thread when it has no request under way

@@ -1,6 +1,8 @@
 // Consumer groups. What their members ask is answered by the group's coordinator, which may be on
 // another node; here it only gets its way there.
 #include <algorithm>
+#include <cctype>
+#include <set>
 
 #include "actors/kafka/handlers.hpp"
 #include "actors/messages/group_logs.hpp"
@@ -100,7 +102,15 @@ task<Response> describe(request_context& host, std::span<const std::string_view>
                         std::int16_t version) {
   Response answer;
   const request_head head{.key = Request::api.key, .version = version};
+  // Kafka answers a name as often as it is repeated. A short request must not multiply a large
+  // group in this way, so repetitions are left out once the response has this size.
+  constexpr std::size_t repeated_bytes_max = 1 * MiB;
+  std::set<std::string_view> seen;
+  std::size_t bytes = 0;
   for (const auto group : groups) {
+    if (!seen.insert(group).second && bytes >= repeated_bytes_max)
+      continue;
+    bytes += sizeof(answer.groups.front());
     if (!fits(group)) {
       answer.groups.push_back(
           {.error_code = number_of(error_code::invalid_group_id), .group_id = group});
@@ -111,6 +121,7 @@ task<Response> describe(request_context& host, std::span<const std::string_view>
     const auto reply =
         co_await host.ask(command::classic_group, encode(request_of(host, group, head, body)));
     if (reply) {
+      bytes += reply->size();
       const auto kept = host.keep(std::string{as_text(*reply)});
       auto described = read_message<Response>(head, as_bytes(kept));
       if (described && described->groups.size() == 1) {
@@ -175,17 +186,21 @@ error_code code_of_heartbeat(errc why) noexcept {
 task<consumer_group_heartbeat_response>
 handle_consumer_group_heartbeat(request_context& host,
                                 const consumer_group_heartbeat_request& asked) {
-  const request_head head{.key = consumer_group_heartbeat_request::api.key};
+  // Version 1 has the pattern, which coordinators below format level 4 would ignore.
+  const bool has_patterns =
+      runtime::level_of(host.chosen().formats) >= runtime::group_extensions_level;
+  const request_head head{.key = consumer_group_heartbeat_request::api.key,
+                          .version = static_cast<std::int16_t>(has_patterns ? 1 : 0)};
   consumer_group_heartbeat_response answer;
   if (asked.group_id.empty() || !fits(asked.group_id)) {
     answer.error_code = number_of(error_code::invalid_request);
     answer.error_message = "a group.id has 1 to 255 bytes";
     co_return answer;
   }
-  if (!asked.subscribed_topic_regex.value_or("").empty()) {
+  if (!has_patterns && !asked.subscribed_topic_regex.value_or("").empty()) {
     answer.error_code = number_of(error_code::invalid_regular_expression);
-    answer.error_message = "LANCE does not look for topics by a pattern: let the client do it, or "
-                           "set group.protocol=classic";
+    answer.error_message = "patterns that the broker evaluates need the new formats: finish the "
+                           "upgrade first (lnc cluster upgrade --finish)";
     co_return answer;
   }
   auto reply = asked;
@@ -228,6 +243,26 @@ handle_consumer_group_describe(request_context& host,
 
 // -- of all groups ---------------------------------------------------------------------------
 
+namespace {
+
+// An empty filter passes everything. Kafka ignores case and surrounding spaces.
+bool passes_filter(const std::vector<std::string_view>& filter, std::string_view word) {
+  const auto lower = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
+  return filter.empty() || std::ranges::any_of(filter, [&](std::string_view each) {
+           each.remove_prefix(std::min(each.find_first_not_of(' '), each.size()));
+           each = each.substr(0, each.find_last_not_of(' ') + 1);
+           return std::ranges::equal(each, word, {}, lower, lower);
+         });
+}
+
+// Groups whose partitions LANCE assigns have the type "consumer", also with LWP's members. A group
+// that never had a member is "classic", as in Kafka.
+std::string_view type_of_group(const wire::group_summary& group) noexcept {
+  return group.state.empty() && group.generation > 0 ? "consumer" : "classic";
+}
+
+} // namespace
+
 // Clients ask all nodes, and some count a group as often as it is named.
 task<list_groups_response> handle_list_groups(request_context& host,
                                               const list_groups_request& asked) {
@@ -247,15 +282,16 @@ task<list_groups_response> handle_list_groups(request_context& host,
       // Those of LWP have no protocol of Kafka's, but are consumers all the same.
       const std::string_view state = !each.state.empty() ? std::string_view{each.state}
                                      : each.members == 0 ? "Empty"
-                                     : each.rebalancing  ? "PreparingRebalance"
+                                     : each.rebalancing  ? "Reconciling"
                                                          : "Stable";
-      const auto& filter = asked.states_filter;
-      if (!filter.empty() && std::ranges::find(filter, state) == filter.end())
+      const auto type = type_of_group(each);
+      if (!passes_filter(asked.states_filter, state) || !passes_filter(asked.types_filter, type))
         continue;
       answer.groups.push_back(
           {.group_id = host.keep(each.name),
            .protocol_type = each.protocol_type.empty() ? "consumer" : host.keep(each.protocol_type),
-           .group_state = host.keep(std::string{state})});
+           .group_state = host.keep(std::string{state}),
+           .group_type = type});
     }
   }
   co_return answer;

@@ -286,7 +286,9 @@ task<group_state> read_offsets(request_context& host, std::string_view group,
   wire::get_group_positions_request wanted;
   wanted.group = group;
   wanted.partitions = std::move(partitions);
-  const auto reply = co_await host.ask(command::get_group_positions, encode(wanted));
+  auto reply = co_await host.ask(command::get_group_positions, encode(wanted));
+  if (!reply && reply.error().code == errc::log_opening) // the coordinator may be known by now
+    reply = co_await host.ask(command::get_group_positions, encode(wanted));
   if (!reply) {
     if (reply.error().code != errc::unknown_member) // a group that does not exist has no offsets
       found.error = wire::kafka::code_of(reply.error().code, subject::group);
@@ -369,20 +371,72 @@ task<> drop_unreached_epochs(request_context& host, group_state& state) {
 
 } // namespace
 
+namespace {
+
+/// The outcome of a commit for each partition that is still to be stored, or was.
+using commit_codes = std::map<wire::group_partition, std::int16_t>;
+
+// Adds the position in bytes, from which LWP's members continue. Removes the offsets of partitions
+// that are gone or forbidden, and notes their codes.
+task<> place_offsets(request_context& host, std::string_view group,
+                     std::vector<wire::group_offset>& offsets, commit_codes& codes) {
+  std::vector<wire::wanted_partition> records;
+  records.reserve(offsets.size());
+  for (const auto& each : offsets)
+    records.push_back(
+        {.log = *host.view().topics.log_of(each.at), .start = byte_offset{each.record->value}});
+  const auto places = co_await locate(host, records);
+  co_await drop_foreign_epochs(host, offsets, records, places);
+  std::vector<wire::group_offset*> without_place;
+  for (std::size_t i = 0; i < offsets.size(); ++i) {
+    offsets[i].offset = places[i].offset;
+    if (places[i].error == error_code::topic_authorization_failed ||
+        places[i].error == error_code::unknown_topic_or_partition)
+      codes[offsets[i].at] = number_of(places[i].error);
+    else if (places[i].error != error_code::none)
+      without_place.push_back(&offsets[i]);
+  }
+  co_await take_former_places(host, group, std::move(without_place));
+  std::erase_if(offsets, [&](const auto& each) { return codes.contains(each.at); });
+}
+
+task<> send_commit(request_context& host, const offset_commit_request& request,
+                   std::span<wire::group_offset> offsets, commit_codes& codes) {
+  wire::commit_classic_group_request commit;
+  commit.group = request.group_id;
+  commit.member = request.member_id;
+  commit.instance = request.group_instance_id.value_or(std::string_view{});
+  commit.generation = static_cast<std::uint32_t>(request.generation_id_or_member_epoch);
+  commit.offsets.assign(std::make_move_iterator(offsets.begin()),
+                        std::make_move_iterator(offsets.end()));
+  const auto reply = co_await host.ask(command::commit_classic_group, encode(commit));
+  constexpr auto code_bytes = sizeof(std::int16_t);
+  for (std::size_t i = 0; i < commit.offsets.size(); ++i) {
+    auto& code = codes[commit.offsets[i].at];
+    if (!reply)
+      code = number_of(wire::kafka::code_of(reply.error().code, subject::group));
+    else if (reply->size() == code_bytes || reply->size() == commit.offsets.size() * code_bytes)
+      code = static_cast<std::int16_t>(
+          load_le<std::uint16_t>(reply->data() + i * code_bytes % reply->size()));
+    else
+      code = number_of(error_code::unknown_server_error);
+  }
+}
+
+} // namespace
+
 task<offset_commit_response> handle_offset_commit(request_context& host,
                                                   const offset_commit_request& request) {
   offset_commit_response answer;
-  std::vector<wire::group_offset> offsets;
-  std::vector<wire::wanted_partition> records;
-  std::vector<std::int16_t*> results;
   const auto misnamed = !fits(request.group_id) ? error_code::invalid_group_id
                         : !fits(request.member_id) || !fits(request.group_instance_id.value_or(""))
                             ? error_code::unknown_member_id
                             : error_code::none;
-  std::size_t count = 0;
-  for (const auto& each : request.topics)
-    count += each.partitions.size();
-  results.reserve(count);
+  const bool takes_negative =
+      runtime::level_of(host.chosen().formats) >= runtime::group_extensions_level;
+  // Of the entries that name one partition the last one counts, as in Kafka.
+  std::map<wire::group_partition, wire::group_offset> latest;
+  std::vector<std::pair<wire::group_partition, std::int16_t*>> results;
   answer.topics.reserve(request.topics.size());
   for (const auto& each : request.topics) {
     auto& topic = answer.topics.emplace_back();
@@ -392,70 +446,42 @@ task<offset_commit_response> handle_offset_commit(request_context& host,
     for (const auto& one : each.partitions) {
       auto& to = topic.partitions.emplace_back();
       to.partition_index = one.partition_index;
-      if (misnamed != error_code::none) {
-        to.error_code = number_of(misnamed);
-        continue;
-      }
-      const auto log = log_of(host, each.name, one.partition_index);
       const auto metadata = one.committed_metadata.value_or(std::string_view{});
-      if (!log || one.committed_offset < 0) {
-        to.error_code =
-            number_of(log ? error_code::invalid_request : error_code::unknown_topic_or_partition);
-        continue;
-      }
-      if (metadata.size() > wire::group_metadata_bytes_max) {
+      if (misnamed != error_code::none)
+        to.error_code = number_of(misnamed);
+      else if (!log_of(host, each.name, one.partition_index))
+        to.error_code = number_of(error_code::unknown_topic_or_partition);
+      else if (one.committed_offset < 0 && !takes_negative)
+        to.error_code = number_of(error_code::invalid_request);
+      else if (metadata.size() > wire::group_metadata_bytes_max)
         to.error_code = number_of(error_code::offset_metadata_too_large);
+      if (to.error_code != number_of(error_code::none))
         continue;
-      }
-      results.push_back(&to.error_code);
-      records.push_back(
-          {.log = *log, .start = byte_offset{static_cast<std::uint64_t>(one.committed_offset)}});
-      auto& offset = offsets.emplace_back();
-      offset.at = {*id, static_cast<std::uint32_t>(one.partition_index)};
+      const wire::group_partition at{*id, static_cast<std::uint32_t>(one.partition_index)};
+      results.emplace_back(at, &to.error_code);
+      auto& offset = latest[at] = {.at = at};
       offset.record = record_number{static_cast<std::uint64_t>(one.committed_offset)};
-      if (one.committed_leader_epoch >= 0)
+      if (one.committed_leader_epoch >= 0 && one.committed_offset >= 0)
         offset.leader_epoch = static_cast<std::uint32_t>(one.committed_leader_epoch);
       offset.metadata = metadata;
     }
   }
-  // LWP's members go on from a place in bytes.
-  const auto places = co_await locate(host, records);
-  co_await drop_foreign_epochs(host, offsets, records, places);
-  std::vector<wire::group_offset> known;
-  std::vector<std::int16_t*> of_known;
-  std::vector<wire::group_offset*> without_place;
-  known.reserve(offsets.size());
-  for (std::size_t i = 0; i < offsets.size(); ++i) {
-    if (places[i].error == error_code::topic_authorization_failed ||
-        places[i].error == error_code::unknown_topic_or_partition) {
-      *results[i] = number_of(places[i].error);
-      continue;
-    }
-    offsets[i].offset = places[i].offset;
-    known.push_back(std::move(offsets[i]));
-    of_known.push_back(results[i]);
-    if (places[i].error != error_code::none)
-      without_place.push_back(&known.back());
+  // KafkaJS forgets a position by committing -1 or -2, which lie in no log.
+  std::vector<wire::group_offset> offsets;
+  std::vector<wire::group_offset> negative;
+  for (auto& [at, offset] : latest)
+    (static_cast<std::int64_t>(offset.record->value) < 0 ? negative : offsets)
+        .push_back(std::move(offset));
+  commit_codes codes;
+  co_await place_offsets(host, request.group_id, offsets, codes);
+  offsets.insert(offsets.end(), negative.begin(), negative.end());
+  for (std::span left{offsets}; !left.empty();) {
+    const auto some = left.first(std::min(left.size(), wire::group_offsets_max));
+    co_await send_commit(host, request, some, codes);
+    left = left.subspan(some.size());
   }
-  co_await take_former_places(host, request.group_id, std::move(without_place));
-  for (std::size_t from = 0; from < known.size(); from += wire::group_offsets_max) {
-    const auto to = std::min(known.size(), from + wire::group_offsets_max);
-    wire::commit_classic_group_request commit;
-    commit.group = request.group_id;
-    commit.member = request.member_id;
-    commit.instance = request.group_instance_id.value_or(std::string_view{});
-    commit.generation = static_cast<std::uint32_t>(request.generation_id_or_member_epoch);
-    commit.offsets.assign(
-        std::make_move_iterator(known.begin() + static_cast<std::ptrdiff_t>(from)),
-        std::make_move_iterator(known.begin() + static_cast<std::ptrdiff_t>(to)));
-    const auto reply = co_await host.ask(command::commit_classic_group, encode(commit));
-    const auto code = !reply ? number_of(wire::kafka::code_of(reply.error().code, subject::group))
-                      : reply->size() == sizeof(std::int16_t)
-                          ? static_cast<std::int16_t>(load_le<std::uint16_t>(reply->data()))
-                          : number_of(error_code::unknown_server_error);
-    for (auto i = from; i < to; ++i)
-      *of_known[i] = code;
-  }
+  for (const auto& [at, code] : results)
+    *code = codes.at(at);
   co_return answer;
 }
 
@@ -573,7 +599,7 @@ task<offset_delete_response> handle_offset_delete(request_context& host,
     const auto id = host.view().topics.find(each.name);
     std::vector<wire::group_partition> partitions;
     for (const auto& one : each.partitions)
-      if (id && one.partition_index >= 0)
+      if (log_of(host, each.name, one.partition_index))
         partitions.push_back({*id, static_cast<std::uint32_t>(one.partition_index)});
     const auto why = co_await forget_offsets(host, request.group_id, std::move(partitions));
     const bool of_topic = why == error_code::none || why == error_code::group_subscribed_to_topic ||
@@ -587,7 +613,10 @@ task<offset_delete_response> handle_offset_delete(request_context& host,
     topic.name = each.name;
     for (const auto& one : each.partitions)
       topic.partitions.push_back(
-          {.partition_index = one.partition_index, .error_code = number_of(why)});
+          {.partition_index = one.partition_index,
+           .error_code = number_of(log_of(host, each.name, one.partition_index)
+                                       ? why
+                                       : error_code::unknown_topic_or_partition)});
   }
   co_return answer;
 }

@@ -157,7 +157,8 @@ result<> left_node::read_groups() {
     groups_ += table.groups().size();
     for (const auto& [name, group] : table.groups())
       for (const auto& [at, offset] : group.offsets)
-        if (const auto* placed = tables_.places.find(at.topic, at.partition))
+        if (const auto* placed = tables_.places.find(at.topic, at.partition);
+            placed != nullptr && !offset.is_negative())
           reached_[placed->log].add(offset.offset, offset.record.value_or(record_number{}));
   }
   return {};

@@ -195,7 +195,8 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
 
 void node_actors::spawn_groups(const config::config& values) {
   lag_watch_ =
-      std::make_unique<lag_watch>(dial_own_node(networks_), lags_, with_.metrics.make_set());
+      std::make_unique<lag_watch>(dial_own_node(networks_), lags_, with_.metrics.make_set(),
+                                  with_.memory.shares.groups.limit());
   group_actor_options options;
   options.settings = {with_.disk.directory->identity().id,
                       static_cast<std::uint32_t>(values.groups.session_timeout_ms),
@@ -203,6 +204,8 @@ void node_actors::spawn_groups(const config::config& values) {
   options.linger_ns = values.io.linger_us * us_in_ns;
   options.direct = values.io.o_direct;
   options.access = &with_.access;
+  options.settings.access = &with_.access;
+  options.settings.memory = &with_.memory.shares.groups;
   options.reads = &group_reads_;
   options.lags = lag_watch_.get();
   options.metrics = &with_.metrics.make_set();

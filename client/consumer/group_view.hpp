@@ -17,6 +17,9 @@ struct group_view {
   std::vector<std::optional<group_lag>> lags;
 };
 
+/// Replaces each committed offset that is the start of a batch by that of the committed record.
+void use_exact_offsets(group_view& view);
+
 /// Of all partitions together: records are known only if they are for each, the age is the
 /// oldest's.
 [[nodiscard]] group_lag total_lag(const group_view& view);

@@ -37,15 +37,20 @@ outcome<admin::extent> lag_look::extent_of(log_id log) {
   if (const auto known = known_.find(log); known != known_.end())
     return known->second;
   const auto first = server_.lookup(log, wire::lookup_kind::earliest);
-  if (!first)
-    return tl::unexpected{first.error()};
-  const auto last = server_.lookup(log, wire::lookup_kind::latest);
+  const auto last = first ? server_.lookup(log, wire::lookup_kind::latest) : first;
   if (!last)
-    return tl::unexpected{last.error()};
+    return known_.emplace(log, tl::unexpected{last.error()}).first->second;
   return known_.emplace(log, admin::extent{*first, *last}).first->second;
 }
 
 outcome<group_lag> lag_look::at(const wire::group_partition_info& of) {
+  if (of.committed)
+    return measure(of);
+  const auto known = unread_.find(of.log);
+  return (known != unread_.end() ? known : unread_.emplace(of.log, measure(of)).first)->second;
+}
+
+outcome<group_lag> lag_look::measure(const wire::group_partition_info& of) {
   const auto log = extent_of(of.log);
   if (!log)
     return tl::unexpected{log.error()};
@@ -62,13 +67,27 @@ outcome<group_lag> lag_look::at(const wire::group_partition_info& of) {
   lag.records.reset();
   if (const auto begun = reader_.subscribe(of.topic, of.log, from); !begun)
     return tl::unexpected{begun.error()};
-  const auto next =
-      reader_.poll(1, deadline::earlier(options_.until, deadline::after(options_.request_timeout)));
+  const auto until = deadline::earlier(options_.until, deadline::after(options_.request_timeout));
+  auto next = reader_.poll(1, until);
+  const bool inside = next && !next->empty() && next->front().number &&
+                      next->front().number < of.committed_record &&
+                      *of.committed_record < last.first_record;
+  if (inside) {
+    const start_position exact{start_position::kind::record, of.committed_record->value};
+    if (const auto begun = reader_.subscribe_to(of.topic, of.log, exact); !begun)
+      return tl::unexpected{begun.error()};
+    next = reader_.poll(1, until);
+  }
   if (!next)
     return tl::unexpected{next.error()};
   if (next->empty())
     return lag;
   const auto& record = next->front();
+  if (inside) {
+    lag.exact_offset = record.offset;
+    lag.bytes = last.offset.value - std::min(record.offset, last.offset).value;
+    lag.skipped = 0;
+  }
   // Kafka's clients commit records inside of a batch, whose begin is the offset. Its first records
   // may be deleted.
   if (const auto number =

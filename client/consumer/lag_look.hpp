@@ -18,6 +18,9 @@ struct group_lag {
   std::uint64_t age_ns = 0;             ///< of the first record not read; 0: all are
   byte_offset end{};                    ///< of the log
   std::uint64_t skipped = 0;            ///< bytes behind the committed offset that are gone
+  /// A Kafka client has committed a record inside a batch, and the group stores the offset of the
+  /// batch: this is the offset of that record.
+  std::optional<byte_offset> exact_offset{};
   friend bool operator==(const group_lag&, const group_lag&) = default;
 };
 
@@ -35,11 +38,13 @@ class lag_look {
 
  private:
   [[nodiscard]] outcome<admin::extent> extent_of(log_id log);
+  [[nodiscard]] outcome<group_lag> measure(const wire::group_partition_info& of);
 
   const connection_options options_;
   admin server_;
   consumer reader_;
   std::map<log_id, outcome<admin::extent>> known_;
+  std::map<log_id, outcome<group_lag>> unread_; ///< the same for all groups without an offset there
 };
 
 } // namespace lance::client

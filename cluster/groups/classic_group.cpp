@@ -2,7 +2,11 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <utility>
+
+#include "cluster/groups/group_sizes.hpp"
+#include "wire/kafka/codec.hpp"
 
 namespace lance::cluster {
 
@@ -47,6 +51,35 @@ std::string chosen_protocol(const std::vector<classic_member>& members) {
         vote != member.protocols.end() && ++votes[vote->name] > votes[best])
       best = vote->name;
   return std::string{best};
+}
+
+// Reads the topics with which a consumer's metadata begins. Nothing: it has another form.
+std::optional<std::set<std::string_view>> topics_in(std::string_view metadata) {
+  wire::kafka::reader io{as_bytes(metadata), 0, false};
+  std::int16_t version = 0;
+  std::vector<std::string_view> topics;
+  io(version);
+  io(topics);
+  if (io.failed())
+    return std::nullopt;
+  return std::set<std::string_view>{topics.begin(), topics.end()};
+}
+
+// Whether a restarted static member can work with the assignment of its previous process. Its
+// metadata cannot be compared as a whole: assignors put the generation and the owned partitions
+// into it, which a new process does not have.
+bool keeps_assignment(const classic_row& row, const classic_member& before,
+                      const classic_join& request) {
+  const auto& protocols = request.member.protocols;
+  const auto was = std::ranges::find(before.protocols, row.protocol, &classic_protocol::name);
+  const auto is = std::ranges::find(protocols, row.protocol, &classic_protocol::name);
+  if (request.protocol_type != row.protocol_type || was == before.protocols.end() ||
+      is == protocols.end())
+    return false;
+  if (row.protocol_type != "consumer" || was->metadata == is->metadata)
+    return true;
+  const auto topics = topics_in(is->metadata);
+  return topics && topics == topics_in(was->metadata);
 }
 
 } // namespace
@@ -114,6 +147,25 @@ error_code classic_group::judge_commit(std::string_view member,
   // Until the leader has assigned, no member owns a partition. Before that, members finish their
   // work.
   return phase_ == phase::assigning ? error_code::rebalance_in_progress : error_code::none;
+}
+
+std::size_t classic_group::memory_bytes() const noexcept {
+  auto bytes = memory_of(row_);
+  for (const auto& each : held_)
+    if (const auto* join = std::get_if<classic_join>(&each))
+      bytes += memory_of(join->member);
+    else if (const auto* sync = std::get_if<classic_sync>(&each))
+      for (const auto& [id, given] : sync->assignments)
+        bytes += classic_copies * given.size();
+  return bytes;
+}
+
+const classic_member* classic_group::member_of(const classic_join& request) const noexcept {
+  const auto& asks = request.member;
+  const auto at = std::ranges::find_if(row_.members, [&](const classic_member& each) {
+    return each.id == asks.id || (asks.instance && each.instance == asks.instance);
+  });
+  return at == row_.members.end() ? nullptr : &*at;
 }
 
 classic_member* classic_group::find(std::string_view member) noexcept {
@@ -185,7 +237,7 @@ void classic_group::handle(classic_join&& request, std::uint64_t now_ns) {
                         .member = std::move(request.new_id)});
     return;
   }
-  // An id that was announced is not kept: what comes with it is taken for it.
+  // The owner remembers the announced ids, and refuses others before they come here.
   if (!asks.id.empty() &&
       (!request.announces_id || asks.instance || !wire::valid_group_name(asks.id)))
     return refuse(request.ticket, error_code::unknown_member_id);
@@ -233,7 +285,8 @@ void classic_group::join_again(classic_member& known, classic_join&& request,
 // fenced.
 void classic_group::take_place(classic_member& of, classic_join&& request, std::uint64_t now_ns) {
   const auto previous = of.id;
-  const bool same = of.protocols == request.member.protocols;
+  const bool same = keeps_assignment(row_, of, request);
+  row_.protocol_type = std::move(request.protocol_type); // only a sole member can change it
   auto its = sessions_.extract(previous);
   refuse(its.mapped().joining, error_code::fenced_instance_id);
   refuse(its.mapped().syncing, error_code::fenced_instance_id);
@@ -246,7 +299,7 @@ void classic_group::take_place(classic_member& of, classic_join&& request, std::
   if (row_.leader == previous)
     row_.leader = of.id;
   const auto joined = of;
-  if (phase_ == phase::stable && same) {
+  if (phase_ == phase::stable && same && chosen_protocol(row_.members) == row_.protocol) {
     row_changed_ = true; // it is answered when every coordinator would know its id
   } else if (phase_ != phase::joining) {
     note(same ? rebalance_cause::member_joined : rebalance_cause::subscription_changed, joined.id,

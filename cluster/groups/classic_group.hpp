@@ -1,6 +1,6 @@
 // A consumer group of Kafka's classic protocol where it is coordinated: members join, one of them
-// assigns the partitions, and the others get what it says. The server never reads what members say
-// about themselves, nor what they are assigned.
+// assigns the partitions, and the others get what it says. Of what members say about themselves the
+// server reads only the topics of a static consumer that restarts.
 //
 //   empty ──join──▶ joining ──all are there──▶ assigning ──the leader's SyncGroup──▶ stable
 //                      ▲                          │                                    │
@@ -127,6 +127,11 @@ class classic_group {
   void settled(std::uint64_t now_ns);
   [[nodiscard]] std::vector<classic_answer> take_answers();
   [[nodiscard]] std::optional<std::uint64_t> next_deadline_ns() const noexcept;
+
+  /// Estimates the memory of row() and of the requests that wait for an entry (group_sizes.hpp).
+  [[nodiscard]] std::size_t memory_bytes() const noexcept;
+  /// Returns the member that this join would replace or update. Null: it adds a member.
+  [[nodiscard]] const classic_member* member_of(const classic_join& request) const noexcept;
 
   [[nodiscard]] phase now() const noexcept { return phase_; }
   /// As applied, with what members have said since.

@@ -34,6 +34,11 @@ const group_member* group_row::find(std::string_view member) const noexcept {
   return at == members.end() ? nullptr : &*at;
 }
 
+row_form group_row::form() const noexcept {
+  const auto is_wide = [](const auto& one) { return one.topics.size() > narrow_member_topics_max; };
+  return std::ranges::any_of(members, is_wide) ? row_form::wide : row_form::narrow;
+}
+
 const classic_member* classic_row::find(std::string_view id) const noexcept {
   const auto at = std::ranges::find(members, id, &classic_member::id);
   return at == members.end() ? nullptr : &*at;

@@ -26,15 +26,19 @@ namespace lance::cluster {
 inline constexpr std::size_t group_name_bytes_max = 255;
 /// Each member is heard every few seconds: more of them in one group are several groups.
 inline constexpr std::size_t group_members_max = 1'000;
-/// LWP's members name up to 100, which nodes that know format level 2 read.
-inline constexpr std::size_t member_topics_max = 255;
+/// A pattern may match this many topics. LWP's members name up to 100.
+inline constexpr std::size_t member_topics_max = 10'000;
+/// Rows of the format levels before 4 count a member's topics in one byte.
+inline constexpr std::size_t narrow_member_topics_max = 255;
+/// The topics of all members of a group, added up, have to fit into its row.
+inline constexpr std::size_t group_subscriptions_max = 400'000;
 /// No cluster has more logs.
 inline constexpr std::size_t group_places_max = placements_max;
 /// One entry holds a second's work of a busy member; more is sent as several.
 inline constexpr std::size_t commit_offsets_max = 1'000;
 /// What a member notes beside an offset; Kafka's bound.
 inline constexpr std::size_t offset_metadata_bytes_max = 4'096;
-/// The longest row: 200,000 places of 32 bytes, 1,000 members of 670.
+/// The longest row: 200,000 places of 32 bytes, 1,000 members of 281, 400,000 subscriptions of 4.
 inline constexpr std::size_t group_entry_bytes_max = 8 * MiB;
 /// Of what all members of a classic group say, and of what they are assigned: both are in its row.
 inline constexpr std::size_t classic_bytes_max = group_entry_bytes_max / 4;
@@ -60,6 +64,9 @@ enum class rebalance_cause : std::uint8_t {
 /// As in cluster/entries.md, with underscores: for lists, logs and metrics.
 [[nodiscard]] std::string_view name_of(rebalance_cause cause) noexcept;
 
+/// A row is wide if a member has more than narrow_member_topics_max topics.
+enum class row_form : std::uint8_t { narrow, wide };
+
 struct group_member {
   member_number number;
   std::uint64_t process = 0; ///< a random number of its own, so that its namesakes are told apart
@@ -67,9 +74,12 @@ struct group_member {
   std::uint32_t session_timeout_ms = 0;
   std::string name;
   std::vector<topic_id> topics; ///< ascending, at least one
-  static void layout(auto& self, auto& io) {
+  static void layout(auto& self, auto& io, row_form form = row_form::narrow) {
     io.all(self.number, self.process, self.is_static, self.session_timeout_ms, self.name);
-    io(self.topics, {.count_min = 1, .count_max = member_topics_max, .width = 1});
+    if (form == row_form::narrow)
+      io(self.topics, {.count_min = 1, .count_max = narrow_member_topics_max, .width = 1});
+    else
+      io(self.topics, {.count_min = 1, .count_max = member_topics_max});
   }
   friend bool operator==(const group_member&, const group_member&) = default;
 };
@@ -98,13 +108,14 @@ struct group_row {
   [[nodiscard]] const group_member* find(member_number number) const noexcept;
   [[nodiscard]] const group_member* find(std::string_view member) const noexcept;
   [[nodiscard]] const group_place* find(topic_partition at) const noexcept;
-  static void layout(auto& self, auto& io) {
+  [[nodiscard]] row_form form() const noexcept;
+  static void layout(auto& self, auto& io, row_form form = row_form::narrow) {
     io.all(self.name, self.revision, self.generation, self.next_member, self.strategy, self.reset);
     io(self.cause, wire::up_to(rebalance_cause::partitions_changed));
     io(self.cause_member);
     io.count(self.members, {.count_max = group_members_max});
     io.count(self.places, {.count_max = group_places_max});
-    io.elements(self.members);
+    io.elements(self.members, {}, form);
     io.elements(self.places);
   }
   friend bool operator==(const group_row&, const group_row&) = default;
@@ -185,6 +196,11 @@ struct partition_offset {
   /// and is read from its start.
   bool noted = false;
 
+  /// A Kafka client has committed a negative number, which `record` holds in two's complement. It
+  /// reads that number back; for all other readers the partition has no committed offset.
+  [[nodiscard]] bool is_negative() const noexcept {
+    return record && static_cast<std::int64_t>(record->value) < 0;
+  }
   /// Offsets in bytes are all that format level 1 has.
   [[nodiscard]] bool in_bytes_alone() const noexcept {
     return !record && !leader_epoch && metadata.empty() && !noted;
@@ -221,18 +237,28 @@ enum class group_entry_kind : std::uint8_t {
   classic_changed = 0x49,
   classic_kept = 0x4a,
   positions_removed = 0x4b,
+  // Of format level 4:
+  committer_changed = 0x4c,
+  wide_changed = 0x4d,
+  wide_kept = 0x4e,
 };
 
 struct group_changed {
   group_row row;
-  static constexpr auto kind = group_entry_kind::changed;
-  static void layout(auto& self, auto& io) { group_row::layout(self.row, io); }
+  static constexpr std::array kinds{group_entry_kind::changed, group_entry_kind::wide_changed};
+  [[nodiscard]] row_form form() const noexcept { return row.form(); }
+  static void layout(auto& self, auto& io, row_form form = row_form::narrow) {
+    group_row::layout(self.row, io, form);
+  }
   friend bool operator==(const group_changed&, const group_changed&) = default;
 };
 struct group_kept {
   group_row row;
-  static constexpr auto kind = group_entry_kind::kept;
-  static void layout(auto& self, auto& io) { group_row::layout(self.row, io); }
+  static constexpr std::array kinds{group_entry_kind::kept, group_entry_kind::wide_kept};
+  [[nodiscard]] row_form form() const noexcept { return row.form(); }
+  static void layout(auto& self, auto& io, row_form form = row_form::narrow) {
+    group_row::layout(self.row, io, form);
+  }
   friend bool operator==(const group_kept&, const group_kept&) = default;
 };
 struct group_removed {
@@ -310,9 +336,25 @@ struct classic_kept {
   friend bool operator==(const classic_kept&, const classic_kept&) = default;
 };
 
-using group_entry = std::variant<group_changed, group_kept, group_removed, group_offsets_committed,
-                                 group_offsets_kept, topic_forgotten, next_group_member,
-                                 classic_changed, classic_kept, positions_removed>;
+/// The protocol of the client that made a group's last commit. It tells what the group's operators
+/// mean by "offset": a record number with Kafka's clients, else a number of bytes.
+enum class committer_kind : std::uint8_t { unknown, lwp, kafka };
+
+struct committer_changed {
+  std::string group;
+  committer_kind committer = committer_kind::unknown;
+  static constexpr auto kind = group_entry_kind::committer_changed;
+  static void layout(auto& self, auto& io) {
+    io(self.group);
+    io(self.committer, wire::up_to(committer_kind::kafka));
+  }
+  friend bool operator==(const committer_changed&, const committer_changed&) = default;
+};
+
+using group_entry =
+    std::variant<group_changed, group_kept, group_removed, group_offsets_committed,
+                 group_offsets_kept, topic_forgotten, next_group_member, classic_changed,
+                 classic_kept, positions_removed, committer_changed>;
 
 /// The same as a build of format level 1 reads it: offsets in bytes alone.
 [[nodiscard]] group_entry in_first_format(group_entry entry);

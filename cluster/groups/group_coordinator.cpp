@@ -98,6 +98,18 @@ result<member_number> group_coordinator::join(const join_request& request) {
       (known == nullptr && table_.groups().size() >= groups_max))
     return fail(errc::throttled);
 
+  auto subscriptions = topics.size();
+  if (known != nullptr)
+    for (const auto& member : known->members)
+      subscriptions += member.topics.size();
+  for (const auto& one : joining_)
+    subscriptions += one.added_topics;
+  const auto* seated = known == nullptr ? nullptr : known->find(request.member);
+  const auto replaced = seated == nullptr ? 0 : std::min(seated->topics.size(), topics.size());
+  if (subscriptions - replaced > group_subscriptions_max)
+    return fail(errc::throttled);
+  const auto added_topics = topics.size() - replaced;
+
   const group_row fresh{};
   const auto& settings = known == nullptr ? fresh : *known;
   auto strategy = joining_.empty() ? settings.strategy : joining_.front().strategy;
@@ -113,7 +125,8 @@ result<member_number> group_coordinator::join(const join_request& request) {
   joining_.push_back({{number, request.process, request.is_static, request.session_timeout_ms,
                        std::string{request.member}, std::move(topics)},
                       strategy,
-                      reset});
+                      reset,
+                      added_topics});
   return number;
 }
 

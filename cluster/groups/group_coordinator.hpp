@@ -83,8 +83,11 @@ class group_coordinator {
   /// there, a later join of the same name took its place: answer `rebalancing`. Errors:
   /// invalid_name, invalid_request (topics, timeout; strategy or reset policy other than the
   /// group's while it has members), fenced (another process has taken this name since, or an
-  /// operator has removed this process), throttled (group_members_max, groups_max).
+  /// operator has removed this process), throttled (group_members_max, groups_max,
+  /// group_subscriptions_max).
   result<member_number> join(const join_request& request);
+  /// Whether the member's session has not ended.
+  [[nodiscard]] bool alive(member_number member, std::uint64_t now_ns) const noexcept;
   /// Whether an operator has removed this process from the group.
   [[nodiscard]] bool is_barred(std::uint64_t process) const noexcept;
 
@@ -134,6 +137,7 @@ class group_coordinator {
     group_member member;
     assignment_strategy strategy;
     reset_policy reset;
+    std::size_t added_topics = 0; ///< beyond the number that its name has in the row
   };
   struct release {
     topic_partition at;
@@ -148,7 +152,6 @@ class group_coordinator {
   [[nodiscard]] const group_row* row() const noexcept;
   [[nodiscard]] const group_row* newest() const noexcept;
   [[nodiscard]] const group_member* holder_of(std::string_view name) const noexcept;
-  [[nodiscard]] bool alive(member_number member, std::uint64_t now_ns) const noexcept;
   [[nodiscard]] bool anything_to_do(std::uint64_t now_ns) const noexcept;
   [[nodiscard]] bool deleted(topic_id topic) const noexcept;
   void open_sessions(std::uint64_t now_ns, std::uint64_t grace_ns);

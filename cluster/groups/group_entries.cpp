@@ -59,6 +59,9 @@ bool consistent(const group_offsets_kept& entry) {
 bool consistent(const positions_removed& entry) {
   return !entry.group.empty() && ascending(entry.partitions);
 }
+bool consistent(const committer_changed& entry) {
+  return !entry.group.empty();
+}
 bool consistent(const topic_forgotten&) {
   return true;
 }

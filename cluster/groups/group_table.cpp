@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/groups/group_sizes.hpp"
 #include "runtime/plant.hpp"
 
 namespace lance::cluster {
@@ -29,7 +30,23 @@ result<> admits(const group_row& row, member_number member, std::uint64_t genera
   return {};
 }
 
+std::size_t memory_of_rows(const group_table::group_state& group) noexcept {
+  return memory_of(group.row) + (group.classic ? memory_of(*group.classic) : 0);
+}
+
 } // namespace
+
+std::size_t group_table::memory_bytes() const noexcept {
+  return row_bytes_ + offset_count_ * offset_memory_bytes + metadata_bytes_;
+}
+
+std::size_t group_table::growth_by(std::string_view group,
+                                   const partition_offset& offset) const noexcept {
+  if (const auto* of = find(group); of != nullptr)
+    if (const auto known = of->offsets.find(offset.at); known != of->offsets.end())
+      return growth(known->second.metadata.size(), offset.metadata.size());
+  return offset_memory_bytes + offset.metadata.size();
+}
 
 bool group_table::group_state::unused() const noexcept {
   return !has_members() &&
@@ -141,20 +158,30 @@ result<> group_table::apply(const group_entry& entry) {
   return std::visit([this](const auto& kind) { return change(kind); }, entry);
 }
 
+// Returns the group without its rows, which no longer count. Fresh rows also free the memory that
+// assigning to the old vectors and strings would keep.
+group_table::group_state& group_table::replace_row_of(const std::string& group) {
+  const auto [at, fresh] = groups_.try_emplace(group);
+  row_bytes_ -= fresh ? 0 : memory_of_rows(at->second);
+  at->second.row = {};
+  at->second.classic.reset();
+  return at->second;
+}
+
 void group_table::put(const group_row& row) {
-  auto& of = groups_[row.name];
+  auto& of = replace_row_of(row.name);
   of.row = row;
-  of.classic.reset();
+  row_bytes_ += memory_of_rows(of);
   next_member_ = std::max(next_member_, row.next_member);
 }
 
 // Member numbers of its time with LWP's clients are used up, as the table knows.
 void group_table::put(const std::string& group, std::uint64_t revision, const classic_row& row) {
-  auto& of = groups_[group];
-  of.row = {};
+  auto& of = replace_row_of(group);
   of.row.name = group;
   of.row.revision = revision;
   of.classic = row;
+  row_bytes_ += memory_of_rows(of);
 }
 
 void group_table::put(group_state& of, std::span<const partition_offset> offsets) {
@@ -163,6 +190,7 @@ void group_table::put(group_state& of, std::span<const partition_offset> offsets
     offset_count_ += fresh ? 1 : 0;
     metadata_bytes_ += one.metadata.size() - at->second.metadata.size();
     at->second = one;
+    at->second.metadata.shrink_to_fit();
   }
 }
 
@@ -184,6 +212,7 @@ result<> group_table::change(const group_removed& entry) {
   if (at == groups_.end() || at->second.has_members())
     return fail(errc::invalid_request);
   offset_count_ -= at->second.offsets.size();
+  row_bytes_ -= memory_of_rows(at->second);
   for (const auto& [partition, offset] : at->second.offsets)
     metadata_bytes_ -= offset.metadata.size();
   groups_.erase(at);
@@ -248,6 +277,14 @@ result<> group_table::change(const classic_kept& entry) {
   return {};
 }
 
+result<> group_table::change(const committer_changed& entry) {
+  const auto at = groups_.find(entry.group);
+  if (at == groups_.end())
+    return fail(errc::invalid_request);
+  at->second.committer = entry.committer;
+  return {};
+}
+
 std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) const {
   std::vector<std::vector<std::byte>> entries;
   const auto add = [&](const group_offsets_kept& some) {
@@ -258,6 +295,8 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
     entries.push_back(encode(of.classic
                                  ? group_entry{classic_kept{name, of.row.revision, *of.classic}}
                                  : group_entry{group_kept{of.row}}));
+    if (of.committer != committer_kind::unknown)
+      entries.push_back(encode(committer_changed{name, of.committer}));
     group_offsets_kept some{name, {}};
     for (const auto& [at, offset] : of.offsets) {
       some.offsets.push_back(offset);

@@ -33,6 +33,7 @@ class group_table {
     group_row row; ///< of a classic group: only its name and revision
     std::map<topic_partition, partition_offset> offsets;
     std::optional<classic_row> classic{}; ///< it is a group of Kafka's classic protocol
+    committer_kind committer = committer_kind::unknown;
     [[nodiscard]] bool has_members() const noexcept {
       return !row.members.empty() || (classic && !classic->members.empty());
     }
@@ -86,6 +87,11 @@ class group_table {
   [[nodiscard]] const std::map<std::string, group_state, std::less<>>& groups() const noexcept {
     return groups_;
   }
+  /// Estimates the memory of all groups, members and offsets (group_sizes.hpp).
+  [[nodiscard]] std::size_t memory_bytes() const noexcept;
+  /// Returns by how much memory_bytes() grows if the group commits this offset.
+  [[nodiscard]] std::size_t growth_by(std::string_view group,
+                                      const partition_offset& offset) const noexcept;
   /// Member numbers below were given to somebody, perhaps in a group that is no more.
   [[nodiscard]] member_number next_member() const noexcept { return next_member_; }
 
@@ -106,6 +112,8 @@ class group_table {
   result<> change(const next_group_member& entry);
   result<> change(const classic_changed& entry);
   result<> change(const classic_kept& entry);
+  result<> change(const committer_changed& entry);
+  group_state& replace_row_of(const std::string& group);
   void put(const group_row& row);
   void put(const std::string& group, std::uint64_t revision, const classic_row& row);
   void put(group_state& of, std::span<const partition_offset> offsets);
@@ -114,6 +122,7 @@ class group_table {
   std::map<std::string, group_state, std::less<>> groups_;
   std::size_t offset_count_ = 0;
   std::size_t metadata_bytes_ = 0;
+  std::size_t row_bytes_ = 0;
   member_number next_member_{1};
 };
 

@@ -72,6 +72,7 @@ FOREIGN = {
     "nlohmann/*": ["wire/json_layout.hpp", "client/cli/*.cpp", "actors/ops/http*.cpp",
                    "actors/node/ready_file.cpp", "actors/node/new_cluster_report.cpp",
                    "actors/doctor/report.cpp", "client/consumer/group_view.cpp"],
+    "re2/*": ["actors/groups/topic_pattern.cpp"],
     "toml++/*": ["config/load.cpp"],
     "CLI/*": ["client/cli/*", "actors/main.cpp"],
     "tl/expected.hpp": ["runtime/result.hpp", "runtime/saved_text.hpp"],

@@ -37,6 +37,7 @@ group_view look(lag_look& logs, wire::group_description group) {
     const auto lag = logs.at(one);
     view.lags.push_back(lag ? std::optional{*lag} : std::nullopt);
   }
+  use_exact_offsets(view);
   return view;
 }
 
@@ -53,7 +54,7 @@ exit_code list(context& shared) {
   }
   if (shared.json)
     for (std::size_t i = 0; i < all->size(); ++i)
-      shared.io.out.put(json_of((*all)[i], lags[i]));
+      shared.io.out.put(printable_json(json_of((*all)[i], lags[i])));
   else
     shared.io.out.put(table(*all, lags));
   return exit_code::done;
@@ -66,7 +67,7 @@ exit_code describe(context& shared, const group_options& options) {
     return shared.give_up(group.error());
   lag_look logs{shared.brief()};
   const auto view = look(logs, std::move(*group));
-  shared.io.out.put(shared.json ? json_of(view) : many_lines(view));
+  shared.io.out.put(shared.json ? printable_json(json_of(view)) : many_lines(view));
   return exit_code::done;
 }
 
@@ -172,6 +173,16 @@ std::string text_of_move(const context& shared, const std::string& topic, std::u
          "}\n";
 }
 
+// Whether the group's last commit came from a Kafka client. Servers do not know that of commits
+// from before format level 4; but only Kafka's clients form classic groups or commit leader epochs.
+bool counts_records(const wire::group_description& group) {
+  if (!group.committer.empty())
+    return group.committer == "kafka";
+  return !group.protocol_type.empty() ||
+         std::ranges::any_of(group.partitions,
+                             [](const auto& each) { return each.leader_epoch.has_value(); });
+}
+
 // The moves are shown when they are made. Many partitions take several requests.
 exit_code reset(context& shared, const group_options& options) {
   const auto to = parse_start(options.to, runtime::real_clock{}.wall_ns());
@@ -188,6 +199,12 @@ exit_code reset(context& shared, const group_options& options) {
       shared.notice("--create creates the consumer group");
     return end;
   }
+  const bool of_kafka = group && counts_records(*group);
+  if (of_kafka && is_bare_number(options.to))
+    return shared.wrong_usage("--to " + options.to + " is ambiguous: consumer group '" +
+                              options.name + "' was last committed by a Kafka client, whose " +
+                              "offsets count records, while lnc's count bytes. Use --to record:" +
+                              options.to + " for Kafka's offset, or --to byte:" + options.to);
   tell_of_bytes(shared, "--to", options.to);
   wire::set_group_offsets_request moves{options.name, {}};
   std::uint64_t replaced = 0; // offsets
@@ -195,6 +212,8 @@ exit_code reset(context& shared, const group_options& options) {
   std::vector<std::string> texts;
   for (const auto& one : topic->partitions) {
     auto target = target_of(shared, server, options.topic, topic->partitions.size() == 1, one, *to);
+    if (target && !target->record && of_kafka) // its clients continue at a record number
+      target = record_at(shared, options.topic, one.log, *to);
     if (!target) {
       auto& why = target.error();
       if (why.code != errc::offset_out_of_range) // which names it
@@ -330,7 +349,7 @@ void add_group(CLI::App& app, context& shared) {
   add_topic_option(*moved, options->topic);
   moved
       ->add_option("--to", options->to,
-                   "new position: earliest, latest, a byte offset, record:N, @TIME")
+                   "new position: earliest, latest, record:N (Kafka's offset), byte:N, @TIME")
       ->type_name("POSITION")
       ->required()
       ->check(is_start());

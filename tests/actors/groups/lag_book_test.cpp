@@ -22,7 +22,7 @@ lag_book::groups some_groups() {
   client::group_lag unnumbered;
   unnumbered.bytes = 5;
   one.lags = {known, unnumbered, std::nullopt};
-  return {one};
+  return {{one, 2, client::total_lag(one), 0}};
 }
 
 } // namespace
@@ -48,7 +48,7 @@ TEST_CASE("each partition of a group has its series, but for what is not known")
 TEST_CASE("groups as JSON are those of lnc") {
   CHECK(lag_json({}) == R"({"groups":[]})");
   const auto groups = some_groups();
-  auto line = client::json_of(groups[0]);
+  auto line = client::json_of(groups[0].view);
   line.pop_back();
   CHECK(lag_json(groups) == "{\"groups\":[" + line + "]}");
   CHECK(lag_json({groups[0], groups[0]}) == "{\"groups\":[" + line + "," + line + "]}");

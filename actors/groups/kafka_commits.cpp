@@ -1,0 +1,157 @@
+// The part of group_log that judges and stores what Kafka's clients commit. As in Kafka, a
+// partition that is refused does not fail the other partitions of its request.
+#include <algorithm>
+
+#include "actors/groups/group_log.hpp"
+#include "actors/groups/kafka_messages.hpp"
+#include "cluster/groups/group_sizes.hpp"
+
+namespace lance::actors {
+
+using cluster::error_code;
+
+namespace {
+
+// The row knows a dynamic member by its member id, and a static one only by the hash of that id.
+bool is_kafka_member(const cluster::group_member& member, const consumer_members& consumers) {
+  return member.process == process_of(member.name) ||
+         (member.is_static && std::ranges::any_of(consumers, [&](const auto& each) {
+            return each.second.instance == member.name;
+          }));
+}
+
+// The table judges a member's commit once more when it applies it.
+error_code code_of_commit(const journal_writer::outcome& what, bool of_member) noexcept {
+  if (!of_member || !what.made || what.refusal == errc{})
+    return code_of(what);
+  return what.refusal == errc::fenced ? error_code::stale_member_epoch
+                                      : error_code::unknown_member_id;
+}
+
+} // namespace
+
+void group_log::commit_classic(const reply_address& to,
+                               const result<wire::commit_classic_group_request>& asked) {
+  if (!asked)
+    return refuse(to, asked.error().code);
+  if (find_seat(asked->group, asked->member) != nullptr)
+    return commit_consumer(to, *asked);
+  const auto why = has_assigned_members(asked->group) ? error_code::unknown_member_id
+                                                      : classic_.judge_commit(asked->group, *asked);
+  if (why != error_code::none)
+    return reply_code(to, why);
+  const std::vector codes(asked->offsets.size(), error_code::none);
+  if (table_.find(asked->group) != nullptr)
+    return store_commit(to, *asked, codes, cluster::nobody);
+  if (!admit(asked->group, cluster::group_memory_bytes, memory_claim::newcomer))
+    return reply_code(to, error_code::policy_violation);
+  make_group(asked->group, [this, to, asked, codes](const auto& what) {
+    if (!what.made && what.refusal == errc::throttled)
+      reply_code(to, error_code::policy_violation);
+    else if (!what.made)
+      reply_code(to, code_of(what));
+    else
+      store_commit(to, *asked, codes, cluster::nobody);
+  });
+}
+
+// Kafka lets a member with its current epoch commit any partition, and programs rely on it: they
+// commit one map of all that they have ever read. Only LWP's members keep their promise that no
+// other member commits their partitions.
+void group_log::commit_consumer(const reply_address& to,
+                                const wire::commit_classic_group_request& asked) {
+  const auto led = led_.find(asked.group);
+  if (led == led_.end())
+    return reply_code(to, error_code::not_coordinator);
+  const auto& consumers = led->second.consumers;
+  const auto& row = table_.find(asked.group)->row;
+  const auto number = find_seat(asked.group, asked.member)->number;
+  if (!led->second.core.alive(number, now_ns_))
+    return reply_code(to, error_code::unknown_member_id);
+  const auto member = consumers.find(asked.member);
+  const auto epoch = member == consumers.end() ? row.generation : member->second.epoch;
+  std::vector<error_code> codes;
+  codes.reserve(asked.offsets.size());
+  bool owns_all = true;
+  for (const auto& each : asked.offsets) {
+    const auto* place = row.find(each.at);
+    const auto* owner = place == nullptr ? nullptr : row.find(place->owner);
+    const bool owns = owner != nullptr && owner->number == number;
+    // After this code the client tries again with its newest epoch.
+    if (asked.generation > row.generation || asked.generation < (owns ? place->since : epoch))
+      return reply_code(to, error_code::stale_member_epoch);
+    const bool allowed = owns || owner == nullptr || is_kafka_member(*owner, consumers);
+    codes.push_back(allowed ? error_code::none : error_code::unknown_member_id);
+    owns_all = owns_all && owns;
+  }
+  store_commit(to, asked, std::move(codes), owns_all ? number : cluster::nobody);
+}
+
+// Stores the offsets whose code is none. `owner` is the member that owns all of them, if there is
+// one.
+void group_log::store_commit(const reply_address& to,
+                             const wire::commit_classic_group_request& asked,
+                             std::vector<error_code> codes, member_number owner) {
+  const auto offsets = offsets_of(asked.offsets);
+  const auto plan = [&] {
+    std::vector<cluster::partition_offset> taken;
+    for (std::size_t i = 0; i < offsets.size(); ++i)
+      if (codes[i] == error_code::none)
+        taken.push_back(offsets[i]);
+    return owner == cluster::nobody
+               ? table_.plan_judged_commit(asked.group, taken)
+               : table_.plan_commit(asked.group, owner, asked.generation, taken);
+  };
+  auto planned = plan();
+  const auto claim = asked.member.empty() ? memory_claim::newcomer : memory_claim::member;
+  if (planned ? !admit(asked.group, growth_by(*planned), claim)
+              : planned.error().code == errc::throttled) {
+    // Offsets that replace earlier ones need no room.
+    for (std::size_t i = 0; i < offsets.size(); ++i)
+      if (codes[i] == error_code::none && table_.growth_by(asked.group, offsets[i]) > 0)
+        codes[i] = error_code::policy_violation;
+    planned = plan();
+  }
+  if (!planned) { // no offset is left, or an older node has named a partition twice
+    std::ranges::replace(codes, error_code::none, error_code::invalid_request);
+    return reply_codes(to, codes);
+  }
+  note_committer(asked.group, cluster::committer_kind::kafka);
+  write_counted(
+      *std::move(planned), [this, to, owner, judged = std::move(codes)](const auto& what) {
+        auto all = judged;
+        std::ranges::replace(all, error_code::none, code_of_commit(what, owner != cluster::nobody));
+        reply_codes(to, all);
+      });
+}
+
+// Nodes below format level 4 read one code for all offsets: they get the first error.
+void group_log::reply_codes(const reply_address& to, const std::vector<error_code>& codes) {
+  const auto failed =
+      std::ranges::find_if(codes, [](error_code each) { return each != error_code::none; });
+  const bool alike = std::ranges::adjacent_find(codes, std::not_equal_to{}) == codes.end();
+  if (alike || !has_extensions())
+    return reply_code(to, failed == codes.end() ? error_code::none : *failed);
+  std::vector<std::byte> payload;
+  for (const auto each : codes) {
+    const auto bytes = wire::encode_kafka_code(kafka_number(each));
+    payload.insert(payload.end(), bytes.begin(), bytes.end());
+  }
+  host_.reply(to, wire::command::group_reply, payload);
+}
+
+// A group that only LWP's members have ever committed to needs no entry.
+void group_log::note_committer(const std::string& group, cluster::committer_kind committer) {
+  using cluster::committer_kind;
+  const bool by_kafka = committer == committer_kind::kafka;
+  if (by_kafka && !has_extensions())
+    committed_by_kafka_.insert(group);
+  else
+    committed_by_kafka_.erase(group);
+  const auto before = table_.find(group)->committer;
+  if (has_extensions() && by_kafka != (before == committer_kind::kafka))
+    journal_.append(encode(cluster::group_entry{cluster::committer_changed{group, committer}}),
+                    [](const auto&) {});
+}
+
+} // namespace lance::actors

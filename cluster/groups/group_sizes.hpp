@@ -1,0 +1,33 @@
+// Estimates of the memory that the state of consumer groups takes. The estimates for members and
+// partitions include the copies that a coordinator keeps, because every node that has a group may
+// become its coordinator.
+//
+// Pure; any thread.
+#pragma once
+
+#include <cstddef>
+
+#include "cluster/groups/group.hpp"
+
+namespace lance::cluster {
+
+inline constexpr std::size_t group_memory_bytes = 1'024;
+inline constexpr std::size_t member_memory_bytes = 768;
+/// One topic of one member takes this much.
+inline constexpr std::size_t subscription_memory_bytes = 12;
+inline constexpr std::size_t place_memory_bytes = 176;
+/// A committed offset takes this much beside its metadata.
+inline constexpr std::size_t offset_memory_bytes = 144;
+/// The table and the coordinator each have a copy of what the members of a classic group send.
+inline constexpr std::size_t classic_copies = 2;
+
+[[nodiscard]] std::size_t memory_of(const group_row& row) noexcept;
+[[nodiscard]] std::size_t memory_of(const classic_member& member) noexcept;
+[[nodiscard]] std::size_t memory_of(const classic_row& row) noexcept;
+
+/// Returns by how much `after` exceeds `before`, or 0.
+[[nodiscard]] constexpr std::size_t growth(std::size_t before, std::size_t after) noexcept {
+  return after > before ? after - before : 0;
+}
+
+} // namespace lance::cluster
