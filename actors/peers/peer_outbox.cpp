@@ -26,16 +26,18 @@ static_assert(1 * KiB + named.runs * sizeof(cluster::term_run) +
                   named.memberships * membership_bytes <=
               wire::peer_body_bytes_max);
 
-bool travels_alone(const cluster::message& what) noexcept {
-  const auto* sent = std::get_if<cluster::append>(&what.body);
-  return (sent != nullptr && sent->from < sent->end) ||
-         std::holds_alternative<cluster::rebase>(what.body);
-}
-
 } // namespace
 
+// A probe has no batches, but must not overtake those before it: its answer tells the leader which
+// of them were lost.
+wire::peer_lane peer_outbox::lane_of(const cluster::message& what) noexcept {
+  const bool ordered = std::holds_alternative<cluster::append>(what.body) ||
+                       std::holds_alternative<cluster::rebase>(what.body);
+  return ordered ? wire::peer_lane::bulk : wire::peer_lane::control;
+}
+
 void peer_outbox::add(const cluster::message& what, std::span<const byte_view> beside) {
-  if (!travels_alone(what)) {
+  if (lane_of(what) == wire::peer_lane::control) {
     if (control_.size() - open_at_ > frame_bytes)
       close_frame();
     if (control_.size() == open_at_)

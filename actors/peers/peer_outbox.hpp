@@ -1,6 +1,6 @@
 // What a shard's groups say to one other node in one turn, as frames (wire/protocol.md, "Between
-// nodes"): what carries no batches travels together on the control lane, appends and new starts one
-// by one on the bulk lane. So the beats of all groups are one write.
+// nodes"): appends and rebases travel one by one on the bulk lane, all other messages together on
+// the control lane. So the beats of all groups are one write.
 //
 // Plain; one owner. Bounded by its owner, who takes what is there in every turn.
 #pragma once
@@ -17,6 +17,8 @@ namespace lance::actors {
 
 class peer_outbox {
  public:
+  [[nodiscard]] static wire::peer_lane lane_of(const cluster::message& what) noexcept;
+
   /// Copies what travels beside: the views hold during the call.
   void add(const cluster::message& what, std::span<const byte_view> beside);
 

@@ -12,7 +12,8 @@ namespace {
 // Nothing but heartbeats happens, and all replicas are healthy.
 bool is_idle(const shard_log& log) {
   return log.replica.idle() && !log.is_damaged() &&
-         std::ranges::none_of(log.replica.core().followers(), &cluster::follower_view::away);
+         std::ranges::none_of(log.replica.core().followers(),
+                              [](const auto& each) { return each.away || each.waits_for_link; });
 }
 
 bool knows_modes(const shard_context& shard) {
@@ -89,10 +90,12 @@ wire::log_report leader_reports::describe(shard_log& log) const {
   const auto& members = entries.members.before(entries.committed_end).members;
   report.voters = members.voters;
   report.learners = members.learners;
-  const auto end = entries.terms.end().value;
+  const auto end_of_log = entries.terms.end();
+  const auto end = end_of_log.value;
   for (const auto& each : core.followers())
     report.lag.push_back(
-        {each.node, end - std::min(end, each.durable_end.value), each.speed.evicted()});
+        {each.node, end - std::min(end, each.durable_end.value),
+         each.speed.evicted() || (each.recovering && each.durable_end < end_of_log)});
   return report;
 }
 

@@ -163,6 +163,34 @@ void log_replica::delete_records(record_number before) {
     deleting_ = before;
 }
 
+// -- followers that catch up -----------------------------------------------------------------
+
+// The internal logs are small, and the node needs them first: they do not wait for the partitions.
+std::optional<cluster::read_permit> log_replica::permit_fetch(cluster::replica& who,
+                                                              const cluster::fetch_request& what) {
+  if (log_.id == meta_log || is_group_log(log_.id))
+    return cluster::read_permit{};
+  const auto& log = who.core().log();
+  const bool urgent = log.committed_end < log.terms.end() && what.from >= log.committed_end;
+  return shard_.catch_up.take(log_.id, what.to, urgent);
+}
+
+void log_replica::fetched(cluster::replica&, const cluster::fetched_range& what) {
+  shard_.peers.backlog_follows(what.to, what.bytes);
+  shard_.catch_up.sent(log_.id, what.to, what.end, what.bytes, shard_.now_ns());
+}
+
+bool log_replica::in_flight(node_id to, batch_number end) const {
+  return leads_ && std::ranges::any_of(core().followers(), [&](const auto& each) {
+           return each.node == to && !each.away && each.durable_end < end &&
+                  (each.asked || each.next >= end);
+         });
+}
+
+bool log_replica::resume_fetch(node_id to) {
+  return !leads_ || replica_->resume_fetch(shard_.now(), to).has_value();
+}
+
 // -- reads -----------------------------------------------------------------------------------
 
 result<bool> log_replica::may_read(read_request& asked, bool may_wait, std::uint64_t now_ns) const {

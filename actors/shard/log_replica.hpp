@@ -76,6 +76,10 @@ class log_replica final : private cluster::replica_owner {
   /// visible() says that it is committed: the Raft group may be busy.
   void delete_records(record_number before);
 
+  // -- followers that catch up: these two are called by the shard's catch_up_window
+  [[nodiscard]] bool in_flight(node_id to, batch_number end) const;
+  [[nodiscard]] bool resume_fetch(node_id to);
+
   // -- reads
   /// What readers see of the log: what is committed and durable here, and not deleted.
   [[nodiscard]] const visible_part& visible() const noexcept { return visible_; }
@@ -133,6 +137,9 @@ class log_replica final : private cluster::replica_owner {
   void persist(cluster::replica& who, const cluster::vote_record& row) override;
   void send(cluster::replica& who, const cluster::message& what,
             std::span<const byte_view> beside) override;
+  std::optional<cluster::read_permit> permit_fetch(cluster::replica& who,
+                                                   const cluster::fetch_request& what) override;
+  void fetched(cluster::replica& who, const cluster::fetched_range& what) override;
   void lead(cluster::replica& who, const storage::append_start& start, term in_term) override;
   void append_control(cluster::replica& who, const cluster::control_batch& what) override;
   void granted(cluster::replica& who, const storage::append_grant& grant) override;

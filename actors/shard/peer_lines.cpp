@@ -14,7 +14,7 @@ peer_lines::change peer_lines::linked(const peer_link& link) {
         known == nodes_.end() || known->second.lanes[at].link != link.link)
       return change::none;
   auto& peer = nodes_[link.peer];
-  peer.lanes[at] = {link.broker, link.link, 0};
+  peer.lanes[at] = {link.broker, link.link, 0, 0};
   if (!peer.lanes[0].broker && !peer.lanes[1].broker) {
     nodes_.erase(link.peer);
     return change::lost;
@@ -39,8 +39,9 @@ bool peer_lines::say(const cluster::message& what, std::span<const byte_view> be
   for (const auto& piece : beside)
     bytes += piece.size();
   auto& peer = found->second;
-  const auto& lane = peer.lanes[beside.empty() ? 0 : 1];
-  if (!lane.broker || lane.unsent + bytes + peer.out.bytes(wire::peer_lane::bulk) > peer_unsent_max)
+  const auto which = peer_outbox::lane_of(what);
+  const auto& lane = peer.lanes[static_cast<std::size_t>(which)];
+  if (!lane.broker || lane.unsent + bytes + peer.out.bytes(which) > peer_unsent_max)
     return false;
   peer.out.add(what, beside);
   return true;
@@ -66,8 +67,22 @@ void peer_lines::wrote(const peer_wrote& what) {
   if (found == nodes_.end())
     return;
   for (auto& lane : found->second.lanes)
-    if (lane.link == what.link)
+    if (lane.link == what.link) {
       lane.unsent -= std::min(lane.unsent, what.bytes);
+      lane.backlog_end -= std::min(lane.backlog_end, what.bytes);
+    }
+}
+
+void peer_lines::backlog_follows(node_id node, std::uint64_t bytes) {
+  if (const auto found = nodes_.find(node); found != nodes_.end())
+    found->second.lanes[1].backlog_end = found->second.bulk_queued() + bytes;
+}
+
+std::uint64_t peer_lines::backlog_queued(node_id node) const {
+  const auto found = nodes_.find(node);
+  if (found == nodes_.end())
+    return 0;
+  return std::min(found->second.lanes[1].backlog_end, found->second.bulk_queued());
 }
 
 } // namespace lance::actors

@@ -35,6 +35,11 @@ class peer_lines {
   void
   flush(const std::function<void(const caf::actor& broker, std::vector<std::byte> frames)>& to);
   void wrote(const peer_wrote& what);
+  /// The next message to the node brings a follower so many bytes of its backlog.
+  void backlog_follows(node_id node, std::uint64_t bytes);
+  /// Returns the bytes that have to leave this process until the last such message has left. Later
+  /// messages do not count, so a busy link does not keep a follower from catching up.
+  [[nodiscard]] std::uint64_t backlog_queued(node_id node) const;
   void clear() { nodes_.clear(); }
 
  private:
@@ -42,11 +47,16 @@ class peer_lines {
     caf::actor broker;
     std::uint64_t link = 0;
     std::uint64_t unsent = 0;
+    std::uint64_t backlog_end = 0; // the position in the unsent bytes
   };
   struct peer_state {
     std::array<peer_lane_state, 2> lanes; // by wire::peer_lane
     std::uint32_t formats = 0;
     peer_outbox out;
+
+    [[nodiscard]] std::uint64_t bulk_queued() const noexcept {
+      return lanes[1].unsent + out.bytes(wire::peer_lane::bulk);
+    }
   };
   std::map<node_id, peer_state> nodes_;
 };

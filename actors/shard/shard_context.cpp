@@ -34,6 +34,16 @@ shard_log* shard_context::find(log_id log) noexcept {
   return found == logs.end() ? nullptr : &found->second;
 }
 
+bool shard_context::in_flight(log_id log, node_id to, batch_number end) {
+  const auto* found = find(log);
+  return found != nullptr && found->replica.in_flight(to, end);
+}
+
+bool shard_context::resume(log_id log, node_id to) {
+  auto* found = find(log);
+  return found == nullptr || found->replica.resume_fetch(to);
+}
+
 void shard_context::changed(shard_log& log) {
   if (!std::exchange(log.changed, true))
     changed_logs.push_back(&log);

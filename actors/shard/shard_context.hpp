@@ -15,6 +15,7 @@
 #include "actors/messages/cluster_messages.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/shard/acks.hpp"
+#include "actors/shard/catch_up_window.hpp"
 #include "actors/shard/due_logs.hpp"
 #include "actors/shard/peer_lines.hpp"
 #include "actors/shard/shard_log.hpp"
@@ -32,7 +33,7 @@ class log_lifecycle;
 class log_readers;
 class log_upkeep;
 
-struct shard_context {
+struct shard_context final : private catch_up_host {
   /// All of them outlive this. `wakes` is the actor's timer.
   shard_context(runtime::resident_actor<>& of, runtime::lane_timer& wakes, answer_sink& to_clients,
                 const storage_actor_options& chosen, storage_memory& has, storage::data_dir& where,
@@ -81,6 +82,7 @@ struct shard_context {
   shard_routes routes;
   replica_routes cluster_routes;
   peer_lines peers;
+  catch_up_window catch_up{*this};
   std::atomic<bool> has_turn{false};
 
   bool closing = false;        ///< the node stops: no log takes anything any more
@@ -102,6 +104,10 @@ struct shard_context {
   std::unique_ptr<leader_reports> reports;
 
  private:
+  std::uint64_t backlog_queued(node_id to) override { return peers.backlog_queued(to); }
+  bool in_flight(log_id log, node_id to, batch_number end) override;
+  bool resume(log_id log, node_id to) override;
+
   std::mt19937_64 random{std::random_device{}()};
 };
 

@@ -155,6 +155,7 @@ bool storage_actor::poll() {
   if (woken)
     shard_.lifecycle->deliver();
   settle_changed();
+  shard_.catch_up.resume_waiting(shard_.now_ns());
   shard_.readers->serve_waiting();
   answers_.send(shard_.routes.networks, shard_.now_ns(), context());
   shard_.readers->send_replies();

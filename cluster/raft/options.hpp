@@ -28,9 +28,9 @@ struct raft_options {
   /// whose leader has gone without a word while its node lives. 0: no group is idle.
   std::uint64_t idle_heartbeat_ns = 30 * s_in_ns;
   static constexpr std::uint64_t idle_heartbeat_max_ns = 60 * s_in_ns;
-  /// What is on its way to a follower and has brought nothing back for so long was lost: ask where
-  /// it stands. Long enough for a slow flush; asking too early only sends twice. Never less than
-  /// three heartbeats: they tell what came.
+  /// After so long without progress the leader asks a follower where it stands. Asking too early
+  /// costs one probe, and no batch is sent twice. It is never less than three heartbeats, whose
+  /// answers tell what has arrived.
   std::uint64_t resend_ns = 300 * ms_in_ns;
 
   /// One append: large enough for the network's throughput, small enough to stay behind no longer

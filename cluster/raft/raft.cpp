@@ -178,6 +178,13 @@ void raft::fetch_failed(moment at, node_id to, raft_output& out) {
   end_input(out);
 }
 
+void raft::fetch_resumed(moment at, node_id to, raft_output& out) {
+  begin_input(at, out);
+  if (role_ == role::leader)
+    replicator_.fetch_resumed(to, log_, at_.now_ns, out);
+  end_input(out);
+}
+
 void raft::set_fit(moment at, bool fit, raft_output& out) {
   begin_input(at, out);
   fit_ = fit && !apart_;

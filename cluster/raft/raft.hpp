@@ -113,6 +113,10 @@ class raft {
   void durable(moment at, const durable_news& what, raft_output& out);
   void fetched(moment at, const fetched_range& what, raft_output& out);
   void fetch_failed(moment at, node_id to, raft_output& out);
+  /// The fetch_request of the last output is not carried out yet, because other logs use the link
+  /// to that follower. The group may become idle until fetch_resumed(), which requests it again.
+  void fetch_deferred(node_id to) noexcept { replicator_.fetch_deferred(to); }
+  void fetch_resumed(moment at, node_id to, raft_output& out);
   /// The log can be written and its durable part is whole, or not any more.
   void set_fit(moment at, bool fit, raft_output& out);
   /// The connections to this node broke, as they do when its process ends. If it leads it is
@@ -250,7 +254,7 @@ class raft {
   void lose_reads(raft_output& out);
   [[nodiscard]] bool heard_majority() const;
   [[nodiscard]] bool is_irreplaceable() const noexcept;
-  [[nodiscard]] bool may_be_idle() const;
+  [[nodiscard]] bool may_be_idle(bool was_idle) const;
   [[nodiscard]] bool has_own_term() const noexcept;
   void stir() noexcept;
   [[nodiscard]] bool confirmed(std::uint64_t round) const;
@@ -304,9 +308,10 @@ class raft {
   bool appending_ = false; ///< a control batch is asked for and not told yet
   std::uint64_t beat_ns_ = 0;
   bool may_idle_ = false;
-  std::uint64_t idle_beat_ns_ = 0; ///< when the next beat of an idle group leaves; 0: it is not
-  std::uint64_t stirred_ns_ = 0;   ///< the last event that followers have to hear of soon
-  std::uint64_t roused_ns_ = 0;    ///< it was idle, or did not lead, until then
+  std::uint64_t idle_beat_ns_ = 0;  ///< when the next beat of an idle group leaves; 0: it is not
+  std::uint64_t stirred_ns_ = 0;    ///< the last event that followers have to hear of soon
+  std::uint64_t stirred_round_ = 0; ///< the last round of beats that began before that event
+  std::uint64_t roused_ns_ = 0;     ///< it was idle, or did not lead, until then
   std::uint64_t round_ = 0;
   std::uint64_t awaited_round_ = 0; ///< 0: none
   std::uint64_t awaited_ns_ = 0;    ///< when that was begun

@@ -74,7 +74,8 @@ void raft::on(const message& what, const beat& body, raft_output& out) {
   if (!follow(what.from, out, body.silence_ns))
     return;
   learn_committed(body.committed_end);
-  if (body.silence_ns != 0)
+  // A group is also idle while this follower waits for its backlog.
+  if (body.silence_ns != 0 && follower_.matched_end() >= body.committed_end)
     whole_in_ = term_;
   say(what.from, out, beat_reply{body.round, follower_.safe_end(log_), follower_.matched_end()});
 }

@@ -24,7 +24,7 @@ void raft::lead(raft_output& out) {
   appending_ = !begun_;
   beat_ns_ = stirred_ns_ = roused_ns_ = at_.now_ns;
   idle_beat_ns_ = 0;
-  round_ = awaited_round_ = confirmed_ns_ = 0;
+  round_ = stirred_round_ = awaited_round_ = confirmed_ns_ = 0;
   transfer_.reset();
   replicator_.begin(term_, log_, at_.now_ns);
   replicator_.set_own_flush(flush_ns_);
@@ -112,8 +112,13 @@ bool raft::cut_off() const {
   return is_irreplaceable() && !heard_majority() && !has_backlog();
 }
 
-// Every follower that is connected has all of the log, and knows that it is committed.
-bool raft::may_be_idle() const {
+// Every connected follower has all of the log and knows that it is committed, or waits for the
+// link. On a congested link answers lag behind the beats, so any recent round since the last event
+// counts. Otherwise the beats of many groups would keep up the congestion that keeps them from
+// being idle.
+bool raft::may_be_idle(bool was_idle) const {
+  const auto recent = round_ - std::min(round_, chosen_.election_ns / chosen_.heartbeat_ns);
+  const auto round = was_idle ? round_ : std::min(round_, std::max(stirred_round_ + 1, recent));
   const auto present = std::ranges::count_if(
       followers(), [&](const auto& view) { return members().votes(view.node) && !view.away; });
   if (static_cast<std::size_t>(present) + (members().votes(self_) ? 1 : 0) < members().majority())
@@ -122,11 +127,12 @@ bool raft::may_be_idle() const {
          reads_.empty() && log_.committed_end == log_.terms.end() && settled() &&
          (at_.now_ns - stirred_ns_ >= chosen_.election_ns ||
           log_.terms.start() == log_.terms.end()) &&
-         replicator_.all_confirmed(log_, round_);
+         replicator_.all_confirmed(log_, round);
 }
 
 void raft::stir() noexcept {
   stirred_ns_ = at_.now_ns;
+  stirred_round_ = round_;
   if (idle_beat_ns_ != 0)
     roused_ns_ = at_.now_ns;
   idle_beat_ns_ = 0;
@@ -135,11 +141,13 @@ void raft::stir() noexcept {
 void raft::send_beats(raft_output& out) {
   const bool was_idle = idle();
   idle_beat_ns_ = 0;
-  if (may_be_idle()) { // each at its own time: many together would delay the others' records
+  if (may_be_idle(
+          was_idle)) { // each at its own time: many together would delay the others' records
     const auto interval = chosen_.idle_heartbeat_ns;
     const auto own_ns = id_.value * chosen_.heartbeat_ns % interval;
     idle_beat_ns_ = (at_.now_ns + interval - own_ns) / interval * interval + own_ns;
   } else if (was_idle) {
+    stirred_round_ = round_;
     roused_ns_ = at_.now_ns;
   }
   beat_ns_ = at_.now_ns;
@@ -320,7 +328,7 @@ void raft::lose_reads(raft_output& out) {
 
 bool raft::caught_up(node_id follower) const {
   const auto* view = replicator_.find(follower);
-  return view != nullptr &&
+  return view != nullptr && view->durable_end >= view->added_at &&
          view->durable_end.value + chosen_.promote_batches >= log_.terms.end().value;
 }
 

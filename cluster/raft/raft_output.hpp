@@ -45,7 +45,7 @@ struct control_batch {
 
 /// The follower is fed from segments: read durable batches from `from` on, none from `limit` on, as
 /// many whole ones as fit into `bytes_max`, one at least; where a closed segment begins there, that
-/// file. Answered by raft::fetched() or raft::fetch_failed().
+/// file. Answered by raft::fetched(), raft::fetch_failed() or raft::fetch_deferred().
 struct fetch_request {
   node_id to;
   batch_number from;

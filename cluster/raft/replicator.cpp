@@ -19,6 +19,10 @@ void replicator::begin(term now, const replica_log& own, std::uint64_t now_ns) {
   tail_bytes_ = 0;
   round_ = 0;
   set_members(own, now_ns);
+  for (auto& view : views_) { // These replicas are not new: they followed the previous leader.
+    view.recovering = view.away;
+    view.added_at = batch_number{1};
+  }
 }
 
 void replicator::set_members(const replica_log& own, std::uint64_t now_ns) {
@@ -32,6 +36,8 @@ void replicator::set_members(const replica_log& own, std::uint64_t now_ns) {
     view.next = own.terms.end();
     view.heard_ns = now_ns;
     view.away = std::ranges::count(away_, node) > 0;
+    view.recovering = true;
+    view.added_at = own.committed_end;
     views_.push_back(std::move(view));
   };
   std::ranges::for_each(members.voters, add);
@@ -164,7 +170,9 @@ void replicator::received(node_id from, const beat_reply& reply, const replica_l
   // Where nothing is appended there is nothing else to show that it keeps up: its last flush may
   // have been slow hours ago.
   const bool whole = view->window.empty() && view->durable_end == own.terms.end();
-  if (view->speed.evicted() && whole && reply.round == round_ && view->speed.in_time(chosen_))
+  // The answers of a recovering follower are late while the backlog of other logs fills the link.
+  const bool prompt = reply.round == round_ || view->recovering;
+  if (view->speed.evicted() && whole && prompt && view->speed.in_time(chosen_))
     out.events.push_back({view->node, follower_news::returned});
   feed_one(*view, own, now_ns, out);
 }
@@ -192,7 +200,8 @@ void replicator::took(follower_view& view, batch_number durable_end, batch_numbe
     if (now_ns - done.sent_ns <= limit_ns) {
       if (view.speed.in_time(chosen_))
         out.events.push_back({view.node, follower_news::returned});
-    } else if (!done.late && view.speed.late(chosen_)) {
+    } else if (!done.late && (!view.recovering || view.speed.evicted()) &&
+               view.speed.late(chosen_)) {
       return evict(view, now_ns, out);
     }
   }
@@ -204,7 +213,7 @@ void replicator::refused(follower_view& view, const append_reply& reply, const r
     next = own.terms.last_place(next, reply.hint.in_term).end;
   // A member that lost what it had said to be durable, which levels below fsync allow, begins
   // again where it stands. Any other refusal that far back is out of date.
-  if (view.how == feed::probing && reply.sequence == view.sequence) {
+  if (view.how == feed::probing && reply.sequence >= view.asked_from) {
     view.durable_end = std::min(view.durable_end, next);
     view.received_end = std::min(view.received_end, next);
   } else {
@@ -217,10 +226,22 @@ void replicator::refused(follower_view& view, const append_reply& reply, const r
 void replicator::start_over(follower_view& view, batch_number next) noexcept {
   view.how = feed::probing;
   view.next = next;
-  view.asked = view.fetching = false;
+  view.asked = view.fetching = view.waits_for_link = false;
   view.asked_from = view.sequence + 1;
   view.window.clear();
   view.window_bytes = 0;
+}
+
+// Repeats an unanswered probe without its batches. The answer to the earlier one still counts, or a
+// link whose queue is longer than the timeout would never deliver one that does. A rebase may be
+// large, so a probe at the start of the log asks whether it has arrived.
+void replicator::probe_again(follower_view& view, const replica_log& own, std::uint64_t now_ns,
+                             raft_output& out) {
+  view.retried = true;
+  view.window.clear();
+  view.window_bytes = 0;
+  view.next = std::max(view.next, own.terms.start());
+  send_append(view, view.next, 0, false, own, now_ns, out);
 }
 
 // -- who is slow, and what was lost --------------------------------------------------------------
@@ -258,10 +279,11 @@ void replicator::tick(const replica_log& own, std::uint64_t now_ns, raft_output&
   for (auto& view : views_) {
     if (view.how == feed::streaming)
       judge_late(view, limit_ns, now_ns, out);
-    const bool waits = view.asked || !view.window.empty();
-    if (waits && now_ns - view.moved_ns >= resend_ns) {
-      const bool matched = view.how == feed::streaming || view.how == feed::catching_up;
-      start_over(view, matched ? view.received_end : view.next);
+    const bool timed_out = now_ns - view.moved_ns >= resend_ns;
+    if (timed_out && view.asked) {
+      probe_again(view, own, now_ns, out);
+    } else if (timed_out && !view.window.empty()) {
+      start_over(view, view.received_end);
       view.retried = true;
     }
     feed_one(view, own, now_ns, out);
@@ -270,15 +292,16 @@ void replicator::tick(const replica_log& own, std::uint64_t now_ns, raft_output&
 
 bool replicator::idle(const replica_log& own) const noexcept {
   return std::ranges::all_of(views_, [&](const auto& view) {
-    return view.away || (!view.asked && view.window.empty() && view.next == own.terms.end() &&
+    const bool has_nothing_to_get = view.next == own.terms.end() || view.waits_for_link;
+    return view.away || (!view.asked && view.window.empty() && has_nothing_to_get &&
                          (view.how == feed::streaming || view.how == feed::catching_up));
   });
 }
 
 bool replicator::all_confirmed(const replica_log& own, std::uint64_t round) const noexcept {
   return idle(own) && std::ranges::all_of(views_, [&](const auto& view) {
-           return view.away || (view.round >= round && view.durable_end == own.terms.end() &&
-                                !view.speed.evicted());
+           const bool complete = view.durable_end == own.terms.end() && !view.speed.evicted();
+           return view.away || (view.round >= round && (complete || view.waits_for_link));
          });
 }
 
@@ -286,8 +309,10 @@ void replicator::set_away(node_id node, bool away) {
   std::erase(away_, node);
   if (away)
     away_.push_back(node);
-  if (auto* view = mutable_view(node); view != nullptr)
+  if (auto* view = mutable_view(node); view != nullptr) {
     view->away = away;
+    view->recovering = view->recovering || away;
+  }
 }
 
 // -- what they get -------------------------------------------------------------------------------
@@ -309,14 +334,17 @@ void replicator::feed_one(follower_view& view, const replica_log& own, std::uint
     view.how = feed::probing;
   if (view.how == feed::probing) {
     // Batches go along where they are at hand, but not to somebody who does not answer.
-    const bool bare = view.retried || view.speed.evicted() || !in_tail(view.next, own);
+    const bool bare =
+        view.retried || view.recovering || view.speed.evicted() || !in_tail(view.next, own);
     const auto some = bare ? tail_piece{view.next, 0} : piece(view, own);
     view.asked = true;
     return send_append(view, some.end, some.bytes, false, own, now_ns, out);
   }
-  if (!view.speed.evicted() && in_tail(view.next, own)) {
+  const bool has_backlog = view.recovering && view.next < own.durable_end;
+  if (!view.speed.evicted() && !has_backlog && in_tail(view.next, own)) {
     view.how = feed::streaming;
-    view.fetching = false;
+    view.fetching = view.waits_for_link = false;
+    view.recovering = view.away;
     return stream(view, own, now_ns, out);
   }
   view.how = feed::catching_up;
@@ -352,19 +380,37 @@ void replicator::fetched(node_id to, batch_number from, batch_number end, std::u
   auto* view = mutable_view(to);
   if (view == nullptr || !view->fetching)
     return;
-  view->fetching = false;
+  view->fetching = view->waits_for_link = false;
   // It may have moved on in the meantime, and the start of the log, too.
   if (view->how == feed::catching_up && view->next == from && from >= own.terms.start() &&
       end > from && end <= own.durable_end) {
     send_append(*view, end, bytes, whole_file, own, now_ns, out);
     view->next = end;
+    // Under steady load the log grows during every read, so the last append comes from memory.
+    if (!view->speed.evicted() && end < own.durable_end && in_tail(end, own) &&
+        piece(*view, own).end >= own.durable_end)
+      view->recovering = view->away;
   }
   feed_one(*view, own, now_ns, out);
 }
 
 void replicator::fetch_failed(node_id to) noexcept {
   if (auto* view = mutable_view(to); view != nullptr)
-    view->fetching = false;
+    view->fetching = view->waits_for_link = false;
+}
+
+void replicator::fetch_deferred(node_id to) noexcept {
+  if (auto* view = mutable_view(to); view != nullptr)
+    view->waits_for_link = view->fetching;
+}
+
+void replicator::fetch_resumed(node_id to, const replica_log& own, std::uint64_t now_ns,
+                               raft_output& out) {
+  auto* view = mutable_view(to);
+  if (view == nullptr || !view->waits_for_link)
+    return;
+  view->fetching = view->waits_for_link = false;
+  feed_one(*view, own, now_ns, out);
 }
 
 // Batches [view.next, end).

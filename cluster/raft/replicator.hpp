@@ -9,6 +9,10 @@
 // were said in, ends only grow, and a refusal counts for the append it names, if that is not older
 // than the last change of mind. Eviction takes the window away, never the vote.
 //
+// A timeout never sends batches again: on a slow link they are still in a queue. The leader sends a
+// probe without batches, which the transport keeps behind them, and continues where the answer
+// says.
+//
 // Pure; owned by the group's raft while it leads.
 #pragma once
 
@@ -50,6 +54,11 @@ struct follower_view {
   bool retried = false;         ///< and the one before brought nothing
   bool fetching = false;        ///< a fetch_request is open
   bool away = false;            ///< its connections broke, and nothing came since
+  bool waits_for_link = false;  ///< the open fetch_request waits while other logs use the link
+  /// The follower was away or is new, and has not reached the fast path since. Its backlog is read
+  /// from segments, because those reads take turns with the other logs on the link.
+  bool recovering = false;
+  batch_number added_at{1}; ///< the committed end when this leader added it as a learner
   pace speed;
   std::deque<in_flight> window;
   std::uint64_t window_bytes = 0;
@@ -77,12 +86,15 @@ class replicator {
   void fetched(node_id to, batch_number from, batch_number end, std::uint64_t bytes,
                bool whole_file, const replica_log& own, std::uint64_t now_ns, raft_output& out);
   void fetch_failed(node_id to) noexcept;
+  /// As raft::fetch_deferred() and raft::fetch_resumed().
+  void fetch_deferred(node_id to) noexcept;
+  void fetch_resumed(node_id to, const replica_log& own, std::uint64_t now_ns, raft_output& out);
   /// What is late, and what was lost.
   void tick(const replica_log& own, std::uint64_t now_ns, raft_output& out);
   void set_away(node_id node, bool away);
-  /// All followers that are not away have everything, as far as is known: tick() has nothing to do.
+  /// Each follower has everything, is away, or waits for the link: tick() has nothing to do.
   [[nodiscard]] bool idle(const replica_log& own) const noexcept;
-  /// And they have said so in this round of beats.
+  /// Those that are not away have also answered this round of beats, or a later one.
   [[nodiscard]] bool all_confirmed(const replica_log& own, std::uint64_t round) const noexcept;
   /// Sends to all whatever their windows let through.
   void pump(const replica_log& own, std::uint64_t now_ns, raft_output& out);
@@ -109,6 +121,8 @@ class replicator {
             const replica_log& own, std::uint64_t now_ns, raft_output& out);
   void refused(follower_view& view, const append_reply& reply, const replica_log& own);
   void start_over(follower_view& view, batch_number next) noexcept;
+  void probe_again(follower_view& view, const replica_log& own, std::uint64_t now_ns,
+                   raft_output& out);
   void judge_late(follower_view& view, std::uint64_t limit_ns, std::uint64_t now_ns,
                   raft_output& out);
   void evict(follower_view& view, std::uint64_t now_ns, raft_output& out);

@@ -279,6 +279,13 @@ result<> replica::read(moment at, std::uint64_t token) {
   return ask(at, [&] { return core_->read(at_, token, out_); });
 }
 
+result<> replica::resume_fetch(moment at, node_id to) {
+  return ask(at, [&] {
+    core_->fetch_resumed(at_, to, out_);
+    return result<>{};
+  });
+}
+
 void replica::trim(moment at, batch_number end) {
   at_ = at;
   go_on();
@@ -374,10 +381,12 @@ bool replica::take_read() {
       owner_.send(*this, what, {&read.bytes, 1});
     return take_read();
   }
-  if (read.failed)
+  if (read.failed) {
     core_->fetch_failed(at_, read.fetched.to, out_);
-  else
+  } else {
+    owner_.fetched(*this, read.fetched);
     core_->fetched(at_, read.fetched, out_);
+  }
   begin_output();
   return true;
 }

@@ -41,6 +41,13 @@ class replica_owner {
   virtual void persist(replica& who, const vote_record& row) = 0;
   /// May be lost. `beside`: valid during the call.
   virtual void send(replica& who, const message& what, std::span<const byte_view> beside) = 0;
+  /// Permits the read of a follower's backlog. Without a permit the link is busy, and the owner
+  /// calls resume_fetch() later.
+  virtual std::optional<read_permit> permit_fetch(replica&, const fetch_request&) {
+    return read_permit{};
+  }
+  /// That read has ended, and its batches are about to be sent.
+  virtual void fetched(replica&, const fetched_range&) {}
   /// Append from here on, stamping the term; grants come by granted().
   virtual void lead(replica& who, const storage::append_start& start, term in_term) = 0;
   /// Append this control batch, between two others: its payload is encode(what), and the header
@@ -150,6 +157,8 @@ class replica final : private runtime::blocking_job {
   /// producers, who are told that its fate is unknown.
   void step_down(moment at);
   result<> read(moment at, std::uint64_t token);
+  /// As raft::fetch_resumed().
+  result<> resume_fetch(moment at, node_id to);
 
   // -- what is known ---------------------------------------------------------------------------
   [[nodiscard]] const raft& core() const noexcept { return *core_; }

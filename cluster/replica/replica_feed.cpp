@@ -24,6 +24,7 @@ class replica_feed::reading final : public storage::read_operation {
     }
     got = outcome;
     done = true;
+    permit.reset();
     home.waker_(home.context_);
   }
 
@@ -32,6 +33,7 @@ class replica_feed::reading final : public storage::read_operation {
   std::vector<std::byte> room;
   std::optional<message> late;
   node_id to;
+  read_permit permit;
   bool grown = false;
   bool done = false;
   result<storage::read_outcome> got;
@@ -120,9 +122,10 @@ bool replica_feed::read_late(storage::log& log, const message& what) {
   return true;
 }
 
-void replica_feed::fetch(storage::log& log, const fetch_request& what) {
+void replica_feed::fetch(storage::log& log, const fetch_request& what, read_permit permit) {
   auto& one = begin(log, what.from, what.limit, what.bytes_max);
   one.to = what.to;
+  one.permit = std::move(permit);
   one.start();
 }
 

@@ -22,6 +22,9 @@ struct placed_batch {
   std::uint64_t bytes = 0;
 };
 
+/// The permission to read a follower's backlog. The feed holds it until the read has ended.
+using read_permit = std::shared_ptr<const void>;
+
 class replica_feed {
  public:
   /// Reads under way for messages whose batches had left the memory: enough for all followers of a
@@ -46,7 +49,7 @@ class replica_feed {
                             std::vector<byte_view>& pieces);
   /// Reads the durable batches of the append, and then has it sent; false when too many wait.
   [[nodiscard]] bool read_late(storage::log& log, const message& what);
-  void fetch(storage::log& log, const fetch_request& what);
+  void fetch(storage::log& log, const fetch_request& what, read_permit permit);
 
   /// A read has ended: `late` to be sent with `bytes`, or a fetch, whose batches gather() finds for
   /// that node until the next take().

@@ -164,7 +164,10 @@ void replica::do_send() {
       owner_.send(*this, each, {});
   }
   for (const auto& each : out_.fetch)
-    feed_.fetch(*log_, each);
+    if (auto permit = owner_.permit_fetch(*this, each))
+      feed_.fetch(*log_, each, std::move(*permit));
+    else
+      core_->fetch_deferred(each.to);
 }
 
 void replica::send_append(const message& what) {

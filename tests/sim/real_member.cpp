@@ -171,6 +171,9 @@ void real_member::tick(moment at) {
 
 void real_member::settle(moment at) {
   hand_in(at);
+  for (const auto node : std::exchange(deferred_, {}))
+    if (!replica_->resume_fetch(at, node))
+      defer(node);
   replica_->settle(at);
   after(at);
 }
@@ -427,6 +430,18 @@ void real_member::persist(replica&, const vote_record& row) {
     replica_->persisted(row, saved);
     how_.wake();
   });
+}
+
+std::optional<read_permit> real_member::permit_fetch(replica&, const fetch_request& what) {
+  if (process_->random.below(8) != 0)
+    return read_permit{};
+  defer(what.to);
+  return std::nullopt;
+}
+
+void real_member::defer(node_id follower) {
+  deferred_.insert(follower);
+  process_->timers.after(process_->random.between(1, 10) * ms_in_ns, [this] { how_.wake(); });
 }
 
 void real_member::send(replica& who, const message& what, std::span<const byte_view> beside) {

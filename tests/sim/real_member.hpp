@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "cluster/replica/replica.hpp"
 #include "storage/node/votes.hpp"
@@ -128,6 +129,8 @@ class real_member final : public sim_member, private cluster::replica_owner {
             std::span<const byte_view> beside) override;
   void lead(cluster::replica& who, const storage::append_start& start, term in_term) override;
   void append_control(cluster::replica& who, const cluster::control_batch& what) override;
+  std::optional<cluster::read_permit> permit_fetch(cluster::replica& who,
+                                                   const cluster::fetch_request& what) override;
   void progressed(cluster::replica&, const storage::log_progress&) override {}
   void granted(cluster::replica& who, const storage::append_grant& grant) override;
   void follow(cluster::replica& who) override;
@@ -137,6 +140,7 @@ class real_member final : public sim_member, private cluster::replica_owner {
   void wake(cluster::replica&) override { how_.wake(); }
 
   void after(cluster::moment at);
+  void defer(node_id follower);
   void come_back_when_due(cluster::moment at);
   void look_at_log(cluster::replica& who);
   void delete_records(cluster::moment at);
@@ -158,6 +162,7 @@ class real_member final : public sim_member, private cluster::replica_owner {
   std::uint64_t armed_ns_ = 0; ///< when it is woken for a group that lingers, by its own clock
   const cluster::raft* known_core_ = nullptr;
   std::deque<cluster::control_batch> controls_; ///< to be appended
+  std::set<node_id> deferred_; ///< followers whose reads wait as if other logs used the link
   storage::sealed_run run_;
   struct taken_run {
     term in_term;

@@ -71,3 +71,21 @@ TEST_CASE("what was said leaves once") {
   bench.lines.flush(count);
   CHECK(frames == 1);
 }
+
+TEST_CASE("a probe travels behind the batches, and later bytes do not delay a backlog") {
+  lines_bench bench;
+  bench.link(control, 1);
+  const cluster::message probe{log_id{7}, node_id{1}, node_id{2}, term{1}, cluster::append{}};
+  CHECK_FALSE(bench.lines.say(probe, {})); // On the control lane it would overtake them.
+  bench.link(bulk, 2);
+  const std::vector<std::byte> batches(1000);
+  const byte_view beside{batches};
+  bench.lines.backlog_follows(node_id{2}, batches.size());
+  CHECK(bench.lines.backlog_queued(node_id{2}) == 0); // The leader may still discard the read.
+  for (int count = 0; count < 3; ++count)
+    CHECK(bench.lines.say(probe, {&beside, 1}));
+  bench.lines.flush([](const caf::actor&, const std::vector<std::byte>&) {});
+  CHECK(bench.lines.backlog_queued(node_id{2}) == 1000);
+  bench.lines.wrote({node_id{2}, 2, 1100});
+  CHECK(bench.lines.backlog_queued(node_id{2}) == 0);
+}

@@ -275,3 +275,72 @@ TEST_CASE("what is on its way is not taken for lost before beats could tell that
   one.tick();
   CHECK(one.appends() == 1); // where does it stand?
 }
+
+TEST_CASE("batches in a long queue are not sent again, and a late answer to a probe counts") {
+  const raft_options chosen;
+  feeding_bench one{chosen};
+  one.append_one(1000);
+  std::vector<std::uint64_t> probes;
+  for (int timeouts = 0; timeouts < 20; ++timeouts) {
+    one.now_ns += chosen.resend_ns;
+    one.tick();
+    REQUIRE(one.appends() == 1);
+    const auto& probe = std::get<append>(one.out.send[0].body);
+    CHECK(probe.from == probe.end);
+    probes.push_back(probe.sequence);
+  }
+  one.out.clear();
+  one.feeding.received(other, {probes.front(), true, batch_number{1}, batch_number{2}, {}, 0},
+                       one.own, one.now_ns, one.out);
+  CHECK(one.view().how == feed::streaming);
+  CHECK(one.appends() == 0);
+}
+
+TEST_CASE("a follower that was away gets its backlog when its log has the turn on the link") {
+  const raft_options chosen;
+  feeding_bench one{chosen};
+  one.feeding.set_away(other, true);
+  one.append_one(1000);
+  one.sync();
+  one.now_ns += chosen.resend_ns;
+  one.tick();
+  one.answer(batch_number{1});
+  CHECK(one.appends() == 0); // although the batch is still in memory
+  REQUIRE(one.out.fetch.size() == 1);
+  CHECK_FALSE(one.feeding.idle(one.own));
+
+  one.feeding.fetch_deferred(other);
+  CHECK(one.feeding.idle(one.own));
+  one.now_ns += 100 * chosen.resend_ns;
+  one.tick();
+  CHECK((one.out.send.empty() && one.out.fetch.empty()));
+
+  one.feeding.fetch_resumed(other, one.own, one.now_ns, one.out);
+  REQUIRE(one.out.fetch.size() == 1);
+  CHECK_FALSE(one.feeding.idle(one.own));
+  one.feeding.fetched(other, batch_number{1}, batch_number{2}, 1000, false, one.own, one.now_ns,
+                      one.out);
+  CHECK(one.appends() == 1);
+  CHECK(one.view().how == feed::streaming);
+  CHECK_FALSE(one.view().recovering);
+}
+
+TEST_CASE("a rebase that is not answered in time is asked about, not sent again") {
+  const raft_options chosen;
+  feeding_bench one{chosen};
+  one.own.begin_at(batch_number{50}, term{1}, one.own.members.latest());
+  one.tick();
+  REQUIRE(one.appends() == 1);
+  CHECK(std::holds_alternative<rebase>(one.out.send[0].body));
+  one.now_ns += chosen.resend_ns;
+  one.tick();
+  REQUIRE(one.appends() == 1);
+  const auto probe = std::get<append>(one.out.send[0].body);
+  CHECK(probe.from == batch_number{50});
+  one.out.clear(); // It was lost after all.
+  one.feeding.received(
+      other, {probe.sequence, false, batch_number{1}, batch_number{1}, {batch_number{1}, {}}, 0},
+      one.own, one.now_ns, one.out);
+  REQUIRE(one.appends() == 1);
+  CHECK(std::holds_alternative<rebase>(one.out.send[0].body));
+}
