@@ -29,7 +29,8 @@ bool valid_address(std::string_view text) noexcept {
 
 template <class T>
 result<T> with_topic(result<T> request) {
-  if (request && !valid_topic_name(request->topic))
+  // No topic can be created with the name 0, but the default topic has it and has replicas.
+  if (request && request->topic != "0" && !valid_topic_name(request->topic))
     return fail(errc::invalid_name);
   return request;
 }

@@ -1,8 +1,11 @@
 #include "actors/metadata/metadata_admin.hpp"
 
 #include <algorithm>
+#include <array>
+#include <span>
 
 #include "actors/auth/gate.hpp"
+#include "actors/messages/group_logs.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/metadata/duties.hpp"
@@ -175,6 +178,11 @@ void metadata_actor::admin_part::add(const reply_address& to, const wire::add_no
     return actor_.reply_json(to, wire::encode(wire::named_node{asked.node}));
   if (known != nullptr)
     return actor_.refuse(to, errc::invalid_request, "the cluster already has a node with this id");
+  if (places.removed_nodes().contains(asked.node) &&
+      leader_.reports().may_vote(asked.node, actor_.internal_logs()))
+    return actor_.refuse(to, errc::forward_failed,
+                         "the cluster's internal logs have not continued without the previous node "
+                         "with this id yet; lnc cluster status says what they wait for");
   if (places.nodes().size() >= cluster::members_max)
     return actor_.refuse(to, errc::throttled, "a cluster has at most 9 nodes");
   cluster::node_row row;
@@ -195,7 +203,10 @@ void metadata_actor::admin_part::remove(const reply_address& to, const wire::nam
   auto planned = actor_.contents_.places.plan_remove(node);
   if (planned && leader_.reports().may_vote(node, actor_.internal_logs()))
     return actor_.refuse(to, errc::forward_failed,
-                         "the node still has a vote in the cluster's internal logs; try again");
+                         "the node still has a vote in the cluster's internal logs; try again. If "
+                         "they have no majority without it, declare the loss: lnc cluster move "
+                         "__groups/0 OTHER_NODES --lost " +
+                             std::to_string(node.value));
   change(to, std::move(planned),
          known == nullptr ? "the cluster has no node with this id"
                           : "the node has replicas: drain it, and wait until it has none",
@@ -249,6 +260,8 @@ void metadata_actor::admin_part::transfer(const reply_address& to,
 
 void metadata_actor::admin_part::move(const reply_address& to,
                                       const wire::move_replicas_request& asked) {
+  if (asked.topic == groups_name)
+    return recover_group_logs(to, asked);
   const auto* placed = find(to, asked.topic, asked.partition);
   if (placed == nullptr)
     return;
@@ -274,9 +287,10 @@ void metadata_actor::admin_part::move(const reply_address& to,
           " lost its replica: it can get a new one after the partition has recovered without it");
   const auto* topic = actor_.contents_.topics.find(placed->topic);
   const std::size_t copies = topic == nullptr ? 1 : topic->policy.replicas;
-  const auto fewest = std::min(copies, cluster::active_nodes(places, asked.lost));
-  // Else it would be refilled, or thinned out, within a second.
-  if (asked.replicas.size() > copies || asked.replicas.size() < fewest)
+  const auto fewest = std::min(copies, cluster::active_nodes(places));
+  // Else it would be refilled, or thinned out, within a second. After a loss that is welcome.
+  const auto most = asked.lost.empty() ? copies : std::max(copies, placed->replicas.size());
+  if (asked.replicas.size() > most || (asked.lost.empty() && asked.replicas.size() < fewest))
     return actor_.refuse(to, errc::invalid_request,
                          "the topic has a replication factor of " + std::to_string(copies) +
                              ": name as many nodes");
@@ -287,6 +301,53 @@ void metadata_actor::admin_part::move(const reply_address& to,
          [this, log = placed->log] {
            return wire::encode(health_.row_of(*actor_.contents_.places.find(log)));
          });
+}
+
+// Every node has a replica of each log of consumer groups, so a loss concerns all of these logs.
+// It is declared by removing the node from the table: see cluster::group_log_losses().
+void metadata_actor::admin_part::recover_group_logs(const reply_address& to,
+                                                    const wire::move_replicas_request& asked) {
+  if (asked.partition >= actor_.group_logs())
+    return actor_.refuse(to, errc::topic_not_found, "topic or partition not found");
+  if (asked.lost.empty())
+    return actor_.refuse(to, errc::invalid_request,
+                         "every node has a replica of __groups: it cannot be moved, only recovered "
+                         "with --lost");
+  const auto answer = [this, number = asked.partition] {
+    return wire::encode(health_.internal_row(group_log_at(number), groups_name, number));
+  };
+  if (health_.internal_row(group_log_at(asked.partition), groups_name, asked.partition).leader)
+    return actor_.reply_json(to, answer()); // It has recovered, or has lost no majority.
+  const auto& places = actor_.contents_.places;
+  std::vector<cluster::topology_entry> removals;
+  for (const auto node : asked.lost) {
+    const auto* known = places.find(node);
+    const auto id = std::to_string(node.value);
+    if (known == nullptr && places.removed_nodes().contains(node))
+      continue; // The request is repeated.
+    if (known == nullptr)
+      return actor_.refuse(to, errc::invalid_request, "the cluster has no node " + id);
+    if (health_.row_of(*known).connected)
+      return actor_.refuse(
+          to, errc::invalid_request,
+          "node " + id + " is connected and votes: if its replica is lost, stop the node first");
+    if (known->state != cluster::node_state::draining)
+      return actor_.refuse(to, errc::invalid_request,
+                           "this removes node " + id + ", so drain it first: lnc cluster drain " +
+                               id);
+    const auto planned = places.plan_remove(node);
+    if (!planned || leader_.reports().may_vote(node, std::array{meta_log}))
+      return actor_.refuse(to, errc::forward_failed,
+                           "node " + id +
+                               " is not drained yet; if partitions wait for it, recover them "
+                               "first: lnc cluster status names the commands");
+    removals.push_back(*planned);
+  }
+  if (removals.empty())
+    return actor_.reply_json(to, answer());
+  for (const auto& each : std::span{removals}.first(removals.size() - 1))
+    leader_.write(each, [](const journal_writer::outcome&) {}); // The journal keeps the order.
+  change(to, removals.back(), {}, answer);
 }
 
 void metadata_actor::admin_part::describe(const control_request& request,

@@ -44,6 +44,7 @@ class metadata_actor::admin_part {
   void add(const reply_address& to, const wire::add_node_request& asked);
   void remove(const reply_address& to, const wire::named_node& asked);
   void move(const reply_address& to, const wire::move_replicas_request& asked);
+  void recover_group_logs(const reply_address& to, const wire::move_replicas_request& asked);
   void finish_upgrade(const reply_address& to);
   [[nodiscard]] bool set_replication(const control_request& request,
                                      const wire::topic_change_request& asked);

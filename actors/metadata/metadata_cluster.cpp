@@ -406,6 +406,7 @@ void metadata_actor::cluster_part::add_places(wire::partition_info& to) const {
 
 void metadata_actor::cluster_part::add_members(groups_placed& to) const {
   to.group = nodes_.journal_group();
+  to.group.losses = cluster::group_log_losses(actor_.contents_.places, nodes_.journal_members());
   to.leaders = nodes_.journal_members().leaders;
 }
 

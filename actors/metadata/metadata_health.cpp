@@ -59,13 +59,24 @@ void metadata_actor::health_part::publish() {
                     {"meaning", "this node serves clients; /health/ready returns 200 when its "
                                 "replicas have caught up"}});
   }
-  start.check_lag(
-      now_ns, [this](log_id log) { return actor_.leaders_.where(log).at == place::leaderless; });
+  if (start.phase() == cluster::start_phase::serving)
+    check_lag(now_ns);
   published_state now{status(), coordinated, start.phase() == cluster::start_phase::current};
   if (now == published_)
     return;
   published_ = std::move(now);
   options_.tell_status(published_.status, published_.coordinated, published_.current);
+}
+
+// The second of two nodes and a drained node get no vote in the internal logs, and wait for none.
+void metadata_actor::health_part::check_lag(std::uint64_t now_ns) {
+  const auto& members = nodes_.journal_members();
+  const bool votes = !options_.alone && std::ranges::count(members.wanted, options_.self.id) > 0 &&
+                     std::ranges::count(members.mute, options_.self.id) == 0;
+  replicas_.start().check_lag(
+      now_ns, votes ? replicas_.lagging_internal_logs() : std::vector<log_id>{},
+      [this](log_id log) { return actor_.leaders_.where(log).at == place::leaderless; },
+      [this] { return !options_.alone && replicas_.more_are_due(); });
 }
 
 wire::cluster_status metadata_actor::health_part::status() const {
@@ -210,14 +221,20 @@ void metadata_actor::health_part::note_leaderless() {
   const auto here = nodes_.present();
   const auto& reports = leader_.reports();
   const auto& logs = actor_.contents_.places.logs();
-  std::erase_if(leaderless_since_ns_, [&](const auto& each) { return !logs.contains(each.first); });
-  for (const auto& [log, placed] : logs) {
+  std::erase_if(leaderless_since_ns_, [&](const auto& each) {
+    return !logs.contains(each.first) && !is_group_log(each.first);
+  });
+  const auto note = [&](log_id log) {
     const auto* known = reports.last(log);
     if (known != nullptr && reports.leader(*known, here, now_ns))
       leaderless_since_ns_.erase(log);
     else
       leaderless_since_ns_.try_emplace(log, now_ns);
-  }
+  };
+  for (const auto& [log, placed] : logs)
+    note(log);
+  for (std::uint32_t number = 0; number < actor_.group_logs(); ++number)
+    note(group_log_at(number));
 }
 
 cluster::health_facts metadata_actor::health_part::facts(bool with_names) const {
@@ -227,6 +244,8 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
   facts.unready = actor_.options_.unready();
   if (!nodes_.notes())
     facts.joins_at = options_.self.peer;
+  else if (!options_.alone)
+    facts.replaced = nodes_.replaced();
   for (const auto& [log, state] : troubled_) {
     const auto* placed = tables.places.find(log);
     const auto* topic = placed == nullptr ? nullptr : tables.topics.find(placed->topic);
@@ -244,6 +263,8 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
     all.nodes.push_back(row_of(node));
   for (const auto& [log, placed] : tables.places.logs()) {
     all.logs.push_back(row_of(placed));
+    if (!placed.leaving.empty())
+      facts.moving[log] = {placed.leaving, placed.lost};
     if (!with_names)
       all.logs.back().topic = hidden_name;
   }

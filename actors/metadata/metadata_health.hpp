@@ -52,6 +52,7 @@ class metadata_actor::health_part {
     std::uint64_t took_ns = 0;
   };
 
+  void check_lag(std::uint64_t now_ns);
   void note_leaderless();
   void watch_majority();
   [[nodiscard]] cluster::health_facts facts(bool with_names) const;

@@ -58,6 +58,10 @@ class metadata_actor::node_part {
   /// Nodes of the table without a connection to this one; and the others, with this one.
   [[nodiscard]] std::vector<node_id> away() const;
   [[nodiscard]] std::vector<node_id> present() const;
+  /// As greeted_nodes::replaced().
+  [[nodiscard]] std::vector<node_id> replaced() const {
+    return greeted_.replaced(actor_.contents_.places);
+  }
   /// The newest formats that the node reads; 0: it is not connected.
   [[nodiscard]] std::uint32_t formats_of(node_id node) const;
   [[nodiscard]] std::optional<wire::node_condition> condition_of(node_id node) const;

@@ -6,6 +6,7 @@
 
 #include "actors/messages/group_logs.hpp"
 #include "actors/metadata/metadata_cluster.hpp"
+#include "cluster/metadata/duties.hpp"
 
 namespace lance::actors {
 
@@ -133,8 +134,30 @@ void metadata_actor::replica_part::remove(log_id log) {
 }
 
 void metadata_actor::replica_part::caught_up(log_id log) {
-  if (start_.caught_up(log))
+  const bool internal = log == meta_log || is_group_log(log);
+  if (internal)
+    current_internal_logs_.insert(log);
+  if (internal || start_.caught_up(log))
     actor_.cluster_->publish();
+}
+
+std::vector<log_id> metadata_actor::replica_part::lagging_internal_logs() const {
+  auto logs = actor_.internal_logs();
+  std::erase_if(logs, [this](log_id log) { return current_internal_logs_.contains(log); });
+  return logs;
+}
+
+bool metadata_actor::replica_part::more_are_due() const {
+  const auto& self = actor_.options_.member.self;
+  const auto& tables = actor_.contents_;
+  // A replica is opened only when the directory of a previous one has been removed.
+  const auto waits_for_directory = [&](const auto& each) {
+    const auto known = here_.find(each.first);
+    return each.second.open_on(self.id) && tables.topics.find(each.second.topic) != nullptr &&
+           (known == here_.end() || known->second.going);
+  };
+  return std::ranges::any_of(tables.places.logs(), waits_for_directory) ||
+         cluster::replicas_are_due(tables.topics, tables.places, self);
 }
 
 } // namespace lance::actors

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "actors/metadata/metadata_actor.hpp"
 #include "cluster/metadata/node_start.hpp"
@@ -21,8 +23,12 @@ class metadata_actor::replica_part {
   void place_all();
   /// Clients that wait for the log stop waiting, after all messages that are under way.
   void arrive_soon(log_id log);
-  /// The replica has all that was committed when it was opened.
+  /// The replica votes, and has all that was committed when it was opened.
   void caught_up(log_id log);
+  /// Returns the internal logs of which that is not known yet.
+  [[nodiscard]] std::vector<log_id> lagging_internal_logs() const;
+  /// Returns whether this node is to get replicas that it has not begun to open.
+  [[nodiscard]] bool more_are_due() const;
 
   [[nodiscard]] bool has(log_id log) const { return here_.contains(log); }
   [[nodiscard]] std::size_t count() const noexcept { return here_.size(); }
@@ -42,6 +48,7 @@ class metadata_actor::replica_part {
 
   metadata_actor& actor_;
   std::map<log_id, replica_here> here_;
+  std::set<log_id> current_internal_logs_;
   cluster::node_start start_;
 };
 

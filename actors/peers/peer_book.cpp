@@ -101,7 +101,8 @@ std::optional<wire::peer_refusal> peer_book::objection(const wire::peer_hello& h
     return refuse(refusal_reason::identity,
                   name_of_node(hello.node) +
                       " has another data directory than before: after a wiped disk it joins "
-                      "automatically within seconds, else check node.id");
+                      "automatically when the other nodes no longer need its old replicas (lnc "
+                      "cluster status there says what they wait for), else check node.id");
   return std::nullopt;
 }
 

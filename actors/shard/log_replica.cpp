@@ -37,7 +37,7 @@ void log_replica::begin(const cluster::replica_identity& who, cluster::opened_re
   replica_ = std::make_unique<cluster::replica>(
       shard_.replica_places, log_.config.policy, who, std::move(found),
       static_cast<cluster::replica_owner&>(*this), shard_.now());
-  replica_->set_losses(log_.config.group.losses);
+  apply_losses();
   replica_->set_may_idle(shard_.peers.know_idle_groups());
   for (const auto node : placed)
     if (node != who.self && !shard_.peers.contains(node))
@@ -56,6 +56,8 @@ void log_replica::tick(std::uint64_t now_ns) {
 void log_replica::settle() {
   replica_->settle(shard_.now());
   report_counts();
+  if (!log_.config.group.losses.lost.empty())
+    apply_losses();
   if (log_.files == nullptr)
     return;
   auto& files = *log_.files;
@@ -70,14 +72,38 @@ void log_replica::settle() {
   visible_.begin = seen.begin;
   visible_.first = seen.first;
   find_begin(files);
-  if (log_.id == meta_log || is_group_log(log_.id)) {
+  if (log_.id == meta_log || is_group_log(log_.id))
     report_settled();
-  } else if (!current_ && core().current()) {
+  if (!current_ && has_caught_up()) {
     current_ = true;
     shard_.send(shard_.routes.metadata, replica_current{log_.id});
   }
   if (std::exchange(answered_, false) || grew)
     shard_.readers->wake(log_, false);
+}
+
+// A learner does not help when the next node stops, so a replica that is to vote needs its vote. A
+// damaged replica of an internal log is not rebuilt, and would keep its node from being ready.
+bool log_replica::has_caught_up() const {
+  const auto self = shard_.options.groups.self;
+  const bool internal = log_.id == meta_log || is_group_log(log_.id);
+  if (internal && (log_.is_damaged() || core().stands_apart()))
+    return true;
+  const auto& log = core().log();
+  const bool leaves = !internal && std::ranges::count(log_.config.group.wanted, self) == 0;
+  return core().current() && (leaves || log.members.before(log.committed_end).members.votes(self));
+}
+
+// The logs of consumer groups have no placement that says when they have recovered from a loss.
+// They are told all nodes that the cluster has removed, and those count while one of them votes.
+void log_replica::apply_losses() {
+  const auto& losses = log_.config.group.losses;
+  const bool count =
+      !is_group_log(log_.id) || std::ranges::any_of(losses.lost, [this](node_id node) {
+        return core().members().votes(node);
+      });
+  has_losses_ = count && !losses.lost.empty();
+  replica_->set_losses(count ? losses : cluster::group_losses{});
 }
 
 // Where the index cannot be read, readers of records still see none that are deleted.
@@ -94,6 +120,9 @@ void log_replica::find_begin(storage::log& files) {
 }
 
 void log_replica::receive(peer_message& heard) {
+  // A lost node may be connected again with an empty disk: it has forgotten its votes.
+  if (has_losses_ && std::ranges::count(log_.config.group.losses.lost, heard.what.from) > 0)
+    return;
   const auto before = idle();
   replica_->receive(shard_.now(), std::move(heard.what), std::move(heard.beside));
   if (!before || before != idle() || log_.changed)
@@ -124,7 +153,7 @@ void log_replica::configure(const open_log& wanted) {
   }
   log_.config = wanted;
   replica_->set_policy(wanted.policy);
-  replica_->set_losses(wanted.group.losses);
+  apply_losses();
 }
 
 void log_replica::end(bool deleted) {

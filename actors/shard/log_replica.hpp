@@ -150,6 +150,8 @@ class log_replica final : private cluster::replica_owner {
   void opened(cluster::replica& who) override;
   void wake(cluster::replica& who) override;
 
+  [[nodiscard]] bool has_caught_up() const;
+  void apply_losses();
   void find_begin(storage::log& files);
   void report_leader(const log_led& what);
   void report_settled();
@@ -174,9 +176,10 @@ class log_replica final : private cluster::replica_owner {
   std::optional<term> left_in_;    // the node stops, and began to hand over in this term
   std::optional<term> settled_in_; // the reader of an internal log knows all earlier terms' end
   bool damaged_ = false;
-  bool current_ = false;   // metadata knows that it has caught up since it was opened
-  bool answered_ = false;  // the followers have, whether this node leads
-  record_number deleting_; // a batch that says so is not committed yet
+  bool has_losses_ = false; // the Raft group is to continue without lost nodes
+  bool current_ = false;    // metadata knows that it has caught up since it was opened
+  bool answered_ = false;   // the followers have, whether this node leads
+  record_number deleting_;  // a batch that says so is not committed yet
   event_limit follower_events_;
   cluster::replica_counts counted_; // in the metrics
 };

@@ -11,9 +11,11 @@ bool contains(const node_ids& all, node_id one) noexcept {
 }
 
 cluster_view::cluster_view(const health_facts& facts)
-    : cluster_(*facts.cluster), full_(facts.full) {
+    : cluster_(*facts.cluster), full_(facts.full), replaced_(facts.replaced),
+      for_replicas_(replaced_.size()) {
   for (const auto& node : cluster_.nodes) {
-    if (node.state == wire::node_state::active || node.state == wire::node_state::lost)
+    if ((node.state == wire::node_state::active || node.state == wire::node_state::lost) &&
+        !contains(replaced_, node.id))
       ++for_replicas_;
     if (node.connected)
       online_.push_back(node.id);
@@ -34,10 +36,14 @@ node_ids cluster_view::offline_of(const node_ids& some) const {
   return gone;
 }
 
+std::size_t cluster_view::replicas_possible(const wire::cluster_log& log) const noexcept {
+  return std::max(log.replicas.size(), std::min<std::size_t>(log.replicas_wanted, for_replicas_));
+}
+
 std::string cluster_view::hindrance(const wire::cluster_log& log, node_id voter) const {
   const auto name = "node " + std::to_string(voter.value) + " ";
   if (!online(voter))
-    return name + "is offline";
+    return name + (contains(replaced_, voter) ? "has an empty data directory" : "is offline");
   if (contains(full_, voter)) // it may be why the node is not ready
     return name + "is out of disk space";
   if (const auto unready = unready_.find(voter); unready != unready_.end())

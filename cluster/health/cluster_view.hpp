@@ -22,9 +22,13 @@ class cluster_view {
   [[nodiscard]] const wire::cluster_description& cluster() const noexcept { return cluster_; }
   [[nodiscard]] bool online(node_id node) const { return contains(online_, node); }
   [[nodiscard]] node_ids offline_of(const node_ids& some) const;
-  /// Nodes that may have replicas: neither draining nor never connected.
+  /// As health_facts::replaced.
+  [[nodiscard]] const node_ids& replaced() const noexcept { return replaced_; }
+  /// Nodes that may have replicas: neither draining nor never connected, or being replaced.
   [[nodiscard]] std::size_t for_replicas() const noexcept { return for_replicas_; }
   [[nodiscard]] const node_ids& full() const noexcept { return full_; }
+  /// Returns how many replicas the partition has, or will get in this cluster.
+  [[nodiscard]] std::size_t replicas_possible(const wire::cluster_log& log) const noexcept;
 
   /// Why the replica of this voter could not help to commit: `node 2 is offline`; empty: it could.
   [[nodiscard]] std::string hindrance(const wire::cluster_log& log, node_id voter) const;
@@ -33,9 +37,16 @@ class cluster_view {
   const wire::cluster_description& cluster_;
   node_ids online_;
   node_ids full_;
+  node_ids replaced_;
   std::map<node_id, std::string> unready_; ///< and why they cannot take part
   std::size_t for_replicas_ = 0;
 };
+
+/// With fewer replicas none may be missing.
+inline constexpr std::size_t replicas_to_survive = 3;
+/// A node that greets with an empty data directory has lost its replicas, which a reboot does not
+/// undo. So commands that may lose data are named as soon as an election would have ended.
+inline constexpr std::uint64_t replaced_patience_secs = 5;
 
 void find_problems(const health_facts& facts, const cluster_view* view,
                    std::vector<wire::finding>& to);

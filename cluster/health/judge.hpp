@@ -21,6 +21,12 @@ struct troubled_partition {
   std::string state; ///< as DescribeTopic names it: `fenced`, `damaged`, ...
 };
 
+/// The nodes that still count for a partition, although it is no longer placed on them.
+struct leaving_replicas {
+  std::vector<node_id> leaving;
+  std::vector<node_id> lost; ///< those of them whose loss an operator has declared
+};
+
 /// As far as the judging node knows them: all that follow `status` may be missing.
 struct health_facts {
   wire::cluster_status status;
@@ -34,6 +40,9 @@ struct health_facts {
   /// Where other nodes reach this one; set while it belongs to no cluster yet.
   std::string joins_at = {};
   std::optional<wire::unready_reason> unready = std::nullopt; ///< this node's, see its probes
+  /// These nodes run on a new, empty data directory, and have not joined again yet.
+  std::vector<node_id> replaced = {};
+  std::map<log_id, leaving_replicas> moving = {}; ///< for the partitions of `cluster` that have any
 };
 
 struct health_report {

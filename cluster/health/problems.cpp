@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "cluster/health/cluster_view.hpp"
+#include "cluster/health/recovery_advice.hpp"
 #include "cluster/health/wording.hpp"
 #include "runtime/formats.hpp"
 
@@ -114,13 +116,13 @@ class cluster_look {
 
   void leaderless(std::vector<finding>& to) const {
     same_remedy without;
+    const recovery_advice recovery{facts_, view_};
     for (const auto* logs : {&cluster_.logs, &facts_.internal})
       for (const auto& log : *logs)
         if (!log.leader) {
-          const auto& votes = log.voters.empty() ? log.replicas : log.voters;
-          const auto gone = view_.offline_of(votes);
-          without.add(name_of(log), gone.empty() ? std::string{} : nodes_named(gone) + " offline",
-                      way_to_a_leader(log, votes, gone));
+          const auto [cause, remedy] = logs == &facts_.internal ? recovery.for_internal_log(log)
+                                                                : recovery.for_partition(log);
+          without.add(name_of(log), cause, remedy);
         }
     without.tell(to, "no_leader", "no leader");
   }
@@ -135,7 +137,15 @@ class cluster_look {
   }
 
   void absent_nodes(std::vector<finding>& to) const {
+    for (const auto node : view_.replaced())
+      to.push_back(about("node_offline",
+                         "being replaced: " + name_of(node) + ", which has an empty data directory",
+                         "it joins automatically when all logs have continued without its previous "
+                         "replicas; if some of them have no leader, solve that first",
+                         {name_of(node)}));
     for (const auto& node : cluster_.nodes) {
+      if (contains(view_.replaced(), node.id))
+        continue;
       const auto id = std::to_string(node.id.value);
       const std::vector<std::string> named{name_of(node.id)};
       const auto has =
@@ -243,10 +253,34 @@ class cluster_look {
       return;
     to.push_back(advice(about(
         "one_disk",
-        "one disk: " + some_of(names) + (names.size() == 1 ? " has" : " have") +
+        "one disk: " + all_of_names(names) + (names.size() == 1 ? " has" : " have") +
             " a single replica, though the cluster has " + nodes_counted(view_.for_replicas()),
         "to keep each record on several disks: " +
             set_command(names, all, " --replicas " + std::to_string(replicas) + " --mode L2"),
+        names)));
+  }
+
+  // A majority of two replicas is both of them, so such a topic survives no loss of a node.
+  void with_two_replicas(std::vector<finding>& to) const {
+    std::set<std::string> topics;
+    bool all = true;
+    for (const auto& log : cluster_.logs) {
+      all = all && log.replicas_wanted == 2; // else --all would change other topics, too
+      if (log.leader && view_.replicas_possible(log) == 2 && view_.replaced().empty())
+        topics.insert(log.topic);
+    }
+    if (topics.empty())
+      return;
+    const std::vector<std::string> names{topics.begin(), topics.end()};
+    const auto three = set_command(names, all, " --replicas 3");
+    to.push_back(advice(about(
+        "two_replicas",
+        "two replicas: " + all_of_names(names) + (names.size() == 1 ? " takes" : " take") +
+            " no records while one of the two nodes of a partition is stopped or lost",
+        view_.for_replicas() >= replicas_to_survive
+            ? "to survive the loss of a node: " + three
+            : "to survive the loss of a node, add a third one (lnc cluster add), and give each "
+              "topic three replicas: lnc topic set TOPIC --replicas 3",
         names)));
   }
 
@@ -257,45 +291,6 @@ class cluster_look {
     const bool each = topics.size() > 1 && !all;
     return "lnc topic set " + (topics.size() > 1 && all ? "--all" : topics.front()) + what +
            (each ? ", and the same for the others" : "");
-  }
-
-  // Until the operator says that they are lost, the partition waits for replicas that are away.
-  [[nodiscard]] std::string way_to_a_leader(const wire::cluster_log& log, const node_ids& votes,
-                                            const node_ids& gone) const {
-    if (!view_.full().empty())
-      return "free disk space first: a leader needs it";
-    if (log.voters.empty())
-      return "it is being created, or a leader is elected when its nodes are online";
-    const bool may_be_lost =
-        log.leaderless_secs >= wire::majority_patience_secs && !is_internal(log);
-    const auto start = "start " + nodes_named(gone);
-    const std::string soon = "a leader is elected within seconds";
-    const bool majority = gone.size() * 2 < votes.size();
-    if (!may_be_lost)
-      return majority ? soon : start;
-    const auto partition = name_of(log);
-    const std::string recover = "recover from the remaining replicas (may lose data): lnc cluster "
-                                "move " +
-                                partition + " ";
-    if (majority) // one that came back with an empty disk has no vote
-      return votes.size() == 1
-                 ? soon + "; if not, the log of " + nodes_named(votes) + " says why"
-                 : soon + "; if not, nodes have lost their data: " + recover + "NODES --lost NODE";
-    if (gone.size() == votes.size())
-      return start + "; if the disk is lost, start the node on an empty data directory: the "
-                     "partition then begins empty";
-    auto places = votes;
-    std::erase_if(places, [&](node_id node) { return contains(gone, node); });
-    const auto wanted = std::max<std::size_t>(log.replicas_wanted, log.replicas.size());
-    for (const auto& node : cluster_.nodes)
-      if (places.size() < wanted && node.connected && node.state == wire::node_state::active &&
-          !contains(places, node.id))
-        places.push_back(node.id);
-    return start + "; if the disks are lost, " + recover + node_list(places) + " --lost " +
-           node_list(gone);
-  }
-  [[nodiscard]] static bool is_internal(const wire::cluster_log& log) {
-    return log.topic.starts_with("__");
   }
 
   // Replicas are rebuilt automatically where at least two others are intact and online.
@@ -337,6 +332,33 @@ void full_disks(const health_facts& facts, node_ids full, std::vector<finding>& 
               names_of(full)));
 }
 
+// Returns the way out if `__meta` has lost its majority with replaced disks, and else nothing. A
+// node that is merely stopped may bring the majority back, so it is waited for as usual.
+std::string after_replaced_majority(const health_facts& facts) {
+  const auto& status = facts.status;
+  node_ids replaced;
+  node_ids intact{status.node};
+  for (const auto& [id, state] : status.peer_states) {
+    if (state != wire::peer_state::connected && !contains(facts.replaced, node_id{id}))
+      return {};
+    (state == wire::peer_state::connected ? intact : replaced).emplace_back(id);
+  }
+  if (replaced.empty())
+    return {};
+  const auto cause = nodes_named(replaced) + (replaced.size() == 1 ? " has" : " have") +
+                     " an empty data directory";
+  // The remaining nodes may just be electing a leader, which can take several rounds.
+  if (status.no_majority_secs < (status.quorum_available ? 3 : 1) * replaced_patience_secs)
+    return cause + "; wait for the leader election";
+  std::ranges::sort(intact);
+  return cause + ". If the previous data cannot be mounted again (may lose data): " +
+         (intact.size() == 1
+              ? "stop " + name_of(status.node)
+              : "stop " + nodes_named(intact) + ", choose the one with the most records") +
+         ", then run there: lance new-cluster; then add the other nodes with empty data "
+         "directories";
+}
+
 void no_majority(const health_facts& facts, std::vector<finding>& to) {
   const auto& status = facts.status;
   if (status.standalone || status.quorum_available)
@@ -345,12 +367,17 @@ void no_majority(const health_facts& facts, std::vector<finding>& to) {
   for (const auto& [id, state] : status.peer_states)
     if (state != wire::peer_state::connected)
       gone.emplace_back(id);
-  auto remedy = gone.empty() ? std::string{"wait for the leader election; if it does not end, see "
-                                           "the log of the nodes"}
-                             : "start " + nodes_named(gone) +
-                                   ", or restore the network to them: until then topics cannot "
-                                   "change";
-  if (status.no_majority_secs >= wire::majority_patience_secs)
+  auto stopped = gone;
+  std::erase_if(stopped, [&](node_id node) { return contains(facts.replaced, node); });
+  auto remedy = stopped.empty()
+                    ? std::string{"wait for the leader election; if it does not end, see "
+                                  "the log of the nodes"}
+                    : "start " + nodes_named(stopped) +
+                          ", or restore the network to them: until then topics cannot "
+                          "change";
+  if (auto way_out = after_replaced_majority(facts); !way_out.empty())
+    remedy = std::move(way_out);
+  else if (status.no_majority_secs >= wire::majority_patience_secs)
     remedy += ". If the other nodes are lost for good: stop node " +
               std::to_string(status.node.value) + ", then run there: lance new-cluster";
   to.push_back(about("no_majority",
@@ -368,21 +395,33 @@ void not_joined(const health_facts& facts, std::vector<finding>& to) {
     if (state != wire::peer_state::connected)
       gone.emplace_back(id);
   const auto id = std::to_string(status.node.value);
-  to.push_back(about("not_joined", "waiting: node " + id + " belongs to no cluster yet",
-                     "to join a running cluster, add it there: lnc cluster add " + id + " " +
-                         facts.joins_at + " --server A_NODE_OF_THE_CLUSTER" +
-                         (gone.empty() ? ""
-                                       : "; a new cluster forms when " + nodes_named(gone) +
-                                             (gone.size() == 1 ? " is" : " are") + " started, too"),
-                     {name_of(status.node)}));
+  to.push_back(
+      about("not_joined", "waiting: node " + id + " belongs to no cluster yet",
+            "to join a running cluster, add it there: lnc cluster add " + id + " " +
+                facts.joins_at + " --server A_NODE_OF_THE_CLUSTER" +
+                (gone.empty() ? ""
+                              : "; a new cluster forms when " + nodes_named(gone) +
+                                    (gone.size() == 1 ? " is" : " are") + " started, too") +
+                ". If it replaces a lost disk it needs no command: lnc cluster status on "
+                "another node says what it waits for",
+            {name_of(status.node)}));
 }
 
 void no_metadata_leader(const health_facts& facts, std::vector<finding>& to) {
   const auto& status = facts.status;
-  if (!status.standalone && status.quorum_available && !status.leader)
-    to.push_back(about("no_leader", "no leader: __meta/0, the cluster's metadata",
-                       "a leader is elected within seconds; if not, see the log of the nodes",
-                       {"__meta/0"}));
+  if (status.standalone || !status.quorum_available || status.leader)
+    return;
+  // A majority of the nodes is connected, but during a repair not all of them have a vote.
+  auto remedy = after_replaced_majority(facts);
+  if (remedy.empty()) {
+    remedy = "a leader is elected within seconds; if not, start the nodes that are offline, and "
+             "see the log of the nodes";
+    if (status.no_majority_secs >= wire::majority_patience_secs)
+      remedy += ". If nodes are lost for good: stop all nodes, choose the one with the most "
+                "records, then run there: lance new-cluster";
+  }
+  to.push_back(about("no_leader", "no leader: __meta/0, the cluster's metadata", std::move(remedy),
+                     {"__meta/0"}));
 }
 
 void unhealthy_partitions(const health_facts& facts, std::vector<finding>& to) {
@@ -439,6 +478,7 @@ void find_all(const health_facts& facts, const cluster_view* view, std::vector<f
   look.too_few_replicas(to);
   look.incomplete(to);
   look.on_one_disk(to);
+  look.with_two_replicas(to);
 }
 
 } // namespace

@@ -13,8 +13,6 @@ namespace {
 using wire::finding;
 using wire::stop_answer;
 
-/// With fewer replicas none may be missing.
-constexpr std::size_t replicas_to_survive = 3;
 /// Reasons that are told; the partitions of others are counted.
 constexpr std::size_t reasons_max = 5;
 
@@ -42,7 +40,7 @@ class needed_node {
       return told;
     const std::vector<std::string> topics{interrupted_.begin(), interrupted_.end()};
     auto meanwhile = make("interrupted",
-                          "unavailable while " + name + " is stopped: " + some_of(topics) +
+                          "unavailable while " + name + " is stopped: " + all_of_names(topics) +
                               ", which cannot do without its replica",
                           nodes < replicas_to_survive
                               ? "they continue when it is started"
@@ -91,15 +89,20 @@ std::string reasons(const wire::cluster_log& log, const cluster_view& view, node
   for (const auto replica : log.replicas)
     if (replica != without && !log.voters.empty() && !contains(log.voters, replica))
       add("the replica on node " + std::to_string(replica.value) + " is not complete");
+  if (text.empty() && !view.replaced().empty())
+    return "the disk of " + nodes_named(view.replaced()) + " is being replaced";
   if (text.empty())
     return log.leader ? "more replicas are being created" : "no leader is known yet";
   return text;
 }
 
-void look_at(const wire::cluster_log& log, const cluster_view& view,
+void look_at(const wire::cluster_log& log, bool internal, const cluster_view& view,
              std::map<node_id, needed_node>& to) {
-  const auto possible = std::max<std::size_t>(
-      log.replicas.size(), std::min<std::size_t>(log.replicas_wanted, view.for_replicas()));
+  // The internal logs and the default topic say that they want what they have. While a disk is
+  // replaced they have less than before, and get it back.
+  const bool shrunk =
+      !view.replaced().empty() && (internal || (log.log == log_id{0} && log.replicas.size() > 1));
+  const auto possible = std::max(view.replicas_possible(log), shrunk ? view.for_replicas() : 0);
   const auto& members = log.voters.empty() ? log.replicas : log.voters;
   const auto fit = [&](node_id voter) { return view.hindrance(log, voter).empty(); };
   const auto all_fit = static_cast<std::size_t>(std::ranges::count_if(log.voters, fit));
@@ -128,7 +131,7 @@ std::map<node_id, stop_answer> judge_stops(const health_facts& facts, const clus
   std::map<node_id, needed_node> needed;
   for (const auto* logs : {&view->cluster().logs, &facts.internal})
     for (const auto& log : *logs)
-      look_at(log, *view, needed);
+      look_at(log, logs == &facts.internal, *view, needed);
   for (const auto& node : view->cluster().nodes) {
     auto& answer = answers[node.id];
     if (!node.connected) {

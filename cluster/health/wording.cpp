@@ -16,14 +16,25 @@ std::string nodes_named(const std::vector<node_id>& nodes) {
   return (nodes.size() == 1 ? "node " : "nodes ") + node_list(nodes);
 }
 
-std::string some_of(const std::vector<std::string>& names) {
-  constexpr std::size_t named_max = 3; // --json has more
+namespace {
+
+std::string first_of(const std::vector<std::string>& names, std::size_t named_max) {
   const auto shown = std::min(names.size(), named_max);
   const bool rest = names.size() > shown;
   std::string text;
   for (std::size_t at = 0; at < shown; ++at)
     text += (at == 0 ? "" : at + 1 == shown && !rest ? " and " : ", ") + names[at];
   return rest ? text + " and " + std::to_string(names.size() - shown) + " more" : text;
+}
+
+} // namespace
+
+std::string some_of(const std::vector<std::string>& names) {
+  return first_of(names, 3); // --json has more
+}
+
+std::string all_of_names(const std::vector<std::string>& names) {
+  return first_of(names, 1'000); // A reply has such a list for each node, and at most 16 MiB.
 }
 
 std::string name_of(node_id node) {

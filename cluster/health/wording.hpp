@@ -15,6 +15,8 @@ namespace lance::cluster {
 [[nodiscard]] std::string nodes_named(const std::vector<node_id>& nodes);
 /// `a, b, c and 12 more`.
 [[nodiscard]] std::string some_of(const std::vector<std::string>& names);
+/// The same with all names, up to a thousand.
+[[nodiscard]] std::string all_of_names(const std::vector<std::string>& names);
 /// `node 2`.
 [[nodiscard]] std::string name_of(node_id node);
 /// `orders/0`.

@@ -76,6 +76,21 @@ std::optional<topology_entry> log_to_thin_out(const topology& places, node_id no
   return std::nullopt;
 }
 
+// The log was to recover from its replica on this node, which is lost now, too. It is placed on
+// another node, so that the operator can declare this loss as well.
+std::optional<topology_entry> log_to_place_elsewhere(const topology& places, node_id node,
+                                                     std::span<const node_id> away) {
+  for (const auto& [log, placed] : places.logs()) {
+    if (placed.lost.empty() || !holds(placed, node))
+      continue;
+    for (const auto& [id, row] : places.nodes())
+      if (takes_logs(row) &&
+          std::ranges::count(away, id) + std::ranges::count(placed.lost, id) == 0)
+        return log_placed{with_replicas(placed, {id})};
+  }
+  return std::nullopt;
+}
+
 } // namespace
 
 std::optional<topology_entry> node_to_give_up(const topology& places, node_id gone,
@@ -93,6 +108,8 @@ std::optional<topology_entry> node_to_give_up(const topology& places, node_id go
   }
   if (auto fewer = log_to_thin_out(places, gone))
     return fewer;
+  if (auto elsewhere = log_to_place_elsewhere(places, gone, away))
+    return elsewhere;
   for (const auto& [log, placed] : places.logs())
     if (std::ranges::find(placed.leaving, gone) != placed.leaving.end())
       return std::nullopt;
@@ -170,6 +187,23 @@ std::optional<topology_entry> log_to_refill(const topology& places, const topic&
         return std::move(*planned);
   }
   return std::nullopt;
+}
+
+bool replicas_are_due(const metadata& topics, const topology& places, const node_row& node) {
+  const auto* known = places.find(node.id);
+  if (known == nullptr || known->uuid != node.uuid)
+    return true;
+  std::vector<node_id> others; // Taken as away, they leave this node as the only candidate.
+  for (const auto& [id, row] : places.nodes())
+    if (id != node.id)
+      others.push_back(id);
+  const auto lacks_replica = [&](const topic& row) {
+    return log_to_refill(places, row, others).has_value();
+  };
+  return takes_logs(*known) && (lacks_replica(topics.default_topic()) ||
+                                std::ranges::any_of(topics.topics(), [&](const auto& each) {
+                                  return lacks_replica(each.second);
+                                }));
 }
 
 } // namespace lance::cluster

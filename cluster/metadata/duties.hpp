@@ -59,6 +59,11 @@ namespace lance::cluster {
 [[nodiscard]] std::optional<topology_entry> log_to_refill(const topology& places, const topic& row,
                                                           std::span<const node_id> away = {});
 
+/// Returns whether the leader of `__meta` is still to give this node replicas: the table does not
+/// have its data directory yet, or a log lacks a replica that the node can take.
+[[nodiscard]] bool replicas_are_due(const metadata& topics, const topology& places,
+                                    const node_row& node);
+
 /// Logs that move between nodes at one time: each is read and written as a whole. Those that wait
 /// for a node that was disconnected meanwhile do not count.
 inline constexpr std::size_t moves_max = 4;

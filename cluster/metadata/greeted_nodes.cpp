@@ -1,5 +1,6 @@
 #include "cluster/metadata/greeted_nodes.hpp"
 
+#include <algorithm>
 #include <ranges>
 
 namespace lance::cluster {
@@ -35,6 +36,19 @@ void greeted_nodes::look_at(const topology& places) {
     const auto* known = places.find(each.first);
     return known != nullptr && known->uuid == each.second.uuid;
   });
+}
+
+std::vector<node_id> greeted_nodes::replaced(const topology& places) const {
+  std::vector<node_id> found;
+  for (const auto& [id, row] : strangers_)
+    if (const auto* known = places.find(id); known == nullptr || known->uuid != row.uuid)
+      found.push_back(id);
+  // Once the table has dropped its old data directory, the node is accepted before it is listed.
+  for (const auto& [id, row] : let_in_)
+    if (id != self_ && places.removed_nodes().contains(id))
+      found.push_back(id);
+  std::ranges::sort(found);
+  return found;
 }
 
 std::vector<node_row> greeted_nodes::rows() const {

@@ -29,6 +29,8 @@ class greeted_nodes {
   void look_at(const topology& places);
 
   [[nodiscard]] std::vector<node_row> rows() const; ///< accepted ones, by id
+  /// Returns the nodes that greeted with a new data directory and have not joined again, by id.
+  [[nodiscard]] std::vector<node_id> replaced(const topology& places) const;
   [[nodiscard]] const std::map<node_id, node_row>& strangers() const noexcept { return strangers_; }
 
  private:

@@ -83,4 +83,14 @@ journal_members journal_members_of(const topology& places, std::span<const node_
   return found;
 }
 
+group_losses group_log_losses(const topology& places, const journal_members& members) {
+  group_losses losses;
+  std::ranges::copy_if(places.removed_nodes(), std::back_inserter(losses.lost),
+                       [&](node_id node) { return !has(members.wanted, node); });
+  if (!losses.lost.empty())
+    losses.left = members.wanted;
+  std::ranges::sort(losses.left);
+  return losses;
+}
+
 } // namespace lance::cluster

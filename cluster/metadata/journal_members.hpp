@@ -32,4 +32,8 @@ struct journal_members {
                                                  std::span<const node_row> nodes,
                                                  std::span<const node_id> founders);
 
+/// Returns what the logs of consumer groups are told of lost replicas: those of removed nodes are
+/// lost. A node is removed while it still votes there only when an operator declares its loss.
+[[nodiscard]] group_losses group_log_losses(const topology& places, const journal_members& members);
+
 } // namespace lance::cluster

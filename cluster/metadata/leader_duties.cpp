@@ -52,7 +52,7 @@ void leader_duties::tick(const greeted_nodes& greeted) noexcept {
 
 std::vector<topology_entry> leader_duties::next(const duty_facts& now, greeted_nodes& greeted) {
   const auto& places = now.places;
-  if (auto entry = node_to_keep(places, greeted.rows()))
+  if (auto entry = node_to_admit(now, greeted))
     return {std::move(*entry)};
   const bool all_known =
       !places.logs().empty() ||
@@ -72,6 +72,17 @@ std::vector<topology_entry> leader_duties::next(const duty_facts& now, greeted_n
   repairs_due_ = entry.has_value();
   ticks_since_repairs_ = 0;
   return entry ? std::vector{std::move(*entry)} : std::vector<topology_entry>{};
+}
+
+// A removed node stays out while an internal log may still count on its previous votes.
+std::optional<topology_entry> leader_duties::node_to_admit(const duty_facts& now,
+                                                           const greeted_nodes& greeted) const {
+  auto rows = greeted.rows();
+  std::erase_if(rows, [&](const node_row& row) {
+    return row.id != now.self && now.places.removed_nodes().contains(row.id) &&
+           reports_.may_vote(row.id, now.internal);
+  });
+  return node_to_keep(now.places, rows);
 }
 
 std::optional<topology_entry> leader_duties::repair(const duty_facts& now, greeted_nodes& greeted) {
@@ -125,7 +136,7 @@ std::optional<topology_entry> leader_duties::replace_wiped(const duty_facts& now
     if (now.places.find(node) != nullptr || reports_.may_have(node, now.internal))
       continue;
     greeted.begin_anew(node);
-    return node_to_keep(now.places, greeted.rows());
+    return node_to_admit(now, greeted);
   }
   return std::nullopt;
 }

@@ -57,6 +57,8 @@ class leader_duties {
   [[nodiscard]] std::vector<topology_entry> next(const duty_facts& now, greeted_nodes& greeted);
 
  private:
+  [[nodiscard]] std::optional<topology_entry> node_to_admit(const duty_facts& now,
+                                                            const greeted_nodes& greeted) const;
   [[nodiscard]] std::optional<topology_entry> repair(const duty_facts& now, greeted_nodes& greeted);
   [[nodiscard]] std::optional<topology_entry> take_reported(const duty_facts& now);
   [[nodiscard]] std::optional<topology_entry> replace_wiped(const duty_facts& now,

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <set>
+#include <span>
+#include <utility>
 
 #include "runtime/types.hpp"
 
@@ -24,8 +26,11 @@ class node_start {
   /// A replica is being opened or changed. `follows`: other nodes may have newer batches of it.
   void opening(log_id log, bool follows) {
     ++opening_;
-    if (follows && phase_ == start_phase::opening)
+    // A node with a new disk gets most of its replicas after it has begun to serve.
+    if (follows && phase_ != start_phase::current) {
       lagging_.insert(log);
+      has_new_replica_ = phase_ == start_phase::serving;
+    }
   }
   /// The result of that: `failed` counts what an operator has to look at.
   void opened(log_id log, bool done, bool failed) {
@@ -34,8 +39,8 @@ class node_start {
     if (!done)
       lagging_.erase(log);
   }
-  /// The replica has what its leader had committed when it was opened, or is removed. True: it was
-  /// the last one that lagged.
+  /// The replica votes and has what its leader has committed, or it is removed. True: it was the
+  /// last one that lagged.
   bool caught_up(log_id log) { return lagging_.erase(log) != 0 && lagging_.empty(); }
 
   /// `has_cluster`: the tables are complete, and `__meta` has a leader. True once, when the node
@@ -44,16 +49,22 @@ class node_start {
     if (phase_ != start_phase::opening || !has_cluster || opened_ != opening_)
       return false;
     phase_ = start_phase::serving;
-    serving_since_ns_ = now_ns;
+    waiting_since_ns_ = now_ns;
     return true;
   }
   /// Whether all replicas have caught up. One without a leader delays that for a moment only: its
-  /// other replicas may be away for long.
-  template <class IsLeaderless>
-  void check_lag(std::uint64_t now_ns, IsLeaderless is_leaderless) {
-    const bool waits = now_ns < serving_since_ns_ + leaders_wait_ns;
-    if (phase_ == start_phase::serving &&
-        std::ranges::none_of(lagging_, [&](log_id log) { return waits || !is_leaderless(log); }))
+  /// other replicas may be away for long. `internal` are the internal logs in which this node is
+  /// still to get its vote. `more_are_due` tells whether the cluster will give it further replicas;
+  /// it is expensive, and is called last.
+  template <class IsLeaderless, class MoreAreDue>
+  void check_lag(std::uint64_t now_ns, std::span<const log_id> internal, IsLeaderless is_leaderless,
+                 MoreAreDue more_are_due) {
+    if (std::exchange(has_new_replica_, false))
+      waiting_since_ns_ = now_ns;
+    const bool waits = now_ns < waiting_since_ns_ + leaders_wait_ns;
+    const auto delays = [&](log_id log) { return waits || !is_leaderless(log); };
+    if (phase_ == start_phase::serving && std::ranges::none_of(lagging_, delays) &&
+        std::ranges::none_of(internal, delays) && !more_are_due())
       phase_ = start_phase::current;
   }
 
@@ -66,7 +77,8 @@ class node_start {
   static constexpr std::uint64_t leaders_wait_ns = 30 * s_in_ns;
 
   start_phase phase_ = start_phase::opening;
-  std::uint64_t serving_since_ns_ = 0;
+  std::uint64_t waiting_since_ns_ = 0; ///< for leaders: since it serves, or got a new replica
+  bool has_new_replica_ = false;       ///< since the last check_lag()
   std::uint64_t opening_ = 0;
   std::uint64_t opened_ = 0;
   std::uint64_t failed_ = 0;

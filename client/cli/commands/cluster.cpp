@@ -20,6 +20,8 @@ namespace lance::client::cli {
 
 namespace {
 
+constexpr std::string_view group_logs_name = "__groups";
+
 struct cluster_options {
   std::uint16_t node = 0;
   std::string address;
@@ -40,7 +42,7 @@ struct named_partition {
 std::optional<named_partition> parse_partition(std::string_view text) {
   const auto slash = text.find('/');
   named_partition found{std::string{text.substr(0, slash)}, 0};
-  if (!wire::valid_topic_name(found.topic))
+  if (found.topic != default_topic && !wire::valid_topic_name(found.topic))
     return std::nullopt;
   if (slash == std::string_view::npos)
     return found;
@@ -188,6 +190,20 @@ void tell_of_last_disk(context& shared, admin& server, node_id drained) {
         std::to_string(drained.value) + " --undo, then lnc cluster add");
 }
 
+// The logs of consumer groups are not among the partitions of a description, but in its findings.
+std::string command_for_group_logs(const wire::cluster_description& cluster, node_id lost) {
+  std::vector<node_id> others;
+  for (const auto& each : cluster.nodes)
+    if (each.id != lost)
+      others.push_back(each.id);
+  for (const auto& found : cluster.findings.value_or(std::vector<wire::finding>{}))
+    for (const auto& name : found.concerns)
+      if (found.kind == "no_leader" && name.starts_with(std::string{group_logs_name} + "/"))
+        return "\n  the logs of consumer groups, after all partitions: lnc cluster move " + name +
+               " " + node_list(others) + " --lost " + std::to_string(lost.value);
+  return {};
+}
+
 // What keeps a node from being empty while it is not there: partitions that have no majority
 // without it. Best effort: the node drains either way.
 void tell_of_missing_majority(context& shared, admin& server, node_id drained) {
@@ -212,10 +228,11 @@ void tell_of_missing_majority(context& shared, admin& server, node_id drained) {
             (left.empty() ? ": its only replica is there"
                           : ": lnc cluster move " + name + " " + left + " --lost " + number);
   }
-  if (count == 0)
-    return;
   if (count > named_max)
     text += "\n  and " + std::to_string(count - named_max) + " more";
+  text += command_for_group_logs(*cluster, drained);
+  if (text.empty())
+    return;
   shared.complain("node " + number +
                   " is not running, and these partitions wait for it; start it, " +
                   "or declare its replicas lost if it will not return:" + text);
@@ -262,6 +279,30 @@ outcome<wire::cluster_log> find_log(admin& server, const named_partition& wanted
                 wanted.topic);
 }
 
+// The server answers a repeated request with the present state of the log.
+exit_code recover_group_logs(context& shared, admin& server,
+                             const wire::move_replicas_request& request, bool wait) {
+  if (!request.lost.empty())
+    warn_of_loss(shared,
+                 "commits of consumer groups that only node " + node_list(request.lost) + " has");
+  auto log = server.move_replicas(request);
+  if (log && wait) {
+    const auto end = wait_until_done(shared, "recovering __groups", [&]() -> outcome<move_state> {
+      log = server.move_replicas(request);
+      if (!log)
+        return tl::unexpected{log.error()};
+      return move_state{log->leader ? 1U : 0U, 1};
+    });
+    if (end != exit_code::done)
+      return end;
+  }
+  return tell_done(shared, log,
+                   log && log->leader
+                       ? one_line(*log)
+                       : "the logs of consumer groups continue without node " +
+                             node_list(request.lost) + ", which is removed from the cluster");
+}
+
 exit_code move(context& shared, const cluster_options& options) {
   admin server{shared.connection()};
   const auto wanted = *parse_partition(options.log);
@@ -272,6 +313,8 @@ exit_code move(context& shared, const cluster_options& options) {
     request.lost.emplace_back(node);
   if (!wire::decode_move_replicas(as_bytes(wire::encode(request))))
     return shared.wrong_usage("cluster move: name 1 to 9 different nodes");
+  if (wanted.topic == group_logs_name)
+    return recover_group_logs(shared, server, request, options.wait);
   if (!options.lost.empty())
     warn_of_loss(shared, "records of " + options.log + " that only node " +
                              node_list(request.lost) + " has");

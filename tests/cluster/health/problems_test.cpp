@@ -102,14 +102,18 @@ TEST_CASE("a partition without a majority names the nodes to start, and the way 
   CHECK(found[1].problem == "offline: node 2, which has 1 replica");
   CHECK(says(found[1].remedy, "lnc cluster drain 2 --wait, then lnc cluster remove 2"));
 
-  // With a majority the others elect a leader, unless one of them came back with an empty disk.
+  // The last report shows a majority, but the voters may have changed after it.
   auto three = cluster_of(3, 1, 3, 3);
   take_offline(three, 2);
   lose_leaders(three);
-  CHECK(says(found_in(three)[0].remedy, "a leader is elected within seconds"));
-  CHECK(says(found_in(three)[0].remedy, "lnc cluster move t0/0 NODES --lost NODE"));
-  three.logs[0].voters.clear(); // not created yet
-  CHECK_FALSE(says(found_in(three)[0].remedy, "--lost"));
+  CHECK(says(found_in(three)[0].remedy, "lnc cluster move t0/0 1,2 --lost 3"));
+  three.logs[0].voters.clear(); // No leader has reported to this leader of the cluster.
+  CHECK(says(found_in(three)[0].remedy, "lnc cluster move t0/0 1,2 --lost 3"));
+  auto online = cluster_of(3, 1, 3, 3);
+  lose_leaders(online);
+  CHECK(says(found_in(online)[0].remedy, "lnc cluster move t0/0 NODES --lost NODE"));
+  online.logs[0].voters.clear(); // not created yet
+  CHECK_FALSE(says(found_in(online)[0].remedy, "--lost"));
   // Without any other replica there is nothing to recover from.
   auto single = cluster_of(2, 1, 1, 1);
   take_offline(single, 0);
@@ -176,7 +180,8 @@ TEST_CASE("topics on one disk are named where there are more nodes, with the com
   CHECK(one[0].problem == "one disk: t0 has a single replica, though the cluster has 3 nodes");
   CHECK(says(one[0].remedy, "lnc topic set t0 --replicas 3 --mode L2"));
   const auto many = found_in(cluster_of(2, 5'000, 1, 1));
-  CHECK(says(many[0].problem, "one disk: t0, t1, t10 and 4997 more have a single replica"));
+  CHECK(says(many[0].problem, "one disk: t0, t1, t10, t100, "));
+  CHECK(says(many[0].problem, " and 4000 more have a single replica"));
   CHECK(says(many[0].remedy, "lnc topic set --all --replicas 2 --mode L2"));
   // --all would take replicas from the last one.
   auto mixed = cluster_of(5, 3, 1, 1);
@@ -315,6 +320,77 @@ TEST_CASE("the internal logs of a cluster are judged as its topics are") {
   facts.internal[0].leaderless_secs = 10'000;
   CHECK(problems_of(facts)[0].kind == "no_leader");
   CHECK_FALSE(says(problems_of(facts)[0].remedy, "--lost"));
+}
+
+TEST_CASE("topics with two replicas are all named, as advice") {
+  auto cluster = cluster_of(3, 200, 2, 2);
+  const auto found = found_in(cluster);
+  REQUIRE(found.size() == 1);
+  CHECK(found[0].kind == "two_replicas");
+  CHECK_FALSE(found[0].degraded);
+  for (const auto& log : cluster.logs)
+    CHECK((says(found[0].problem, " " + log.topic + ",") ||
+           says(found[0].problem, " " + log.topic + " ")));
+  CHECK(says(found[0].remedy, "lnc topic set --all --replicas 3"));
+  CHECK(says(found_in(cluster_of(2, 1, 2, 2))[0].remedy, "add a third one"));
+}
+
+TEST_CASE("a replaced disk that took a majority with it is named as lost at once") {
+  health_facts facts{{.leader = node_id{1}, .quorum_available = true}, cluster_of(3, 1, 2, 3)};
+  auto& log = facts.cluster->logs[0];
+  facts.replaced = {node_id{2}};
+  facts.cluster->nodes[1].connected = false;
+  facts.cluster->nodes[1].state = wire::node_state::draining;
+  log.replicas = {node_id{1}, node_id{3}};
+  facts.moving[log.log] = {{node_id{2}}, {}};
+  SECTION("with a report of the last leader") {}
+  SECTION("without one") {
+    log.voters.clear();
+  }
+  lose_leaders(*facts.cluster, 1);
+  CHECK(problems_of(facts)[0].remedy == "a leader is elected within seconds");
+  lose_leaders(*facts.cluster, 5);
+  facts.internal = {log};
+  facts.internal[0].topic = "__groups";
+  facts.internal[0].log = log_id{0xffff'0000};
+  const auto all_remedies = [&] {
+    std::string text;
+    for (const auto& each : problems_of(facts))
+      text += each.remedy + "\n";
+    return text;
+  };
+  CHECK(says(all_remedies(), "lnc cluster move t0/0 1,3 --lost 2"));
+  CHECK_FALSE(says(all_remedies(), "move __groups")); // The server would refuse it now.
+  CHECK_FALSE(says(all_remedies(), "start "));
+
+  // The election needs every remaining node.
+  facts.moving[log.log].lost = {node_id{2}};
+  take_offline(*facts.cluster, 2);
+  CHECK(problems_of(facts)[0].remedy == "start node 3");
+  facts.cluster->nodes[2] = cluster_of(3, 0, 0, 0).nodes[2];
+
+  facts.moving.clear();
+  log.leader = node_id{1};
+  CHECK(says(all_remedies(), "lnc cluster move __groups/0 1,3 --lost 2"));
+}
+
+TEST_CASE("replaced disks that took the majority of the metadata lead to a new cluster") {
+  health_facts facts{{.node = node_id{1}, .node_count = 3, .no_majority_secs = 15}};
+  facts.status.peer_states = {{2, wire::peer_state::disconnected},
+                              {3, wire::peer_state::disconnected}};
+  facts.replaced = {node_id{2}};
+  CHECK(problems_of(facts)[0].remedy.starts_with("start node 3,"));
+  CHECK_FALSE(says(problems_of(facts)[0].remedy, "new-cluster"));
+  facts.replaced.emplace_back(3);
+  CHECK(says(problems_of(facts)[0].remedy, "stop node 1, then run there: lance new-cluster"));
+
+  // Node 3 has joined again, and had no vote yet.
+  facts.replaced.pop_back();
+  facts.status.peer_states[3] = wire::peer_state::connected;
+  facts.status.quorum_available = true;
+  CHECK(says(problems_of(facts)[0].remedy, "stop nodes 1,3, choose the one with the most"));
+  facts.status.no_majority_secs = 2;
+  CHECK_FALSE(says(problems_of(facts)[0].remedy, "new-cluster"));
 }
 
 TEST_CASE("a majority without a leader of the metadata is an election") {

@@ -109,6 +109,38 @@ TEST_CASE("what cannot survive a stop is interrupted, and no reason against it")
   CHECK(says(asked(facts, 1), "more replicas are being created"));
 }
 
+TEST_CASE("no node may be stopped while the disk of another one is replaced") {
+  auto facts = three_nodes();
+  facts.replaced = {node_id{3}};
+  facts.cluster->logs = cluster_of(3, 1, 2, 3).logs;
+  facts.internal[0] = cluster_of(3, 1, 1, 0).logs[0];
+  facts.cluster->nodes[2].connected = false;
+  facts.cluster->nodes[2].state = wire::node_state::draining;
+  facts.cluster->nodes[2].replicas = 0;
+  SECTION("it is drained") {}
+  SECTION("it is removed, and about to join again") {
+    facts.cluster->nodes.pop_back();
+  }
+  SECTION("only the default topic exists") {
+    facts.cluster->logs[0].log = log_id{0};
+    facts.cluster->logs[0].replicas_wanted = 2;
+  }
+  for (std::uint16_t node = 1; node <= 2; ++node) {
+    CHECK_FALSE(asked(facts, node).may);
+    CHECK(says(asked(facts, node), "the disk of node 3 is being replaced"));
+  }
+  CHECK(degraded(judge(facts).findings));
+}
+
+TEST_CASE("every topic that a stop interrupts is named") {
+  auto facts = three_nodes();
+  facts.cluster = cluster_of(3, 200, 2, 2);
+  const auto answer = asked(facts, 2);
+  CHECK(answer.may);
+  for (const auto& log : facts.cluster->logs)
+    CHECK((says(answer, " " + log.topic + ",") || says(answer, " " + log.topic + " and")));
+}
+
 TEST_CASE("of two nodes each may be stopped: more cannot be had") {
   health_facts facts{{.leader = node_id{1}, .quorum_available = true}, cluster_of(2, 1, 2, 3)};
   facts.internal = cluster_of(2, 1, 2, 2).logs;

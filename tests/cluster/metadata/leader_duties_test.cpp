@@ -3,6 +3,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/journal_members.hpp"
 #include "tests/cluster/nodes.hpp"
 
 using namespace lance;
@@ -169,4 +171,67 @@ TEST_CASE("a node that cannot be joined repairs nothing") {
                                         .now_ns = 1},
                                        one.greeted);
   CHECK(entries.size() <= 1); // itself, at most
+}
+
+TEST_CASE("replicas are due for a node until every log that lacks one has got it") {
+  leading_node one;
+  one.form();
+  const auto topic = one.create("orders", 3);
+  one.create("pair", 2);
+  one.work();
+  const auto due = [&](const node_row& row) {
+    return replicas_are_due(one.topics, one.places, row);
+  };
+  for (std::uint16_t id = 1; id <= 3; ++id)
+    CHECK_FALSE(due(node(id)));
+  auto wiped = node(3);
+  wiped.uuid[5] = std::byte{9};
+  CHECK(due(wiped));
+  CHECK(due(node(4)));
+
+  const auto log = one.places.find(topic, 0)->log;
+  const std::vector others{node_id{1}, node_id{2}};
+  REQUIRE(one.places.apply(*one.places.plan_places(log, others)));
+  REQUIRE(one.places.apply(*one.places.plan_left(log, {others, {}})));
+  CHECK(due(node(3)));
+  CHECK_FALSE(due(node(1)));
+  one.duties.check_soon();
+  one.work();
+  CHECK_FALSE(due(node(3)));
+}
+
+TEST_CASE("a node that was declared lost stays out until the internal logs have recovered") {
+  leading_node one;
+  one.form();
+  REQUIRE(one.places.apply(node_kept{node(4)}));
+  REQUIRE(one.places.apply(node_removed{node_id{4}}));
+  const std::vector rows{node(1), node(2), node(3)};
+  CHECK(group_log_losses(one.places, journal_members_of(one.places, rows, one.founders)) ==
+        group_losses{{node_id{4}}, one.founders});
+  auto wiped = node(4);
+  wiped.uuid[5] = std::byte{9};
+  one.greeted.let_in(wiped);
+  one.report(the_journal, {node_id{1}, node_id{4}});
+  one.work();
+  CHECK(one.places.find(node_id{4}) == nullptr);
+  CHECK(one.greeted.replaced(one.places) == std::vector{node_id{4}});
+  one.report(the_journal, {node_id{1}});
+  one.work();
+  CHECK(one.places.find(node_id{4}) != nullptr);
+  CHECK(one.greeted.replaced(one.places).empty());
+}
+
+TEST_CASE("a partition that loses the replica it was to recover from can be declared lost again") {
+  leading_node one;
+  one.form();
+  const auto topic = one.create("pair", 2);
+  one.work();
+  const auto before = *one.places.find(topic, 0);
+  const auto first = before.replicas[0];
+  const auto second = before.replicas[1];
+  REQUIRE(one.places.apply(*one.places.plan_places(before.log, {second}, {first})));
+  while (const auto entry = node_to_give_up(one.places, second))
+    REQUIRE(one.places.apply(*entry));
+  const auto replicas = one.places.find(topic, 0)->replicas;
+  CHECK(one.places.plan_places(before.log, replicas, {second}));
 }

@@ -1,6 +1,8 @@
 // From the first replica to a node that may be relied on.
 #include "cluster/metadata/node_start.hpp"
 
+#include <vector>
+
 #include <catch2/catch.hpp>
 
 using namespace lance;
@@ -9,7 +11,8 @@ using namespace lance::cluster;
 TEST_CASE("a node serves when its replicas are open, and is current when they have caught up") {
   node_start start;
   const auto check = [&](std::uint64_t seconds, log_id leaderless = log_id{99}) {
-    start.check_lag(seconds * s_in_ns, [&](log_id log) { return log == leaderless; });
+    start.check_lag(
+        seconds * s_in_ns, {}, [&](log_id log) { return log == leaderless; }, [] { return false; });
     return start.phase();
   };
   start.opening(log_id{1}, true);
@@ -49,4 +52,38 @@ TEST_CASE("a replica that cannot be opened keeps no node from serving") {
   CHECK(start.serve(true, 0));
   CHECK(start.replicas_failed() == 1);
   CHECK(start.replicas_lagging() == 0);
+}
+
+TEST_CASE("a node with a new disk is not current before it has got and filled its replicas") {
+  node_start start;
+  std::vector<log_id> internal{log_id{0xffff'ffff}};
+  bool more_are_due = true;
+  bool leaderless = false;
+  const auto check = [&](std::uint64_t seconds) {
+    start.check_lag(
+        seconds * s_in_ns, internal, [&](log_id) { return leaderless; },
+        [&] { return more_are_due; });
+    return start.phase();
+  };
+  REQUIRE(start.serve(true, 0)); // It has no replica yet.
+  CHECK(check(1) == start_phase::serving);
+  SECTION("it waits for its vote in the internal logs") {
+    more_are_due = false;
+    CHECK(check(100) == start_phase::serving);
+    internal.clear();
+    CHECK(check(101) == start_phase::current);
+  }
+  SECTION("it waits for a replica that is placed late") {
+    internal.clear();
+    CHECK(check(100) == start_phase::serving);
+    start.opening(log_id{1}, true);
+    start.opened(log_id{1}, true, false);
+    more_are_due = false;
+    leaderless = true; // The leader has not contacted the new replica yet.
+    CHECK(check(101) == start_phase::serving);
+    leaderless = false;
+    CHECK(check(1000) == start_phase::serving);
+    CHECK(start.caught_up(log_id{1}));
+    CHECK(check(1001) == start_phase::current);
+  }
 }

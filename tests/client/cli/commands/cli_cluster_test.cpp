@@ -173,12 +173,13 @@ TEST_CASE("health is told by exit code, as the server finds it") {
   CHECK(healthy.out == "healthy: 2 nodes\n");
   there.findings = {{.kind = "one_disk", .problem = "a", .remedy = "b", .degraded = false}};
   CHECK(there.lnc({"cluster", "health"}).code == exit_code::done);
+  CHECK(there.lnc({"cluster", "health"}).out == "healthy: 2 nodes\na\n  b\n");
 
   there.findings->push_back(
       {.kind = "moon_phase", .problem = "full\x1b[2J moon", .remedy = "wait"});
   const auto degraded = there.lnc({"cluster", "health"});
   CHECK(degraded.code == exit_code::failed);
-  CHECK(degraded.out == "degraded\nfull\\x1b[2J moon\n  wait\n");
+  CHECK(degraded.out == "degraded\nfull\\x1b[2J moon\n  wait\na\n  b\n");
   const auto told = nlohmann::json::parse(there.lnc({"--json", "cluster", "health"}).out);
   CHECK(told["healthy"] == false);
   CHECK(told["findings"].size() == 2);
