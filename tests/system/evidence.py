@@ -8,7 +8,7 @@ import shutil
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-SETTINGS = ("LANCE_CYCLES", "LANCE_SECONDS", "LANCE_RELEASED")  # These change what a test does.
+SETTINGS = ("LANCE_CYCLES", "LANCE_SECONDS", "LANCE_RELEASED", "LANCE_SOAK")  # They shape a test.
 
 
 def keep(name, words, brokers, seed):

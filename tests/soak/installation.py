@@ -1,0 +1,154 @@
+"""The soak's three nodes with TLS, SCRAM and ACLs, and what their operator does with Kafka's tools."""
+
+import contextlib
+import os
+import re
+import time
+
+import auth_test
+import brokers
+import clusters
+import harness
+
+import plan
+import with_librdkafka
+from confluent_kafka import (Consumer, ConsumerGroupTopicPartitions, KafkaError, KafkaException,
+                             Producer, TopicPartition, admin)
+
+MEMORY_BYTES = 1 << 30
+SECONDS = 120
+HEALTHY, DEGRADED = 0, 1
+
+
+def done(futures):
+    for each in futures.values():
+        each.result(SECONDS)
+
+
+def allow(user, operation, kind, name, pattern=admin.ResourcePatternType.LITERAL):
+    return admin.AclBinding(kind, name, pattern, f"User:{user}", "*", operation,
+                            admin.AclPermissionType.ALLOW)
+
+
+class Installation:
+    def __init__(self, planned, cores=None):
+        self.plan = planned
+        made = brokers.node_certificate()
+        self.ca = made.path("ca.crt")
+        access = auth_test.Access(made.directory)
+        self.tokens = {name: access.token(name) for name in ("root", "deaf")}
+        with open(made.path("token"), "w", encoding="ascii") as file:
+            file.write(self.tokens["root"])
+        self.for_lnc = {"LANCE_TLS_CA": self.ca, "LANCE_TOKEN_FILE": made.path("token")}
+        session_ms = 1000 * plan.SESSION_SECONDS
+        config = access.config(with_rules=False, segments="[disk]\nballast_bytes = 0\n", extra=(
+            f'[tls]\ncert = "{made.path("node.crt")}"\nkey = "{made.path("node.key")}"\n'
+            f"[groups]\nsession_timeout_ms = {session_ms}\nheartbeat_ms = {session_ms // 5}\n"))
+        env = {"LANCE_NODE_MEMORY_BYTES": str(MEMORY_BYTES)}
+        if cores:
+            env |= {"LD_PRELOAD": harness.program("many_cpus.so"), "PRETENDED_CPUS": str(cores)}
+        self.cluster = clusters.Cluster(3, more=config, each=lambda number: {"env": env})
+        self.peak_bytes = dict.fromkeys(self.cluster.nodes, 0)
+        self.as_root = with_librdkafka.settings(self.cluster.servers, self.ca, "root",
+                                                self.tokens["root"])
+
+    def lnc(self, *words, node=None):
+        return harness.lnc(*words, server=node.server if node else self.cluster.servers,
+                           env=self.for_lnc)
+
+    def set_up(self):
+        self.cluster.start()
+        first = self.lnc("acl", "allow", "token:root", "all", "*", "--cluster")
+        assert first.code == 0, first
+        client = admin.AdminClient(self.as_root)
+        done(client.create_topics([admin.NewTopic(name, count, 3)
+                                   for name, count in self.plan.topics.items()],
+                                  operation_timeout=SECONDS, request_timeout=SECONDS))
+        for mechanism in (admin.ScramMechanism.SCRAM_SHA_256, admin.ScramMechanism.SCRAM_SHA_512):
+            done(client.alter_user_scram_credentials([
+                admin.UserScramCredentialUpsertion(user, admin.ScramCredentialInfo(mechanism, 4096),
+                                                   plan.PASSWORD.format(user).encode())
+                for user in ("monitor", *(each.user for each in self.plan.applications))]))
+        done(client.create_acls(list(self.acls())))
+        for each in self.plan.applications:
+            self.commit_start(client, each)
+        self.write_backlogs()
+
+    def acls(self):
+        may, kind, prefixed = admin.AclOperation, admin.ResourceType, admin.ResourcePatternType.PREFIXED
+        yield allow("deaf", may.READ, kind.TOPIC, "*")
+        yield allow("monitor", may.DESCRIBE, kind.TOPIC, "*")
+        yield allow("monitor", may.DESCRIBE, kind.GROUP, "*")
+        for each in self.plan.applications:
+            yield allow(each.user, may.WRITE, kind.TOPIC, each.user + ".", prefixed)
+            yield allow(each.user, may.READ, kind.TOPIC, each.user + ".", prefixed)
+            yield allow(each.user, may.READ, kind.GROUP, each.group)
+
+    @staticmethod
+    def commit_start(client, application):
+        """Each group has committed offset 0, so every later "no commit" is wrong."""
+        starts = [TopicPartition(topic, n, 0) for topic, count in application.topics.items()
+                  for n in range(count)]
+
+        def committed():
+            with contextlib.suppress(KafkaException):
+                (answer,) = client.alter_consumer_group_offsets(
+                    [ConsumerGroupTopicPartitions(application.group, starts)]).values()
+                return not any(each.error for each in answer.result().topic_partitions)
+            return False
+
+        assert harness.wait_up_to(committed, SECONDS, 0.5), f"{application.group} cannot commit"
+
+    def write_backlogs(self):
+        failures = []
+        producer = Producer(self.as_root | {"enable.idempotence": True, "linger.ms": 50,
+                                            "on_delivery": lambda error, _: failures.append(error),
+                                            "delivery.report.only.error": True})
+        for each in self.plan.applications:
+            topic, count = next(iter(each.topics.items()))
+            for n in range(each.backlog * plan.BACKLOG_BYTES // plan.BACKLOG_RECORD_BYTES):
+                producer.produce(topic, f"{topic} {n}|".encode().ljust(plan.BACKLOG_RECORD_BYTES),
+                                 partition=n % count)
+            assert producer.flush(SECONDS) == 0 and not failures, failures[:3]
+
+    def note_memory(self):
+        for node in self.cluster.running():
+            with open(os.path.join("/proc", str(node.process.pid), "status"), encoding="ascii") as file:
+                peak = 1024 * int(re.search(r"VmHWM:\s*(\d+)", file.read())[1])
+            self.peak_bytes[node.number] = max(self.peak_bytes[node.number], peak)
+
+    def in_sync(self):
+        """Returns the brokers, and the in-sync replicas of each partition, as a new client hears them."""
+        try:
+            told = admin.AdminClient(self.as_root).list_topics(timeout=10)
+        except KafkaException:
+            return None
+        return set(told.brokers), [set(each.isrs) for topic in told.topics.values()
+                                   for each in topic.partitions.values()]
+
+    def shows_only(self, numbers):
+        """With all nodes this is what `kafka-topics.sh --under-replicated-partitions` checks."""
+        return self.in_sync() == (numbers, [numbers] * sum(self.plan.topics.values()))
+
+    def health(self):
+        return [self.lnc("cluster", "health", node=node) for node in self.cluster.running()]
+
+    def stored(self):
+        """Returns the ids of all records by topic and partition, in the order of their offsets."""
+        found = {(topic, n): [] for topic, count in self.plan.topics.items() for n in range(count)}
+        consumer = Consumer(self.as_root | {"group.id": "judge", "enable.auto.commit": False,
+                                            "enable.partition.eof": True, "check.crcs": True})
+        consumer.assign([TopicPartition(*place, 0) for place in found])
+        left, last = set(found), time.monotonic()
+        while left:
+            assert time.monotonic() < last + SECONDS, f"no end of {sorted(left)[:5]}"
+            for each in consumer.consume(10_000, 1.0):
+                place, last = (each.topic(), each.partition()), time.monotonic()
+                if each.error():
+                    assert each.error().code() == KafkaError._PARTITION_EOF, each.error()
+                    left.discard(place)
+                else:
+                    assert each.offset() == len(found[place]), f"{place} has a gap at {each.offset()}"
+                    found[place].append(each.value().partition(b"|")[0].decode())
+        consumer.close()
+        return found

@@ -1,0 +1,58 @@
+"""What the clients of the soak have reported, and the verdict on the records. Any thread."""
+
+import collections
+import threading
+
+
+class Ledger:
+    def __init__(self):
+        self.lock = threading.Lock()
+        self.acknowledged = collections.defaultdict(dict)  # {(topic, partition): {offset: id}}
+        self.read = collections.defaultdict(bytearray)  # {(group, topic, partition): 1 by offset}
+        self.progress = {}  # This is the time of each client's last success.
+        self.errors = collections.Counter()
+        self.last_error = {}
+        self.contradictions = []
+
+    def take(self, report):
+        """A report is a line of worker.py."""
+        with self.lock:
+            for name, error in report.get("errors", ()):
+                self.errors[error[:160]] += 1
+                self.last_error[name] = error
+            for topic, partition, offset, record in report.get("acknowledged", ()):
+                if (first := self.acknowledged[topic, partition].setdefault(offset, record)) != record:
+                    self.contradictions.append(f"lost: {first} and {record} were both acknowledged "
+                                               f"at {topic}/{partition}/{offset}")
+            for group, topic, partition, offset in report.get("read", ()):
+                marks = self.read[group, topic, partition]
+                marks.extend(bytes(max(0, offset + 1 - len(marks))))
+                marks[offset] = 1
+            self.progress.update(report.get("progress", {}))
+
+    def without_progress(self, names, since):
+        with self.lock:
+            return [name for name in names if self.progress.get(name, 0.0) < since]
+
+    def judge_log(self, stored):
+        """Returns what is lost or stored twice. `stored` has the ids of each partition in order."""
+        found = list(self.contradictions)
+        counts = collections.Counter(record for records in stored.values() for record in records)
+        found += [f"stored {count} times: {record}" for record, count in counts.items() if count > 1]
+        for place, offsets in self.acknowledged.items():
+            records = stored.get(place, [])
+            found += [f"lost: {record}, acknowledged at {place[0]}/{place[1]}/{offset}"
+                      for offset, record in offsets.items()
+                      if offset >= len(records) or records[offset] != record]
+        return found
+
+    def unread(self, groups, stored):
+        """Returns the first record of each partition that the group of its topic has not read."""
+        found = []
+        with self.lock:
+            for (topic, partition), records in stored.items():
+                marks = self.read[groups[topic], topic, partition]
+                if (first := marks.ljust(len(records), b"\0").find(0)) >= 0:
+                    found.append(f"{'skipped' if first < len(marks) else 'never read'}: "
+                                 f"{topic}/{partition}/{first} by {groups[topic]}")
+        return found

@@ -1,0 +1,213 @@
+"""The course of the soak: clients work while nodes are restarted, killed and replaced."""
+
+import dataclasses
+import json
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+import harness
+
+import installation
+import ledger
+import plan
+import tools
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+CLIENTS_IN_A_PROCESS = 40
+PATIENCE = 300  # These seconds end a wait that has no promise of its own.
+NOTICE_SECONDS = 30  # Within them health and Metadata show a node that is down.
+
+
+class Broken(AssertionError):
+    """A promise was not kept."""
+
+
+class Worker:
+    """A process of worker.py."""
+
+    def __init__(self, clients, site, book):
+        self.clients, self.produced = clients, threading.Event()
+        self.process = subprocess.Popen(
+            [sys.executable, "-B", os.path.join(HERE, "worker.py")], text=True,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            env=os.environ | {"PYTHONPATH": os.pathsep.join((tools.HERE, tools.python_packages()))})
+        self.say({"servers": site.cluster.servers, "ca": site.ca, "tokens": site.tokens,
+                  "clients": [dataclasses.asdict(each) for each in clients]})
+        threading.Thread(target=self.listen, args=(book,), daemon=True).start()
+
+    def say(self, what):
+        print(json.dumps(what), file=self.process.stdin, flush=True)
+
+    def listen(self, book):
+        for line in self.process.stdout:
+            if line.endswith("\n"):  # A killed worker may leave half a line.
+                book.take(report := json.loads(line))
+                if "produced" in report:
+                    self.produced.set()
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+
+class Soak:
+    def __init__(self, planned, rng, progress_seconds, cores=None):
+        self.plan, self.rng, self.progress_seconds = planned, rng, progress_seconds
+        self.site = installation.Installation(planned, cores)
+        self.cluster = self.site.cluster
+        self.book = ledger.Ledger()
+        self.workers, self.pollers, self.vanishing = [], [], None
+        self.faults, self.slowest = 0, 0.0
+        self.late = []  # Progress that came too late is reported at the end.
+        self.began = time.monotonic()
+
+    def say(self, text):
+        print(f"{time.monotonic() - self.began:7.1f} s  {text}", flush=True)
+
+    def wait(self, condition, seconds, complaint):
+        if not harness.wait_up_to(lambda: self.supervise() or condition(), seconds, 0.5):
+            raise Broken(f"after {seconds} s: {complaint()}")
+
+    def start_clients(self):
+        for library in sorted({each.library for each in self.plan.clients}):
+            some = [each for each in self.plan.clients
+                    if each.library == library and each.role != "poll"]
+            self.workers += [Worker(some[at:at + CLIENTS_IN_A_PROCESS], self.site, self.book)
+                             for at in range(0, len(some), CLIENTS_IN_A_PROCESS)]
+        self.pollers = [Worker([each], self.site, self.book) for each in self.plan.clients
+                        if each.role == "poll"]
+        self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
+
+    def supervise(self):
+        """The admin client of librdkafka 2.16 crashes when OffsetFetch tells it to look for another
+        coordinator, and when a request for one times out. So a poller starts again, as its pod would; no other process may end."""
+        for at, each in enumerate(self.pollers):
+            if each.process.poll() in (-signal.SIGSEGV, -signal.SIGABRT):
+                self.say(f"{each.clients[0].name} has crashed, and starts again")
+                self.pollers[at] = Worker(each.clients, self.site, self.book)
+        for each in self.workers:
+            if (code := each.process.poll()) is not None:
+                raise Broken(f"the process of {each.clients[0].name} has ended with {code}")
+
+    def await_progress(self, since, allowed, absent=()):
+        """Each client succeeds in something after `since`. The deaf ones only have to log in once."""
+        names = [each.name for each in self.plan.clients + self.plan.vanishing
+                 if each not in absent and (each.role != "never_read" or self.faults == 0)]
+
+        def waiting():
+            self.supervise()
+            return self.book.without_progress(names, since)
+
+        def complaint():
+            return f"no progress of {len(waiting())} clients: " + "; ".join(
+                f"{name} ({self.book.last_error.get(name, 'no error')})" for name in waiting()[:5])
+
+        if not harness.wait_up_to(lambda: not waiting(), since + allowed - time.monotonic(), 0.2):
+            self.late.append(f"{allowed} s after fault {self.faults}: {complaint()}")
+            self.say(self.late[-1])
+            self.wait(lambda: not waiting(), PATIENCE, complaint)
+        return time.monotonic() - since
+
+    def await_health(self, code, seconds):
+        self.wait(lambda: {each.code for each in self.site.health()} == {code}, seconds,
+                  lambda: f"health should end with {code}: {self.site.health()}")
+
+    def await_in_sync(self, numbers, seconds):
+        self.wait(lambda: self.site.shows_only(numbers), seconds,
+                  lambda: f"Metadata should show {numbers} alone: {str(self.site.in_sync())[:300]}")
+
+    def fault_ended(self, what):
+        self.faults += 1
+        took = self.await_progress(time.monotonic(), self.progress_seconds)
+        self.slowest = max(self.slowest, took)
+        self.say(f"{what}: all clients have made progress after {took:.1f} s")
+        self.await_in_sync(set(self.cluster.nodes), PATIENCE)
+        self.await_health(installation.HEALTHY, PATIENCE)
+        self.site.note_memory()
+        if (peak := max(self.site.peak_bytes.values())) > installation.MEMORY_BYTES:
+            raise Broken(f"a node has taken {peak} bytes of memory")
+
+    # -- faults -----------------------------------------------------------------------------------
+
+    def restart_in_turn(self):
+        """The next node stops as soon as Metadata shows no partition as under-replicated."""
+        for node in self.cluster:
+            self.await_in_sync(set(self.cluster.nodes), PATIENCE)
+            self.site.note_memory()
+            if (code := node.stop()) != 0:
+                raise Broken(f"SIGTERM ended node {node.number} with {code}")
+            node.start()
+        self.fault_ended("the nodes were restarted in turn")
+
+    def kill_node(self, wipe=False):
+        number = self.rng.choice(list(self.cluster.nodes))
+        self.site.note_memory()
+        self.cluster.kill([number])
+        notice = max(NOTICE_SECONDS, self.progress_seconds)
+        self.await_health(installation.DEGRADED, notice)
+        self.await_in_sync(set(self.cluster.nodes) - {number}, notice)
+        time.sleep(5 * self.rng.random())
+        if wipe:
+            self.cluster.wipe(number)
+        self.cluster.start([number])
+        self.fault_ended(f"node {number} was {'replaced by an empty one' if wipe else 'killed'}")
+
+    def replace_node(self):
+        self.kill_node(wipe=True)
+
+    def let_members_vanish(self):
+        """Their connections stay open and silent, as after a power cut of their machine."""
+        self.vanishing.process.send_signal(signal.SIGSTOP)
+        time.sleep(plan.SESSION_SECONDS)
+        self.await_progress(time.monotonic(), self.progress_seconds, absent=self.plan.vanishing)
+        self.vanishing.kill()
+        self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
+        self.fault_ended("members of groups vanished")
+
+    # -- the whole --------------------------------------------------------------------------------
+
+    def judge(self):
+        for each in self.workers:
+            each.say("stop producing")
+        self.wait(lambda: all(each.produced.is_set() for each in self.workers), PATIENCE,
+                  lambda: "producers still wait for acknowledgements")
+        stored = self.site.stored()
+        groups = {topic: each.group for each in self.plan.applications for topic in each.topics}
+        harness.wait_up_to(lambda: not self.book.unread(groups, stored),
+                           max(60, self.progress_seconds), 1.0)
+        self.site.note_memory()
+        for error, count in self.book.errors.most_common(8):
+            self.say(f"clients saw {count} times: {error}")
+        self.say(f"{self.faults} faults, {sum(map(len, stored.values()))} records, progress after "
+                 f"{self.slowest:.1f} s at most, peak memory in MiB: "
+                 f"{[each >> 20 for each in self.site.peak_bytes.values()]}")
+        found = self.book.judge_log(stored) + self.book.unread(groups, stored) + self.late
+        found += [f"node {number} has taken {peak} bytes of memory"
+                  for number, peak in self.site.peak_bytes.items()
+                  if peak > installation.MEMORY_BYTES]
+        if found:
+            raise Broken("\n".join([f"{len(found)} findings:", *found[:20]]))
+
+    def run(self, seconds):
+        """Each kind of fault comes at least once, however short the time is."""
+        kinds = [self.restart_in_turn, self.kill_node, self.replace_node, self.let_members_vanish]
+        try:
+            self.site.set_up()
+            self.say(f"{len(self.plan.topics)} topics with {sum(self.plan.topics.values())} "
+                     f"partitions; {len(self.plan.clients + self.plan.vanishing)} clients start")
+            self.start_clients()
+            ends = time.monotonic() + seconds
+            self.await_progress(time.monotonic(), PATIENCE)
+            while self.faults < len(kinds) or time.monotonic() < ends:
+                if self.faults % len(kinds) == 0:
+                    self.rng.shuffle(kinds)
+                kinds[self.faults % len(kinds)]()
+            self.judge()
+        finally:
+            for each in filter(None, [*self.workers, *self.pollers, self.vanishing]):
+                each.kill()
+            self.cluster.kill()

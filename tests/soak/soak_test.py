@@ -1,0 +1,73 @@
+"""An installation with Kafka's clients keeps its promises while nodes and members fail. README.md
+beside this file says what runs, and what is judged.
+
+    soak_test.py <bindir> [TestClass]
+
+By default it runs a tenth of the real size for two minutes. run.py passes other sizes in LANCE_SOAK.
+"""
+
+import json
+import os
+import random
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "kafka"))
+import brokers  # noqa: E402, F401  (It makes tests/system importable.)
+import harness  # noqa: E402
+
+import ledger  # noqa: E402
+import plan  # noqa: E402
+import tools  # noqa: E402
+
+SHORT = {"scale": 0.1, "minutes": 2, "progress_seconds": 120, "cores": None, "rate": None}
+
+
+class Judgement(harness.Test):
+    """The ledger finds what is planted."""
+
+    def setUp(self):
+        self.book = ledger.Ledger()
+        self.book.take({"acknowledged": [("t", 0, 0, "a"), ("t", 0, 2, "c")],
+                        "read": [("g", "t", 0, 0), ("g", "t", 0, 2)], "progress": {"one": 5.0}})
+
+    def test_lost_moved_and_doubled_records(self):
+        self.assertEqual(self.book.judge_log({("t", 0): ["a", "b", "c"]}), [])
+        for records, word in ((["a", "b"], "lost: c"), (["a", "c", "b"], "lost: c"),
+                              (["a", "b", "c", "b"], "stored 2 times: b")):
+            self.assertIn(word, "".join(self.book.judge_log({("t", 0): records})))
+        self.book.take({"acknowledged": [("t", 0, 2, "d")]})
+        self.assertIn("both acknowledged", self.book.judge_log({("t", 0): ["a", "b", "c"]})[0])
+
+    def test_skipped_and_unread_records(self):
+        self.assertEqual(self.book.unread({"t": "g"}, {("t", 0): "abc"}), ["skipped: t/0/1 by g"])
+        self.book.take({"read": [("g", "t", 0, 1)]})
+        self.assertEqual(self.book.unread({"t": "g"}, {("t", 0): "abc"}), [])
+        self.assertEqual(self.book.unread({"t": "g"}, {("t", 0): "abcd"}), ["never read: t/0/3 by g"])
+
+    def test_clients_without_progress(self):
+        self.assertEqual(self.book.without_progress(["one", "two"], 4.0), ["two"])
+        self.assertEqual(self.book.without_progress(["one"], 6.0), ["one"])
+
+    def test_the_real_size(self):
+        whole = plan.Plan(1.0)
+        self.assertEqual((len(whole.topics), sum(whole.topics.values())), (200, 2000))
+        self.assertEqual(len(whole.clients + whole.vanishing), 300)
+        self.assertEqual(sum(each.rate for each in whole.clients), 500)
+
+
+class Installation(harness.Test):
+    def test_it_keeps_its_promises(self):
+        try:
+            sys.path.insert(0, tools.python_packages())
+        except tools.Missing as missing:
+            raise unittest.SkipTest(str(missing)) from missing
+        import soak
+
+        size = SHORT | json.loads(os.environ.get("LANCE_SOAK", "{}"))
+        soak.Soak(plan.Plan(size["scale"], size["rate"]), random.Random(harness.seed()),
+                  size["progress_seconds"], size["cores"]).run(60 * size["minutes"])
+
+
+if __name__ == "__main__":
+    harness.main()

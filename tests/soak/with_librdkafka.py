@@ -1,0 +1,101 @@
+"""The soak's clients that use librdkafka, through confluent-kafka."""
+
+import time
+
+import plan
+import tools
+from confluent_kafka import (Consumer, ConsumerGroupTopicPartitions, KafkaException, Producer,
+                             TopicPartition)
+from confluent_kafka.admin import AdminClient, OffsetSpec
+
+SECONDS = 60
+LIFE_SECONDS = 12  # A consumer with assign() starts so often that some meet a node that starts.
+
+
+def settings(servers, ca, user, password):
+    return {"bootstrap.servers": servers, "security.protocol": "SASL_SSL", "ssl.ca.location": ca,
+            "sasl.mechanism": "SCRAM-SHA-256", "sasl.username": user, "sasl.password": password,
+            "reconnect.backoff.max.ms": 1000, "log_level": 0} | tools.KEEP_BROKERS
+
+
+def settings_of(reporter, client):
+    return settings(reporter.servers, reporter.ca, client.user,
+                    plan.PASSWORD.format(client.user)) | {"client.id": client.name}
+
+
+def produce(reporter, client):
+    def delivered(error, record):
+        if error:
+            reporter.failed(client, error)
+        else:
+            offset = record.offset()
+            reporter.acknowledged(client, record.topic(), record.partition(),
+                                  -1 if offset is None else offset, record.value())
+
+    producer = Producer(settings_of(reporter, client) | {
+        "enable.idempotence": True, "compression.type": client.how, "on_delivery": delivered})
+    for topic, partition, value, seconds in reporter.records(client):
+        time.sleep(seconds)
+        producer.produce(topic, value, partition=partition)
+        producer.poll(0)
+    producer.flush()
+
+
+def read_until(reporter, client, consumer, deadline=float("inf")):
+    while time.monotonic() < deadline:
+        read = []
+        for each in consumer.consume(1000, 1.0):
+            if each.error():
+                reporter.failed(client, each.error())
+            else:
+                read.append(each)
+        if read:
+            reporter.read(client, [(each.topic(), each.partition(), each.offset()) for each in read])
+        for last in {(each.topic(), each.partition()): each for each in read}.values():
+            try:
+                consumer.store_offsets(last)
+            except KafkaException:
+                pass  # The partition was revoked, and its next owner reads the records again.
+
+
+def consume(reporter, client):
+    """A consumer that is told "no commit" begins at the end, and so skips records."""
+    common = settings_of(reporter, client) | {
+        "group.id": client.group, "auto.offset.reset": "latest", "enable.auto.offset.store": False,
+        "fetch.wait.max.ms": plan.FETCH_WAIT_MS}
+    while client.how == "assign":
+        consumer = Consumer(common)
+        consumer.assign([TopicPartition(topic, n) for topic, count in client.topics.items()
+                         for n in range(count)])
+        read_until(reporter, client, consumer, time.monotonic() + LIFE_SECONDS)
+        consumer.close()
+        time.sleep(plan.REST_SECONDS)
+    consumer = Consumer(common | ({"group.protocol": "consumer"} if client.how == "consumer" else {
+        "partition.assignment.strategy": client.how,
+        "session.timeout.ms": 1000 * plan.SESSION_SECONDS}))
+    consumer.subscribe(list(client.topics))
+    read_until(reporter, client, consumer)
+
+
+def poll(reporter, client):
+    """Asks what an exporter of lag and a console ask: topics, groups, offsets and ends."""
+    admin = AdminClient(settings_of(reporter, client))
+    while True:
+        try:
+            topics = admin.list_topics(timeout=SECONDS).topics
+            listed = admin.list_consumer_groups(request_timeout=SECONDS).result()
+            groups = [each.group_id for each in listed.valid]
+            asked = list(admin.list_offsets(
+                {TopicPartition(name, n): OffsetSpec.latest()
+                 for name, topic in topics.items() for n in topic.partitions},
+                request_timeout=SECONDS).values())
+            asked += admin.describe_consumer_groups(groups, request_timeout=SECONDS).values()
+            for group in groups:
+                asked += admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)],
+                                                           request_timeout=SECONDS).values()
+            for each in asked:
+                each.result()
+            reporter.succeeded(client)
+        except (KafkaException, ValueError) as error:  # An empty list is a ValueError.
+            reporter.failed(client, error)
+        time.sleep(5)
