@@ -19,6 +19,9 @@ import clusters
 import harness
 import metrics_page
 
+sys.path.insert(0, os.path.join(ROOT, "tests", "kafka"))
+import raw
+
 RULES = os.path.join(ROOT, "config", "alerts.yml")
 FLAT = "+0x90"  # a value that stays, for an hour and a half in steps of a minute
 
@@ -97,7 +100,7 @@ class Names(harness.Test):
 
     def test_dashboards_and_rules_use_metrics_that_exist(self):
         self.assertGreater(len(self.known), 80)
-        self.assertEqual(len({dashboard for dashboard, _, _ in panels()}), 5)
+        self.assertEqual(len({dashboard for dashboard, _, _ in panels()}), 6)
         for dashboard, panel, query in panels():
             self.judge(f"{dashboard}: {panel}", query)
         for name, text in rules():
@@ -186,6 +189,8 @@ class Prometheus(harness.Test):
             for words in (("produce", "--topic", "t", "--create", "--data", "x"),
                           ("consume", "--topic", "t", "--group", "g", "--commit", "-n", "1")):
                 self.assertEqual(harness.lnc(*words, server=cluster.servers).code, 0)
+            raw.leader(cluster[1].client_address, "t")
+            raw.fetch(cluster[1].client_address, "no such topic", 0)
         for dashboard, panel, query in panels():
             with self.subTest(dashboard=dashboard, panel=panel):
                 asked = (query.replace("$job", "lance").replace("$instance", ".*")
