@@ -18,6 +18,7 @@
 //       4  (0.4.0)         data directories with a uuid of version 10
 //                          consumer groups: patterns of topics, members with more than 255 topics,
 //                          negative offsets, the protocol of the last commit
+//                          flag 8 of FetchPartitions and kind 6 of OffsetLookup between nodes
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -33,6 +34,9 @@ inline constexpr std::uint32_t group_extensions_level = 4;
 inline constexpr std::uint32_t acknowledging_level = 2; ///< reports say how leaders acknowledge
 inline constexpr std::uint32_t kafka_level =
     3; ///< Kafka's clients, settings of topics, dots in their names
+/// Nodes may ask each other for the ends of partitions that a fetch does not read, and for the
+/// batches with the newest records.
+inline constexpr std::uint32_t kafka_reads_level = 4;
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9.
 inline constexpr unsigned directory_uuid_version = 10;

@@ -17,9 +17,8 @@ std::vector<std::byte> encode(const fetch_partitions_request& request) {
   return to_bytes(request);
 }
 
-result<fetch_partitions_request> decode_fetch_partitions(byte_view payload) {
-  if (payload.size() >= partitions_at &&
-      load_le<std::uint32_t>(payload.data() + count_at) > fetch_partitions_max)
+result<fetch_partitions_request> decode_fetch_partitions(byte_view payload, std::uint32_t most) {
+  if (payload.size() >= partitions_at && load_le<std::uint32_t>(payload.data() + count_at) > most)
     return fail(errc::too_large);
   auto request = from_front<fetch_partitions_request>(payload);
   if (!request)
@@ -29,6 +28,7 @@ result<fetch_partitions_request> decode_fetch_partitions(byte_view payload) {
   };
   const bool reads = request->max_bytes > 0;
   if ((request->goes_on ? !reads : request->partitions.empty()) ||
+      (request->ends && !request->by_record) ||
       (!reads && !std::ranges::all_of(request->partitions, names_a_place)))
     return fail(errc::invalid_request);
   return request;

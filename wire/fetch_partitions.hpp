@@ -27,6 +27,9 @@ struct wanted_partition {
 
 /// The largest topics have 1,024; a client with more partitions sends several requests.
 inline constexpr std::uint32_t fetch_partitions_max = 4096;
+/// Kafka's clients name all partitions of a node in one request. Such a request stays within the
+/// node that received it; other nodes get parts of up to fetch_partitions_max.
+inline constexpr std::uint32_t wide_fetch_partitions_max = 65'536;
 
 struct fetch_partitions_request {
   /// Of all partitions together. 0: no data, but where the partitions begin and end; each `start`
@@ -43,13 +46,16 @@ struct fetch_partitions_request {
   /// whose `start_record` is the first record that the log has. With max_bytes 0 the heads are as
   /// always: they say where the batch with the record begins, or where the partition ends.
   bool by_record = false;
+  /// With by_record: partitions that are not read get a head without batches, which says where they
+  /// end as far as their leader knows. The leader has not confirmed that it still leads.
+  bool ends = false;
   std::vector<wanted_partition> partitions{};
   static void layout(auto& self, auto& io) {
     io(self.max_bytes);
     io(self.max_wait_ms, {.most = fetch_wait_ms_max});
     io.all(self.min_bytes, self.first);
-    io.flags({.width = 4}, self.goes_on, self.formats, self.by_record);
-    io(self.partitions, {.count_max = fetch_partitions_max});
+    io.flags({.width = 4}, self.goes_on, self.formats, self.by_record, self.ends);
+    io(self.partitions, {.count_max = wide_fetch_partitions_max});
   }
   friend bool operator==(const fetch_partitions_request&,
                          const fetch_partitions_request&) = default;
@@ -59,8 +65,9 @@ inline constexpr byte_offset partition_begin{0};
 inline constexpr byte_offset partition_end{~std::uint64_t{0}};
 
 [[nodiscard]] std::vector<std::byte> encode(const fetch_partitions_request& request);
-/// Errors: too_large (more than fetch_partitions_max), invalid_request.
-[[nodiscard]] result<fetch_partitions_request> decode_fetch_partitions(byte_view payload);
+/// Errors: too_large (more partitions than `most`), invalid_request.
+[[nodiscard]] result<fetch_partitions_request>
+decode_fetch_partitions(byte_view payload, std::uint32_t most = fetch_partitions_max);
 /// The log of the first partition. Errors: invalid_request (too short to say).
 [[nodiscard]] result<log_id> first_log(byte_view payload) noexcept;
 

@@ -41,7 +41,15 @@ fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session
     auto& frame = frames_.emplace_back(std::move(each.frame));
     add_node(list, each, frame);
   }
+  add_ends(list, from);
   add_refused(list, from);
+  for (std::size_t place = 0; place < sources_.size(); ++place) {
+    auto& one = list.partitions()[place];
+    const auto& came = sources_[place];
+    one.backlog = came.high_watermark < 0 || one.offset < came.high_watermark;
+    if (came.batches > 0)
+      list.served(one);
+  }
   write(asked, list);
   cut_sections();
 }
@@ -122,6 +130,18 @@ void fetch_answer::add_node(const fetch_session& list, const fetched_partitions:
   }
 }
 
+// Clients believe the high watermark of every partition, also of those that were not read.
+void fetch_answer::add_ends(const fetch_session& list, const fetched_partitions& from) {
+  for (std::size_t number = 0; number < from.ends.size(); ++number) {
+    auto& to = sources_[list.place_of(number)];
+    if (to.came || !from.ends[number])
+      continue;
+    to.came = true;
+    to.high_watermark = record_as_offset(from.ends[number]->end);
+    to.log_start = record_as_offset(from.ends[number]->begin);
+  }
+}
+
 void fetch_answer::add_refused(fetch_session& list, const fetched_partitions& from) {
   for (const auto number : from.refused) {
     const auto place = list.place_of(number);
@@ -157,8 +177,15 @@ void fetch_answer::write(const wire::kafka::request_head& asked, fetch_session& 
     if (!list.incremental() || news || !to.told)
       named.push_back(place);
   }
-  // A topic is named once, whenever its partitions came into the list.
-  std::ranges::stable_sort(named, {}, [&](std::size_t place) { return partitions[place].topic; });
+  // The order is that of the request, but a topic is named only once.
+  std::vector<std::uint64_t> topic_positions(list.topics().size(), ~std::uint64_t{0});
+  for (const auto place : named) {
+    auto& first = topic_positions[partitions[place].topic];
+    first = std::min(first, partitions[place].position);
+  }
+  std::ranges::sort(named, {}, [&](std::size_t place) {
+    return std::pair{topic_positions[partitions[place].topic], partitions[place].position};
+  });
   const auto topic_of = [&](std::size_t place) { return partitions[place].topic; };
 
   made_.resize(wire::kafka::length_bytes);

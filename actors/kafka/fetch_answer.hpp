@@ -91,6 +91,7 @@ class fetch_answer {
   void add_shard(const fetch_session& list, const fetched_partitions::shard_answer& from);
   void add_node(const fetch_session& list, const fetched_partitions::node_answer& from,
                 std::vector<std::byte>& frame);
+  void add_ends(const fetch_session& list, const fetched_partitions& from);
   void add_refused(fetch_session& list, const fetched_partitions& from);
   void write(const wire::kafka::request_head& asked, fetch_session& list,
              wire::kafka::error_code why = {});

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <tuple>
 
 #include "actors/messages/topic_ids.hpp"
 
@@ -17,6 +18,20 @@ constexpr std::int32_t first_epoch = 0;
 constexpr std::int32_t last_epoch = -1; ///< the client wants no session, or no longer
 constexpr std::int16_t by_topic_id = 13;
 
+/// What a partition and a topic take in the lists and maps of a session, without the topic's name.
+constexpr std::uint64_t session_partition_bytes = 176;
+constexpr std::uint64_t session_topic_bytes = 192;
+/// A session of up to some 40 partitions counts as a part of its connection.
+constexpr std::uint64_t small_session_bytes = 8 * KiB;
+/// The widest fetch fits with names of the usual length.
+constexpr std::uint64_t session_bytes_max = 16 * MiB;
+
+fetch_session::topic topic_named_by(std::string_view name, const wire::kafka::uuid& id,
+                                    std::int16_t version) {
+  return version < by_topic_id ? fetch_session::topic{.name = std::string{name}}
+                               : fetch_session::topic{.id = id};
+}
+
 std::int32_t epoch_after(std::int32_t epoch) noexcept {
   return epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
 }
@@ -24,11 +39,15 @@ std::int32_t epoch_after(std::int32_t epoch) noexcept {
 } // namespace
 
 void fetch_session::clear() {
-  topics_.clear();
+  topics_ = std::vector<topic>{};
   topic_places_.clear();
-  partitions_.clear();
+  partitions_ = std::vector<partition>{};
   places_.clear();
+  asked_ = std::vector<std::size_t>{};
+  session_ = no_session;
   known_ = false;
+  if (share_ != nullptr)
+    share_->give_back(std::exchange(reserved_bytes_, 0));
 }
 
 error_code fetch_session::take(const fetch_request& request, std::int16_t version,
@@ -40,26 +59,63 @@ error_code fetch_session::take(const fetch_request& request, std::int16_t versio
     if (request.session_epoch != epoch_)
       return error_code::invalid_fetch_session_epoch;
     epoch_ = epoch_after(epoch_);
-    incremental_ = true;
     drop(request, version);
   } else {
-    clear();
-    incremental_ = false;
+    for (auto& each : partitions_) {
+      each.dropped = true;
+      each.told = each.fenced = false;
+    }
     session_ = request.session_epoch == first_epoch ? fresh_session : no_session;
     epoch_ = 1;
   }
+  incremental_ = !begins;
+  ++requests_;
   for (const auto& each : request.topics)
     put(each, version);
-  return error_code::none;
+  remove_dropped();
+  kept_ = partitions_.size() <= wire::wide_fetch_partitions_max && reserve();
+  if (kept_)
+    return error_code::none;
+  session_ = no_session;
+  if (begins)
+    return error_code::none;
+  clear();
+  return error_code::fetch_session_id_not_found;
 }
 
-std::uint32_t fetch_session::topic_at(std::string_view name, const wire::kafka::uuid& id,
-                                      std::int16_t version) {
-  topic wanted;
-  if (version < by_topic_id)
-    wanted.name = name;
-  else
-    wanted.id = id;
+bool fetch_session::reserve() {
+  auto bytes = partitions_.size() * session_partition_bytes;
+  for (const auto& each : topics_)
+    bytes += session_topic_bytes + 2 * each.name.size();
+  if (bytes > session_bytes_max)
+    return false;
+  if (share_ == nullptr)
+    return true;
+  bytes -= std::min(bytes, small_session_bytes);
+  if (bytes < reserved_bytes_)
+    share_->give_back(reserved_bytes_ - bytes);
+  else if (bytes > reserved_bytes_ && !share_->try_take(bytes - reserved_bytes_))
+    return false;
+  reserved_bytes_ = bytes;
+  return true;
+}
+
+bool fetch_session::must_not_wait() const noexcept {
+  return !kept_ &&
+         std::ranges::any_of(partitions_, [](const partition& each) { return !each.log; });
+}
+
+void fetch_session::answered() {
+  if (!kept_)
+    clear();
+}
+
+void fetch_session::evict_if_scarce() {
+  if (reserved_bytes_ > 0 && share_->used() > share_->limit() - share_->limit() / 4)
+    clear();
+}
+
+std::uint32_t fetch_session::topic_at(topic wanted) {
   const auto [at, fresh] =
       topic_places_.try_emplace(wanted, static_cast<std::uint32_t>(topics_.size()));
   if (fresh)
@@ -68,14 +124,19 @@ std::uint32_t fetch_session::topic_at(std::string_view name, const wire::kafka::
 }
 
 void fetch_session::put(const fetch_request::fetch_topic& named, std::int16_t version) {
-  const auto which = topic_at(named.topic, named.topic_id, version);
+  if (named.partitions.empty())
+    return;
+  const auto which = topic_at(topic_named_by(named.topic, named.topic_id, version));
   for (const auto& each : named.partitions) {
     const auto [at, fresh] = places_.try_emplace({which, each.partition}, partitions_.size());
-    if (fresh) {
-      partitions_.push_back({.topic = which, .index = each.partition});
+    if (fresh) { // its turn comes after that of the partitions that were passed over
+      partitions_.push_back(
+          {.topic = which, .index = each.partition, .served_in = 2 * requests_ - 1});
       known_ = false;
     }
     auto& one = partitions_[at->second];
+    if (std::exchange(one.dropped, false) || fresh)
+      one.position = positions_++;
     const auto max_bytes = static_cast<std::uint32_t>(std::max(each.partition_max_bytes, 0));
     one.moved = one.moved || one.offset != each.fetch_offset || one.max_bytes != max_bytes;
     one.offset = each.fetch_offset;
@@ -86,36 +147,54 @@ void fetch_session::put(const fetch_request::fetch_topic& named, std::int16_t ve
 }
 
 void fetch_session::drop(const fetch_request& request, std::int16_t version) {
-  bool any = false;
   for (const auto& named : request.forgotten_topics_data) {
-    const auto which = topic_at(named.topic, named.topic_id, version);
+    const auto which = topic_places_.find(topic_named_by(named.topic, named.topic_id, version));
+    if (which == topic_places_.end())
+      continue;
     for (const auto index : named.partitions)
-      if (const auto found = places_.find({which, index}); found != places_.end()) {
-        partitions_[found->second].index = -1;
-        places_.erase(found);
-        any = true;
-      }
+      if (const auto found = places_.find({which->second, index}); found != places_.end())
+        partitions_[found->second].dropped = true;
   }
-  if (!any)
+}
+
+// A topic is removed with its last partition.
+void fetch_session::remove_dropped() {
+  if (std::erase_if(partitions_, [](const partition& each) { return each.dropped; }) == 0)
     return;
-  std::erase_if(partitions_, [](const partition& each) { return each.index < 0; });
-  for (std::size_t i = 0; i < partitions_.size(); ++i)
-    places_[{partitions_[i].topic, partitions_[i].index}] = i;
+  partitions_.shrink_to_fit();
+  asked_ = std::vector<std::size_t>{};
+  auto former = std::exchange(topics_, {});
+  std::vector<std::optional<std::uint32_t>> renumbered(former.size());
+  topic_places_.clear();
+  places_.clear();
+  for (std::size_t i = 0; i < partitions_.size(); ++i) {
+    auto& one = partitions_[i];
+    auto& number = renumbered[one.topic];
+    if (!number)
+      number = topic_at(std::move(former[one.topic]));
+    one.topic = *number;
+    places_[{one.topic, one.index}] = i;
+  }
   known_ = false;
 }
 
 void fetch_session::resolve(const topic_directory& topics, std::string_view cluster) {
+  std::optional<std::uint32_t> looked_up; // the topic that `id` belongs to
+  std::optional<topic_id> id;
   for (auto& each : partitions_) {
-    if (each.log)
+    if (each.log && incremental_)
       continue;
     const auto& named = topics_[each.topic];
-    const auto id = named.name.empty() ? topic_of(named.id, cluster) : topics.find(named.name);
+    if (std::exchange(looked_up, each.topic) != each.topic)
+      id = named.name.empty() ? topic_of(named.id, cluster) : topics.find(named.name);
+    const auto before = std::exchange(each.log, std::nullopt);
     if (id && each.index >= 0)
       each.log = topics.log_of({*id, static_cast<std::uint32_t>(each.index)});
     each.error = each.log             ? error_code::none
                  : named.name.empty() ? error_code::unknown_topic_id
                                       : error_code::unknown_topic_or_partition;
-    if (each.log) {
+    if (each.log != before) {
+      each.high_watermark = each.log_start = -1;
       known_ = false;
       unfenced_in_.reset();
     }
@@ -144,30 +223,43 @@ std::optional<wire::fetch_partitions_request> fetch_session::next() {
   wire::fetch_partitions_request request;
   request.formats = request.by_record = true;
   request.goes_on = known_;
-  request.first = turn_++; // and everybody's turn comes
   if (known_) {
     for (std::size_t number = 0; number < asked_.size(); ++number)
       if (auto& one = partitions_[asked_[number]]; std::exchange(one.moved, false))
         request.partitions.push_back({log_id{static_cast<std::uint32_t>(number)}, one.max_bytes,
                                       byte_offset{static_cast<std::uint64_t>(one.offset)}});
-    return request;
+  } else {
+    asked_.clear();
+    for (std::size_t at = 0; at < partitions_.size(); ++at) {
+      auto& one = partitions_[at];
+      if (!one.log)
+        continue;
+      one.moved = false;
+      asked_.push_back(at);
+      request.partitions.push_back(
+          {*one.log, one.max_bytes, byte_offset{static_cast<std::uint64_t>(one.offset)}});
+    }
   }
-  asked_.clear();
-  const auto size = partitions_.size();
-  const auto first = size > wire::fetch_partitions_max ? rotor_ % size : 0;
-  for (std::size_t i = 0; i < size && asked_.size() < wire::fetch_partitions_max; ++i) {
-    const auto at = (first + i) % size;
-    auto& one = partitions_[at];
-    rotor_ = at + 1;
-    if (!one.log)
-      continue;
-    one.moved = false;
-    asked_.push_back(at);
-    request.partitions.push_back(
-        {*one.log, one.max_bytes, byte_offset{static_cast<std::uint64_t>(one.offset)}});
-  }
-  known_ = size <= wire::fetch_partitions_max; // else the next request is for others
-  return asked_.empty() ? std::nullopt : std::optional{std::move(request)};
+  known_ = !asked_.empty();
+  if (!known_)
+    return std::nullopt;
+  request.first = choose_first();
+  return request;
+}
+
+// Only the first partition is sure to get records. Some clients rotate their partitions and others
+// do not, so the order of the request decides ties only: the turn goes to the partition with a
+// backlog that has been without records for the longest time.
+std::uint32_t fetch_session::choose_first() {
+  if (!kept_) // there is no history, and a scattered choice is in step with no client's rotation
+    return static_cast<std::uint32_t>(((requests_ - 1) * 0x9e37'79b9'7f4a'7c15ULL >> 32U) %
+                                      asked_.size());
+  const auto first = std::ranges::min_element(asked_, {}, [this](std::size_t place) {
+    const auto& one = partitions_[place];
+    return std::tuple{!one.backlog, one.backlog ? one.served_in : 0, one.position};
+  });
+  partitions_[*first].served_in = 2 * requests_ + 1;
+  return static_cast<std::uint32_t>(first - asked_.begin());
 }
 
 } // namespace lance::actors::kafka

@@ -2,9 +2,14 @@
 // on its requests name those that it wants from another place, and those that it drops (Kafka's
 // fetch sessions). The node hears the same way: only what has moved.
 //
+// The same holds for clients without sessions, such as librdkafka: each of their requests is
+// compared with the previous one. What is kept between two requests counts against a share of the
+// node's memory. Without room there, the client gets no session, and is served all the same.
+//
 // Plain; one thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -15,6 +20,7 @@
 #include "actors/kafka/epochs.hpp"
 #include "actors/messages/leader_map.hpp"
 #include "actors/messages/topic_directory.hpp"
+#include "runtime/memory_shares.hpp"
 #include "runtime/types.hpp"
 #include "wire/fetch_partitions.hpp"
 #include "wire/kafka/error_code.hpp"
@@ -38,6 +44,10 @@ class fetch_session {
     std::optional<log_id> log{};
     wire::kafka::error_code error{}; ///< why it has none
     bool moved = true;               ///< the node does not know yet from where it is wanted
+    bool dropped = false;            ///< the request in hand no longer wants it
+    std::uint64_t position = 0;  ///< ascends in the order in which the client named the partitions
+    bool backlog = true;         ///< it had records at the last answer, or its end was not known
+    std::uint64_t served_in = 0; ///< when it last got records or the first turn: see served()
     // What the client heard last:
     std::int64_t high_watermark = -1;
     std::int64_t log_start = -1;
@@ -45,10 +55,16 @@ class fetch_session {
     bool fenced = false;
   };
 
+  /// `share` outlives the session; null: only the size of one session is bounded.
+  explicit fetch_session(runtime::memory_share* share = nullptr) noexcept : share_(share) {}
+  ~fetch_session() { clear(); }
+  fetch_session(const fetch_session&) = delete;
+  fetch_session& operator=(const fetch_session&) = delete;
+
   /// Errors, for the whole request: the session is another one's, or not at this point.
   [[nodiscard]] wire::kafka::error_code take(const wire::kafka::fetch_request& request,
                                              std::int16_t version, std::int32_t fresh_session);
-  /// Looks for the logs of partitions that have none.
+  /// Looks for the logs of partitions that have none; after a full request, for those of all.
   void resolve(const topic_directory& topics, std::string_view cluster);
   /// After resolve(): a partition of which the client names a former leader's epoch is not read.
   /// True: the client has not heard that yet, and should at once.
@@ -57,6 +73,18 @@ class fetch_session {
   [[nodiscard]] std::optional<wire::fetch_partitions_request> next();
   /// The node does not remember the last request: it is to name everything.
   void forget_node() noexcept { known_ = false; }
+  /// The answer has records of this partition, so others come first the next time.
+  void served(partition& one) const noexcept {
+    one.served_in = std::max(one.served_in, 2 * requests_);
+  }
+  /// True if the request in hand must not wait for records: there is no room to keep its
+  /// partitions, and the node's bound on fetches does not count those that have no log.
+  [[nodiscard]] bool must_not_wait() const noexcept;
+  /// The answer has been made. Frees the partitions unless there was room to keep them.
+  void answered();
+  /// Frees the partitions if other connections are short of room. The client's next incremental
+  /// request gets FETCH_SESSION_ID_NOT_FOUND, after which it names all partitions.
+  void evict_if_scarce();
 
   /// Of a partition, by its number in the last request to the node.
   [[nodiscard]] std::size_t place_of(std::size_t number) const noexcept { return asked_[number]; }
@@ -70,9 +98,18 @@ class fetch_session {
   void clear();
   void put(const wire::kafka::fetch_request::fetch_topic& named, std::int16_t version);
   void drop(const wire::kafka::fetch_request& request, std::int16_t version);
-  [[nodiscard]] std::uint32_t topic_at(std::string_view name, const wire::kafka::uuid& id,
-                                       std::int16_t version);
+  void remove_dropped();
+  [[nodiscard]] std::uint32_t topic_at(topic wanted);
+  /// Counts the memory of the partitions against the share. False: it does not fit.
+  [[nodiscard]] bool reserve();
+  /// The number of the partition that the node is to read first.
+  [[nodiscard]] std::uint32_t choose_first();
 
+  runtime::memory_share* const share_;
+  std::uint64_t reserved_bytes_ = 0; ///< of the share
+  bool kept_ = true;                 ///< there is room to keep the partitions after the answer
+  std::uint64_t requests_ = 0;
+  std::uint64_t positions_ = 0;
   std::int32_t session_ = 0; ///< 0: each request names everything
   std::int32_t epoch_ = 0;   ///< of the next request
   bool incremental_ = false;
@@ -81,8 +118,6 @@ class fetch_session {
   std::vector<partition> partitions_;
   std::map<std::pair<std::uint32_t, std::int32_t>, std::size_t> places_;
   std::vector<std::size_t> asked_; ///< the partitions that the node knows, in its order
-  std::size_t rotor_ = 0;          ///< of more than fit into a request, those from here on
-  std::uint32_t turn_ = 0;         ///< the partition that is looked at first
   /// The edition of the leaders by which no partition is fenced.
   std::optional<std::uint64_t> unfenced_in_;
   bool known_ = false; ///< the node remembers them

@@ -9,6 +9,7 @@
 #include "actors/kafka/request_metrics.hpp"
 #include "actors/net/protocol.hpp"
 #include "runtime/formats_in_use.hpp"
+#include "runtime/memory_shares.hpp"
 
 namespace lance::actors::kafka {
 
@@ -22,6 +23,7 @@ struct options {
   std::uint64_t retention_s = 0;    ///< of topics made without `retention.ms`; 0: no limit
   bool count_records = true;        ///< also those of compressed batches
   const runtime::formats_in_use* formats = nullptr; ///< outlives all connections
+  runtime::memory_share* fetch_sessions = nullptr;  ///< outlives all connections; null: no bound
   /// All copies of these options count their requests here.
   std::shared_ptr<request_metrics> metrics = std::make_shared<request_metrics>();
 };

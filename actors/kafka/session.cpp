@@ -28,6 +28,9 @@ constexpr std::size_t body_bytes_max = 4 * MiB;
 /// As Kafka's broker does: clients allocate an answer as a whole.
 constexpr std::uint32_t answer_bytes_max = 55 * MiB;
 
+/// A consumer that has not fetched for so long has no claim to its fetch session.
+constexpr std::uint64_t idle_fetch_session_ns = 30 * s_in_ns;
+
 /// Records that leave behind others.
 struct onward_part {
   runtime::message_ref<read_reply> read;
@@ -55,7 +58,10 @@ protocol_factory speaks_both(const options& chosen) {
 
 session::session(connection& on, protocol_host& host, assembly_budget& budget,
                  std::shared_ptr<lane_tools> tools)
-    : connection_(on), host_(host), tools_(std::move(tools)), input_(budget), running_(run()) {}
+    : connection_(on), host_(host), tools_(std::move(tools)), input_(budget), running_(run()),
+      fetch_session_(tools_->chosen.fetch_sessions) {
+  connection_.client.wide_fetches = true;
+}
 
 // -- in --------------------------------------------------------------------------------------
 
@@ -66,7 +72,8 @@ bool session::read(received_bytes& from) {
     answer_if_done(calls_.of(produce_calls::number_of(ticket, 0)));
   if (!std::exchange(begun_, true))
     running_.begin();
-  if (input_.now() == input::state::idle && (answer_ || fetched_ || waits_for_time_))
+  if (input_.now() == input::state::idle &&
+      (answer_ || fetched_ || fetch_evicted_ || waits_for_time_))
     input_.resume();
   input_.read(from);
   if (input_.overrun()) {
@@ -239,9 +246,12 @@ task<command_answer> session::ask(wire::command code, std::vector<std::byte> pay
 void session::answer(const control_reply& reply) {
   if (reply.code == wire::command::error_response) {
     const auto why = wire::parse_error(as_text(reply.payload));
-    if (std::exchange(fetching_, false))
+    if (!std::exchange(fetching_, false))
+      answer_ = tl::unexpected{refused_command{why.code, std::string{why.sentence}}};
+    else if (resumes_fetch_ && why.code == errc::invalid_request)
+      fetch_evicted_ = true;
+    else
       return refuse_fetch(wire::kafka::code_of_fetch(why.code));
-    answer_ = tl::unexpected{refused_command{why.code, std::string{why.sentence}}};
   } else {
     answer_ = std::vector<std::byte>{reply.payload.begin(), reply.payload.end()};
   }
@@ -310,6 +320,12 @@ task<> session::fetch() {
   auto request = wire::kafka::read_message<wire::kafka::fetch_request>(head_, body_);
   if (!request)
     co_await end("the request does not have the layout of its version");
+  std::size_t partitions = 0;
+  for (const auto& each : request->topics)
+    partitions += each.partitions.size();
+  static_assert(wire::wide_fetch_partitions_max == 65'536);
+  if (partitions > wire::wide_fetch_partitions_max)
+    co_await end("a fetch may name at most 65,536 partitions");
   const auto fresh = static_cast<std::int32_t>(tools_->random() % 0x7fff'fffeU) + 1;
   const auto fault = fetch_session_.take(*request, head_.version, fresh);
   fetched_.reset();
@@ -319,37 +335,51 @@ task<> session::fetch() {
     const auto node = host_.view();
     fetch_session_.resolve(node.topics, node.nodes.cluster);
     const bool fenced = !stands_alone() && fetch_session_.fence(node.leaders);
+    const bool at_once = fenced || fetch_session_.must_not_wait();
     const auto wait_ms = static_cast<std::uint32_t>(
-        std::clamp<std::int32_t>(fenced ? 0 : request->max_wait_ms, 0, wire::fetch_wait_ms_max));
-    if (auto wanted = fetch_session_.next()) {
+        std::clamp<std::int32_t>(at_once ? 0 : request->max_wait_ms, 0, wire::fetch_wait_ms_max));
+    while (!fetched_) {
+      auto wanted = fetch_session_.next();
+      if (!wanted) {
+        co_await wait_for_partitions(wait_ms);
+        break;
+      }
       wanted->max_wait_ms = wait_ms;
       wanted->min_bytes = static_cast<std::uint32_t>(std::max(request->min_bytes, 0));
       wanted->max_bytes = std::clamp(static_cast<std::uint32_t>(std::max(request->max_bytes, 1)),
                                      1U, answer_bytes_max);
-      const auto payload = encode(*wanted);
-      const byte_view piece{payload};
-      const auto header =
-          wire::seal(wire::control_header(wire::command::fetch_partitions), sums, payload);
-      const client_frame frame{header, sums, {&piece, 1}};
-      for (;;) {
-        const auto quota_ns = host_.quota_wait(connection_, frame);
-        if (quota_ns == 0 || !host_.hold_for_quota(connection_, quota_ns))
-          break; // partitions that are over their quota have nothing then
-        co_await input_.again();
-      }
-      fetched_bytes_max_ = wanted->max_bytes;
-      fetching_ = true;
-      while (!host_.request(connection_, frame)) {
-        host_.wants_memory(connection_);
-        co_await input_.again();
-      }
-      while (!fetched_)
-        co_await input_.event();
-    } else {
-      co_await wait_for_partitions(wait_ms);
+      wanted->ends = runtime::level_of(tools_->chosen.formats) >= runtime::kafka_reads_level;
+      co_await fetch_from_node(*std::move(wanted));
     }
   }
+  fetch_session_.answered();
+  last_fetch_ns_ = connection_.now_ns();
   co_await send_fetched();
+}
+
+task<> session::fetch_from_node(wire::fetch_partitions_request wanted) {
+  const auto payload = encode(wanted);
+  const byte_view piece{payload};
+  const auto header =
+      wire::seal(wire::control_header(wire::command::fetch_partitions), sums, payload);
+  const client_frame frame{header, sums, {&piece, 1}};
+  for (;;) {
+    const auto quota_ns = host_.quota_wait(connection_, frame);
+    if (quota_ns == 0 || !host_.hold_for_quota(connection_, quota_ns))
+      break; // partitions that are over their quota have nothing then
+    co_await input_.again();
+  }
+  fetched_bytes_max_ = wanted.max_bytes;
+  resumes_fetch_ = wanted.goes_on;
+  fetching_ = true;
+  while (!host_.request(connection_, frame)) {
+    host_.wants_memory(connection_);
+    co_await input_.again();
+  }
+  while (!fetched_ && !fetch_evicted_)
+    co_await input_.event();
+  if (std::exchange(fetch_evicted_, false))
+    fetch_session_.forget_node();
 }
 
 // What was read leaves at once. Where more was promised, it is read while what precedes it leaves:
@@ -483,6 +513,8 @@ void session::encode_replies() {
 
 // A fetch without partitions ends by time alone.
 void session::tick() {
+  if (!in_request_ && connection_.now_ns() > last_fetch_ns_ + idle_fetch_session_ns)
+    fetch_session_.evict_if_scarce();
   if (input_.now() == input::state::idle)
     connection_.activate();
 }

@@ -125,6 +125,9 @@ class session final : public client_protocol, private request_context {
 
   // fetches
   task<> fetch();
+  /// Asks the node for the partitions of the session. Returns without `fetched_` if the node has
+  /// evicted the previous fetch: the next call names all partitions.
+  task<> fetch_from_node(wire::fetch_partitions_request wanted);
   task<> wait_for_partitions(std::uint32_t wait_ms);
   task<> send_fetched();
   /// Sends the records that were promised behind this section of the answer.
@@ -174,7 +177,10 @@ class session final : public client_protocol, private request_context {
 
   // What the node was asked:
   fetch_session fetch_session_;
+  std::uint64_t last_fetch_ns_ = 0;
   bool fetching_ = false;
+  bool resumes_fetch_ = false; ///< the node was asked to continue the previous fetch
+  bool fetch_evicted_ = false; ///< and it has evicted that fetch
   bool waits_for_time_ = false;
   std::optional<command_answer> answer_;
   std::shared_ptr<fetch_answer> fetched_;

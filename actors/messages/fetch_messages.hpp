@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <variant>
 #include <vector>
 
@@ -54,12 +55,20 @@ struct watch_on {
   std::vector<place> logs;
 };
 
+/// The records of a log that its readers see: from `begin` up to, but without, `end`.
+struct record_range {
+  record_number begin;
+  record_number end;
+  friend bool operator==(const record_range&, const record_range&) = default;
+};
+
 /// Storage to collector: what is new since the last such message; the first one may be empty.
 struct logs_changed {
   struct log {
-    std::uint32_t at = 0;    ///< in the list of watch_logs
-    std::uint64_t bytes = 0; ///< that can be read
-    bool wrong = false;      ///< it cannot be waited for: reading it tells why
+    std::uint32_t at = 0;                  ///< in the list of watch_logs
+    std::uint64_t bytes = 0;               ///< that can be read
+    bool wrong = false;                    ///< it cannot be waited for: reading it tells why
+    std::optional<record_range> records{}; ///< of a watch by_record, unless `wrong`
   };
   std::uint64_t fetch = 0;
   std::uint16_t shard = 0;

@@ -107,18 +107,18 @@ inline constexpr std::size_t batch_reply_bytes_max = 44 + 1024;
 /// Clients' frames under way to one other node, from one network actor, until their answers are
 /// back: what a link of 1 GB/s takes in 16 ms, and as much memory as the leader may need for them.
 inline constexpr std::uint64_t forward_bytes_max = 16 * MiB;
-/// Answers of other nodes that wait for their readers, per network lane: 16 of the largest, or 256
-/// usual ones. Who reads much asks the leader, where answers lie in buffers that are there anyway.
-inline constexpr std::uint64_t kept_answers_bytes_max = 256 * MiB;
 /// No answer of another node for so long, and it is answered for. The longest that a read may be
 /// held is shorter.
 inline constexpr std::uint64_t forward_limit_ns = 30 * s_in_ns;
 /// What a fetch returns at most: clients may be far away, and ask again only after a whole answer.
 /// Storage gives less when its buffers are scarce. A batch that is longer is returned alone.
 inline constexpr std::uint32_t fetched_bytes_max = 4 * MiB;
-/// Partitions in the last fetches of all connections, per network lane, beyond which a further
-/// fetch is refused: 256 readers of the largest topics. One takes some 250 bytes.
+/// Partitions in the last fetches of all connections, per network lane: 256 readers of the largest
+/// topics. One takes some 250 bytes. Beyond it, fetches that have their answer are evicted; if that
+/// is not enough, a further fetch is refused.
 inline constexpr std::size_t fetched_partitions_max = 256 * 1024;
+/// A fetch of up to so many partitions is never refused: it costs about as much as its connection.
+inline constexpr std::size_t narrow_fetch_partitions = 64;
 /// The client of a refused one tries again after so long.
 inline constexpr std::uint64_t fetch_refusal_ms = 1000;
 

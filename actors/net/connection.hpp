@@ -79,7 +79,10 @@ struct client_notes {
   std::size_t counted_bytes = 0;        ///< connection::held_bytes(), as the lane's sum has them
   std::size_t counted_parked_bytes = 0; ///< the same of its parked input
   unsigned failed_logins = 0;
-  int descriptor = -1;    ///< valid while the connection is open
+  int descriptor = -1; ///< valid while the connection is open
+  /// Its protocol is Kafka's, which remembers the partitions of its fetches, and may name more of
+  /// them than LWP.
+  bool wide_fetches = false;
   bool inner = false;     ///< this node speaks with itself
   bool by_second = false; ///< it came by the second listener
   bool encrypted = false;

@@ -473,14 +473,23 @@ void network_actor::wants_send_buffer(connection& which) {
   metrics_.add(counter::pool_exhausted);
 }
 
+// One answer is always kept, however small the share is.
 bool network_actor::keep_answer(std::size_t bytes) {
-  if (kept_answers_bytes_ > 0 && kept_answers_bytes_ + bytes > kept_answers_bytes_max) {
-    metrics_.add(counter::errors_backpressure);
-    answers_wanted_until_ns_ = now_ns_ + readers_wait_ns; // who takes nothing of his is put out
-    return false;
+  auto* const share = options_.kept_answers;
+  if (share == nullptr || share->try_take(bytes))
+    return true;
+  if (share->used() == 0) {
+    share->take(bytes);
+    return true;
   }
-  kept_answers_bytes_ += bytes;
-  return true;
+  metrics_.add(counter::errors_backpressure);
+  answers_wanted_until_ns_ = now_ns_ + readers_wait_ns;
+  return false;
+}
+
+void network_actor::answer_gone(std::size_t bytes) {
+  if (options_.kept_answers != nullptr)
+    options_.kept_answers->give_back(bytes);
 }
 
 void network_actor::wants_memory(connection& which) {

@@ -51,6 +51,8 @@ struct network_options {
   const access_source* access = nullptr; ///< null: nobody is asked who it is
   quota_book* quotas = nullptr;          ///< null: nobody is limited; outlives the actor
   protocol_factory speak = begin_lwp;    ///< what clients may speak
+  /// Bounds the fetched records that wait for clients outside of pools; null: there is no bound.
+  runtime::memory_share* kept_answers = nullptr;
 };
 
 /// Memory of one network actor; made before the actor system and destroyed after it.
@@ -94,7 +96,7 @@ class network_actor final : public runtime::resident_actor<>,
   runtime::buffer_ref send_buffer() override { return memory_.send->take(); }
   void wants_send_buffer(connection& which) override;
   bool keep_answer(std::size_t bytes) override;
-  void answer_gone(std::size_t bytes) override { kept_answers_bytes_ -= bytes; }
+  void answer_gone(std::size_t bytes) override;
   void replied(reply_kind kind, std::uint64_t began_ns, std::size_t count) override;
   [[nodiscard]] bool turn_is_over() override;
   [[nodiscard]] bool memory_is_scarce() const override { return requests_.scarce(); }
@@ -274,8 +276,7 @@ class network_actor final : public runtime::resident_actor<>,
   nodes_seen nodes_;
   forward_requests forwarding_;                                      // this turn's
   std::unordered_map<std::uint16_t, std::uint64_t> forwarded_bytes_; // under way, by node
-  std::uint64_t kept_answers_bytes_ = 0;      // of other nodes, on all connections
-  std::uint64_t answers_wanted_until_ns_ = 0; // there was no room for one
+  std::uint64_t answers_wanted_until_ns_ = 0;                        // there was no room for one
   std::uint64_t now_ns_ = 0;
   assembly_budget budget_;
   batch_post batches_;
@@ -304,6 +305,7 @@ class network_actor final : public runtime::resident_actor<>,
   std::vector<connection*> over_quota_; // wait until their time
   partition_fetches fetches_;
   fetch_timer fetch_timer_{*this};
+  event_limit fetch_lines_;
   event_limit quota_lines_;
   event_limit too_large_lines_;
   event_limit tls_lines_;

@@ -16,8 +16,16 @@ namespace lance::actors {
 
 using runtime::counter;
 
+namespace {
+
+std::uint32_t fetch_partitions_max_of(const connection& from) noexcept {
+  return from.client.wide_fetches ? wire::wide_fetch_partitions_max : wire::fetch_partitions_max;
+}
+
+} // namespace
+
 bool network_actor::fetch_partitions(connection& from, byte_view payload) {
-  const auto request = wire::decode_fetch_partitions(payload);
+  const auto request = wire::decode_fetch_partitions(payload, fetch_partitions_max_of(from));
   if (!request) {
     metrics_.add(counter::errors_protocol);
     from.refuse(request.error().code,
@@ -33,7 +41,9 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                       .first = request->first,
                       .stays = request->max_bytes > 0,
                       .formats = request->formats,
-                      .by_record = request->by_record};
+                      .by_record = request->by_record,
+                      .ends = request->ends,
+                      .remembered = from.client.wide_fetches};
   if (request->goes_on)
     limits = fetches_.limits_after(from.client.fetch, limits);
   std::vector<asked_partition> wanted;
@@ -46,7 +56,8 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
     if (std::ranges::any_of(request->partitions,
                             [&](const auto& each) { return each.log.value >= before.size(); }) ||
         before.empty()) {
-      metrics_.add(counter::errors_protocol);
+      if (!limits.remembered) // else the fetch was evicted, and the protocol repeats it
+        metrics_.add(counter::errors_protocol);
       from.refuse(errc::invalid_request,
                   "this connection has asked for no such partition: name all partitions");
       return true;
@@ -70,9 +81,17 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
       fetches_.open(from.body_address(), std::move(wanted), limits, routes_.storage.size());
   if (from.client.fetch == 0) {
     metrics_.add(counter::errors_backpressure);
-    from.refuse(
-        errc::throttled,
-        wire::with_retry_after("clients of this node read too many partitions", fetch_refusal_ms));
+    if (const auto permit = fetch_lines_.take(now_ns_))
+      runtime::log(
+          runtime::log_level::warning, "fetch_refused",
+          {{"reason", "the fetches that wait on this network lane name too many partitions"},
+           {"limit", fetched_partitions_max},
+           {"suppressed", permit->held_back},
+           {"remedy", "add nodes, or network lanes (lanes.network)"}});
+    from.refuse(errc::throttled,
+                wire::with_retry_after("clients of this node read too many partitions: more than " +
+                                           std::to_string(fetched_partitions_max) + " at a time",
+                                       fetch_refusal_ms));
     return true;
   }
   fetches_.start(from.client.fetch, now_ns_);
@@ -151,7 +170,7 @@ std::uint64_t network_actor::fetch_wait_ns(connection& from, std::uint32_t topic
 
 // One topic over its quota holds up no other: the request waits while none may be read.
 std::uint64_t network_actor::least_fetch_wait_ns(connection& from, byte_view payload) {
-  const auto request = wire::decode_fetch_partitions(payload);
+  const auto request = wire::decode_fetch_partitions(payload, fetch_partitions_max_of(from));
   if (!request)
     return 0; // refused by who reads it
   auto logs = from.client.fetched_topics;
@@ -184,6 +203,8 @@ connection::scarcity network_actor::scarce_pools() {
   connection::scarcity wanted{.assembly = assembly_waiters_ > 0,
                               .replies = now_ns_ < replies_wanted_until_ns_,
                               .answers = now_ns_ < answers_wanted_until_ns_};
+  if (const auto* share = options_.kept_answers) // other lanes may be waiting for it
+    wanted.answers = wanted.answers || share->used() > share->limit() - share->limit() / 4;
   std::size_t unread = 0;
   for (const auto& each : connections_) {
     unread += each->receive_buffers();

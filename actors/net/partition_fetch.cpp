@@ -5,6 +5,7 @@
 
 #include "runtime/check.hpp"
 #include "wire/error_reply.hpp"
+#include "wire/fetch_partitions.hpp"
 
 namespace lance::actors {
 
@@ -22,6 +23,7 @@ partition_fetch::partition_fetch(std::span<const asked_partition> wanted,
       const bool waits =
           limits.by_record && wire::parse_error(each.refusal).code == errc::throttled;
       wrong_ += waits ? 0 : 1;
+      any_refused_ = true;
       continue;
     }
     const auto from = source_of(each, shards);
@@ -55,12 +57,14 @@ void partition_fetch::count() {
   }
 }
 
-// There are few of them, and partitions beside each other often have the same.
+// There are few of them, and partitions beside each other often have the same. Another node takes
+// fetch_partitions_max in one request, so it may be several sources.
 std::size_t partition_fetch::source_of(const asked_partition& one, std::size_t shards) {
   const source wanted{one.way.at == place::node ? std::optional{one.way.node} : std::nullopt,
                       one.way.at == place::node ? 0 : one.log.value % shards};
   const auto found = std::ranges::find_if(sources_, [&](const source& each) {
-    return each.node == wanted.node && each.shard == wanted.shard;
+    return each.node == wanted.node && each.shard == wanted.shard &&
+           (!each.node || each.parts.size() < wire::fetch_partitions_max);
   });
   if (found != sources_.end())
     return static_cast<std::size_t>(found - sources_.begin());

@@ -40,6 +40,9 @@ struct fetch_limits {
   bool stays = false;         ///< the next request of the client may go on with it
   bool formats = false;       ///< as in read_request, as is the next
   bool by_record = false;
+  bool ends = false; ///< as in wire::fetch_partitions_request
+  /// The client's protocol remembers the partitions itself, so an eviction need not keep them.
+  bool remembered = false;
 };
 
 class partition_fetch {
@@ -101,7 +104,7 @@ class partition_fetch {
   [[nodiscard]] bool is_over() const noexcept { return stage_ == stage::over; }
   /// It has its answer, and may go on: all partitions lie here, and none has an error.
   [[nodiscard]] bool can_go_on() const noexcept {
-    return stage_ == stage::over && !asks_nodes_ && wrong_ == 0;
+    return stage_ == stage::over && !asks_nodes_ && wrong_ == 0 && !any_refused_;
   }
   /// The next request of its client wants this partition from another place. Before go_on().
   slot moved(std::uint32_t number, std::uint32_t max_bytes);
@@ -171,7 +174,8 @@ class partition_fetch {
   std::uint64_t here_wanted_ = 0; ///< with so many of them, nodes are to say what they have
   std::uint64_t taken_ = 0;       ///< bytes of the answer
   std::uint64_t give_up_ns_ = 0;
-  std::size_t wrong_ = 0; ///< partitions whose error is known
+  std::size_t wrong_ = 0;    ///< partitions whose error is known
+  bool any_refused_ = false; ///< a partition has no source, perhaps only while it is over quota
   bool asks_nodes_ = false;
   bool hurried_ = false;
   bool reading_ = false;

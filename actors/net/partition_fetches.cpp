@@ -48,6 +48,8 @@ partition_fetches::open_fetch::open_fetch(const reply_address& from,
   shard = log.value % shards;
   if (asked.size() > 1 || !first.refusal.empty() || first.way.at == place::node)
     core.emplace(asked, limits, shards);
+  if (core && limits.by_record && limits.max_bytes > 0)
+    ends.resize(asked.size());
   for (std::uint32_t number = 0; number < asked.size(); ++number)
     if (!asked[number].refusal.empty())
       came.refused.push_back(number);
@@ -56,11 +58,39 @@ partition_fetches::open_fetch::open_fetch(const reply_address& from,
 std::uint64_t partition_fetches::open(const reply_address& client,
                                       std::vector<asked_partition> wanted,
                                       const fetch_limits& limits, std::size_t shards) {
-  if (partitions_ > 0 && partitions_ + wanted.size() > fetched_partitions_max)
-    return 0;
+  if (wanted.size() > narrow_fetch_partitions) {
+    // Lookups of where partitions end do not wait, so they have some room beside the readers.
+    const auto most =
+        fetched_partitions_max + (limits.max_bytes == 0 ? fetched_partitions_max / 4 : 0);
+    if (partitions_ + wanted.size() > most)
+      make_room(wanted.size());
+    if (partitions_ + wanted.size() > most)
+      return 0;
+  }
   partitions_ += wanted.size();
   open_.emplace(next_, std::make_unique<open_fetch>(client, std::move(wanted), limits, shards));
   return next_++;
+}
+
+void partition_fetches::make_room(std::size_t partitions) {
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> idle; // since when, and which fetch
+  for (const auto& [fetch, one] : open_)
+    if (one->core && one->core->is_over() && one->asked.size() > narrow_fetch_partitions)
+      idle.emplace_back(one->since_ns, fetch);
+  std::ranges::sort(idle);
+  for (const auto& [since_ns, fetch] : idle) {
+    if (partitions_ + partitions <= fetched_partitions_max)
+      return;
+    const auto& one = *find(fetch);
+    evicted_fetch kept{{}, one.limits_asked};
+    if (!kept.limits.remembered) {
+      kept.partitions.reserve(one.asked.size());
+      for (const auto& each : one.asked)
+        kept.partitions.push_back({each.log, each.max_bytes, each.start});
+    }
+    drop(fetch);
+    evicted_.emplace(fetch, std::move(kept));
+  }
 }
 
 // As many of them can be open as there are connections.
@@ -133,15 +163,24 @@ void partition_fetches::end_alone(std::uint64_t fetch, const open_fetch& one) {
     host_.tell(one.shard, end_read{one.log, {.network = network_, .ticket = fetch}, one.gave_up});
 }
 
-std::span<const asked_partition> partition_fetches::asked(std::uint64_t fetch) noexcept {
-  const auto* one = find(fetch);
-  return one == nullptr ? std::span<const asked_partition>{} : one->asked;
+std::span<const asked_partition> partition_fetches::asked(std::uint64_t fetch) {
+  if (const auto* one = find(fetch))
+    return one->asked;
+  restored_.clear();
+  if (const auto kept = evicted_.find(fetch); kept != evicted_.end())
+    for (const auto& each : kept->second.partitions)
+      restored_.push_back({.log = each.log, .start = each.start, .max_bytes = each.max_bytes});
+  return restored_;
 }
 
 fetch_limits partition_fetches::limits_after(std::uint64_t fetch, fetch_limits limits) noexcept {
-  if (const auto* one = find(fetch)) {
-    limits.formats = one->limits_asked.formats;
-    limits.by_record = one->limits_asked.by_record;
+  const auto* one = find(fetch);
+  const auto kept = evicted_.find(fetch);
+  if (one != nullptr || kept != evicted_.end()) {
+    const auto& first = one != nullptr ? one->limits_asked : kept->second.limits;
+    limits.formats = first.formats;
+    limits.by_record = first.by_record;
+    limits.ends = first.ends;
   }
   return limits;
 }
@@ -243,6 +282,7 @@ void partition_fetches::ask(std::uint64_t fetch, open_fetch& one, std::size_t so
       static_cast<std::uint32_t>(std::ranges::lower_bound(of.parts, first) - of.parts.begin());
   request.formats = limits.formats;
   request.by_record = limits.by_record;
+  request.ends = limits.ends;
   for (const auto number : of.parts) {
     const auto& each = one.asked[number];
     request.partitions.push_back({each.log, each.max_bytes, each.start});
@@ -318,7 +358,11 @@ std::size_t partition_fetches::source_of(const open_fetch& one, std::size_t shar
 
 void partition_fetches::take(const logs_changed& news, std::uint64_t now_ns) {
   if (auto* one = find(news.fetch); one != nullptr && one->core) {
-    one->core->heard(source_of(*one, news.shard), news.logs);
+    const auto source = source_of(*one, news.shard);
+    if (!one->ends.empty())
+      for (const auto& each : news.logs)
+        one->ends[one->core->sources()[source].parts[each.at]] = each.records;
+    one->core->heard(source, news.logs);
     advance(news.fetch, now_ns);
   }
 }
@@ -366,6 +410,8 @@ void partition_fetches::expired(std::uint64_t now_ns) {
 void partition_fetches::answer(std::uint64_t fetch, open_fetch& one) {
   auto came = std::exchange(one.came, {});
   came.asked = one.asked;
+  came.ends = one.ends;
+  came.tells_ends = one.limits_asked.ends;
   came.by_record = one.limits_asked.by_record && one.limits_asked.max_bytes > 0;
   came.with_terms = one.limits_asked.by_record;
   for (std::size_t i = 0; i < one.frames.size(); ++i)
@@ -400,6 +446,7 @@ void partition_fetches::give_up(std::uint64_t fetch) {
 }
 
 void partition_fetches::drop(std::uint64_t fetch) {
+  evicted_.erase(fetch);
   auto* one = find(fetch);
   if (one == nullptr)
     return;

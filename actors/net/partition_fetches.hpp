@@ -16,6 +16,7 @@
 
 #include "actors/messages/messages.hpp"
 #include "actors/net/partition_fetch.hpp"
+#include "wire/fetch_partitions.hpp"
 
 namespace lance::actors {
 
@@ -34,6 +35,9 @@ struct fetched_partitions {
   std::vector<std::uint32_t> refused; ///< those with a refusal
   std::vector<shard_answer> shards;
   std::vector<node_answer> nodes;
+  /// By number, of a fetch by record: what the shards here last said of partitions, read or not.
+  std::span<const std::optional<record_range>> ends;
+  bool tells_ends = false; ///< an LWP client has asked for them
   /// The client counts in records: so do the heads of the batches, here and in frames of nodes.
   bool by_record = false;
   bool with_terms = false; ///< the heads tell them
@@ -69,7 +73,7 @@ class partition_fetches {
   partition_fetches(fetch_host& host, std::uint16_t network, std::uint16_t front_bytes)
       : host_(host), network_(network), front_bytes_(front_bytes) {}
 
-  /// A new fetch, which start() begins. 0: there are too many partitions.
+  /// A new fetch, which start() begins. 0: fetches that wait have too many partitions.
   [[nodiscard]] std::uint64_t open(const reply_address& client, std::vector<asked_partition> wanted,
                                    const fetch_limits& limits, std::size_t shards);
   /// The same for an older request, whose only log lies here.
@@ -77,8 +81,9 @@ class partition_fetches {
                                    std::size_t shards);
   void start(std::uint64_t fetch, std::uint64_t now_ns);
 
-  /// What it was asked for last; none: there is no such fetch.
-  [[nodiscard]] std::span<const asked_partition> asked(std::uint64_t fetch) noexcept;
+  /// What it was asked for last, also after its eviction; none: there is no such fetch. Valid until
+  /// the next call.
+  [[nodiscard]] std::span<const asked_partition> asked(std::uint64_t fetch);
   /// `limits` for a further request of its client, which has the form of the first one.
   [[nodiscard]] fetch_limits limits_after(std::uint64_t fetch, fetch_limits limits) noexcept;
   /// It has its answer, and all its partitions may be read here.
@@ -120,11 +125,20 @@ class partition_fetches {
     bool gave_up = false;  ///< its client has hung up
     std::optional<read_request> older;
     fetched_partitions came;
+    std::vector<std::optional<record_range>> ends; ///< as in fetched_partitions
     std::uint64_t since_ns = 0;
     std::vector<std::vector<std::byte>> frames;      ///< of nodes, by source
     std::vector<std::vector<watch_on::place>> moved; ///< by source: what its shard is to hear
   };
 
+  /// What is left of a fetch after its eviction. An LWP client may still continue it.
+  struct evicted_fetch {
+    std::vector<wire::wanted_partition> partitions;
+    fetch_limits limits;
+  };
+
+  /// Evicts fetches that have their answer, the oldest first, until so many partitions fit.
+  void make_room(std::size_t partitions);
   [[nodiscard]] open_fetch* find(std::uint64_t fetch) noexcept;
   [[nodiscard]] static std::size_t source_of(const open_fetch& one, std::size_t shard) noexcept;
   [[nodiscard]] read_request request_for(const open_fetch& one) const;
@@ -144,6 +158,8 @@ class partition_fetches {
   const std::uint16_t front_bytes_;
   using open_fetches = std::unordered_map<std::uint64_t, std::unique_ptr<open_fetch>>;
   open_fetches open_;
+  std::unordered_map<std::uint64_t, evicted_fetch> evicted_; ///< one for each connection at most
+  std::vector<asked_partition> restored_;                    ///< what asked() said of such a fetch
   /// Of older requests that were answered: the next ones allocate nothing.
   std::vector<open_fetches::node_type> spare_;
   static constexpr std::size_t spare_max = 64;

@@ -40,6 +40,8 @@ partitions_body::partitions_body(fetched_partitions&& from, wire::checksum_kind 
   }
   for (const auto number : from.refused)
     put_in_front(number, partition_outcome::refused, as_bytes(from.asked[number].refusal));
+  if (from.tells_ends)
+    add_ends(from);
   for (auto& each : behind_) {
     each.begin += static_cast<std::uint32_t>(front_.size());
     entries_.push_back(each);
@@ -101,6 +103,19 @@ void partitions_body::add_node(const fetched_partitions::node_answer& from) {
   }
   add_piece(reply->data());
   relayed_.push_back(reply->data());
+}
+
+// Each partition that has no answer yet gets a head without batches.
+void partitions_body::add_ends(const fetched_partitions& all) {
+  std::vector<bool> answered(all.asked.size());
+  for (const auto* entries : {&entries_, &behind_})
+    for (const auto& each : *entries)
+      answered[each.partition] = true;
+  for (std::uint32_t number = 0; number < all.ends.size(); ++number)
+    if (const auto& records = all.ends[number]; records && !answered[number])
+      put_in_front(number, partition_outcome::batches,
+                   wire::encode(wire::batches_head{all.asked[number].start, records->begin,
+                                                   byte_offset{records->end.value}, 0, 0}));
 }
 
 void partitions_body::add_piece(byte_view piece) {

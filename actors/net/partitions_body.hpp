@@ -34,6 +34,7 @@ class partitions_body {
  private:
   void add_shard(const fetched_partitions::shard_answer& from, const fetched_partitions& all);
   void add_node(const fetched_partitions::node_answer& from);
+  void add_ends(const fetched_partitions& all);
   void put_in_front(std::uint32_t partition, wire::partition_outcome outcome, byte_view answer);
   void put_behind(std::uint32_t partition, wire::partition_outcome outcome, std::uint64_t begin,
                   std::uint64_t length);

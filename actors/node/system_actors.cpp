@@ -108,6 +108,7 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
                           .retention_s = values.kafka.retention_s,
                           .count_records = values.kafka.count_records,
                           .formats = &with_.disk.directory->formats(),
+                          .fetch_sessions = &with_.memory.shares.fetch_sessions,
                           .metrics = with_.kafka_requests});
   for (std::size_t i = 0; i < plan.network_lanes.size(); ++i) {
     network_options options;
@@ -126,6 +127,7 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
     options.access = &with_.access;
     options.quotas = &with_.quotas;
     options.speak = speak;
+    options.kept_answers = &with_.memory.shares.relayed_answers;
     networks_.push_back(runtime::lane_scheduler::of(*system_).spawn_on<network_actor>(
         plan.network_lanes[i], options, std::ref(*with_.memory.networks[i]),
         std::ref(with_.metrics.make_set())));

@@ -35,7 +35,8 @@ void forward_actor::fetch_partitions(const arrival& what, byte_view payload) {
                             .until_ns = now_ns_ + request->max_wait_ms * ms_in_ns,
                             .first = request->first,
                             .formats = request->formats,
-                            .by_record = request->by_record};
+                            .by_record = request->by_record,
+                            .ends = request->ends};
   const auto client = own_address(what.what);
   const auto fetch = fetches_.open(client, std::move(wanted), limits, routes_.storage.size());
   if (fetch == 0) {

@@ -78,7 +78,9 @@ void log_replica::settle() {
     current_ = true;
     shard_.send(shard_.routes.metadata, replica_current{log_.id});
   }
-  if (std::exchange(answered_, false) || grew)
+  const auto first = visible_.first_of(files);
+  const bool shrank = std::exchange(first_seen_, first) != first;
+  if (std::exchange(answered_, false) || grew || shrank)
     shard_.readers->wake(log_, false);
 }
 

@@ -176,10 +176,11 @@ class log_replica final : private cluster::replica_owner {
   std::optional<term> left_in_;    // the node stops, and began to hand over in this term
   std::optional<term> settled_in_; // the reader of an internal log knows all earlier terms' end
   bool damaged_ = false;
-  bool has_losses_ = false; // the Raft group is to continue without lost nodes
-  bool current_ = false;    // metadata knows that it has caught up since it was opened
-  bool answered_ = false;   // the followers have, whether this node leads
-  record_number deleting_;  // a batch that says so is not committed yet
+  bool has_losses_ = false;  // the Raft group is to continue without lost nodes
+  bool current_ = false;     // metadata knows that it has caught up since it was opened
+  bool answered_ = false;    // the followers have, whether this node leads
+  record_number deleting_;   // a batch that says so is not committed yet
+  record_number first_seen_; // the first record of the log, as its watchers know it
   event_limit follower_events_;
   cluster::replica_counts counted_; // in the metrics
 };

@@ -90,7 +90,8 @@ void log_watches::go_on(watch& which, std::uint64_t since_ns) {
     listed_.push_back(which.to);
 }
 
-void log_watches::add(entry& one, list& to, byte_offset start, byte_offset end) {
+void log_watches::add(entry& one, list& to, byte_offset start, byte_offset end,
+                      record_range records) {
   leave(one);
   one.wrong = false;
   one.next = to.first;
@@ -101,21 +102,27 @@ void log_watches::add(entry& one, list& to, byte_offset start, byte_offset end) 
   if (one.start > end)
     return look(one); // it is unknown when the log will reach that offset
   one.bytes = readable(one.start, start, end);
-  if (one.bytes > 0)
+  if (note(one, records) || one.bytes > 0)
     tell(one);
 }
 
-void log_watches::changed(const list& of, byte_offset start, byte_offset end) {
+bool log_watches::note(entry& one, record_range records) noexcept {
+  return one.of->by_record && std::exchange(one.records, records) != records;
+}
+
+void log_watches::changed(const list& of, byte_offset start, byte_offset end,
+                          record_range records) {
   for (auto* each = of.first; each != nullptr; each = each->next) {
     const auto bytes = readable(each->start, start, end);
-    if (bytes == std::exchange(each->bytes, bytes))
-      continue;
-    tell(*each);
+    const bool grew = bytes != std::exchange(each->bytes, bytes);
+    if (note(*each, records) || grew)
+      tell(*each);
   }
 }
 
 void log_watches::look(entry& one) {
   one.wrong = true;
+  one.records.reset();
   tell(one);
 }
 
@@ -158,7 +165,7 @@ std::optional<logs_changed> log_watches::take_news(fetch_address& to) {
   for (const auto at : fetch.news) {
     auto& each = fetch.logs[at];
     each.untold = false;
-    news.logs.push_back({at, each.bytes, each.wrong});
+    news.logs.push_back({at, each.bytes, each.wrong, each.wrong ? std::nullopt : each.records});
   }
   fetch.news.clear();
   return news;

@@ -30,6 +30,7 @@ class log_watches {
     std::optional<batch_number> acknowledged{}; ///< as in read_request, of the fetch ...
     std::uint64_t looked_in = 0;                ///< ... with this number
     std::uint64_t bytes = 0;                    ///< that can be read
+    std::optional<record_range> records{};      ///< of a watch by_record
     bool wrong = false;
     bool untold = false; ///< the collector does not know this yet
     watch* of = nullptr;
@@ -77,8 +78,8 @@ class log_watches {
   void go_on(watch& which, std::uint64_t since_ns);
 
   /// How far its readers see a log, now and from now on; also where it was watched already.
-  void add(entry& one, list& to, byte_offset start, byte_offset end);
-  void changed(const list& of, byte_offset start, byte_offset end);
+  void add(entry& one, list& to, byte_offset start, byte_offset end, record_range records = {});
+  void changed(const list& of, byte_offset start, byte_offset end, record_range records = {});
   /// The log cannot be waited for: its reader has to look why.
   void look(entry& one);
   /// The same for all who watch it, and the list is empty then.
@@ -93,6 +94,8 @@ class log_watches {
     return std::uint64_t{which.network} << 48U ^ which.fetch;
   }
   void tell(entry& one);
+  /// True if the collector has to hear of these records.
+  static bool note(entry& one, record_range records) noexcept;
   static void leave(entry& one) noexcept;
 
   std::unordered_map<std::uint64_t, std::unique_ptr<watch>> watches_;

@@ -22,6 +22,10 @@ constexpr std::uint64_t confirm_patience_ns = 500 * ms_in_ns;
 /// thousands of partitions would pay for a look at each of them with every answer.
 constexpr std::uint32_t room_part = 16;
 
+record_range records_in(const visible_part& seen, const storage::log& files) noexcept {
+  return {std::min(seen.first_of(files), seen.records), seen.records};
+}
+
 fetch_address fetch_of(const read_request& request) noexcept {
   return {request.from.network, request.from.ticket};
 }
@@ -66,14 +70,15 @@ void log_readers::watch(log_watches::entry& one) {
   one.acknowledged = asked.acknowledged;
   one.looked_in = one.of->fetches;
   const auto& seen = log->replica.visible();
-  watches_.add(one, log->watchers, seen.readable_from(*log->files, one.start), seen.end);
+  watches_.add(one, log->watchers, seen.readable_from(*log->files, one.start), seen.end,
+               records_in(seen, *log->files));
 }
 
 void log_readers::tell_watchers(shard_log& log, bool all) {
   if (all || log.files == nullptr)
     return watches_.leave(log.watchers);
   const auto& seen = log.replica.visible();
-  watches_.changed(log.watchers, seen.start_of(*log.files), seen.end);
+  watches_.changed(log.watchers, seen.start_of(*log.files), seen.end, records_in(seen, *log.files));
 }
 
 void log_readers::send_news() {
