@@ -24,6 +24,15 @@ groups:
             No batch is acknowledged in mode L2, and topics cannot be changed. Find the nodes that are down or
             disconnected (lnc cluster nodes), and start them with their own data directories. Never start several
             nodes with empty directories at the same time: data that only they had is lost.
+      - alert: LanceRequestsStalled
+        expr: lance_stall_seconds > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "requests on {{ $labels.instance }} have waited for {{ $value | humanizeDuration }}: {{ $labels.cause }}"
+          runbook: >-
+            A read, a batch or another request has waited for over 12 s longer than its client asked for. lnc cluster
+            health explains the cause and says what to do. The event requests_stalled in the log of the node names the
+            partition or the request that has waited longest.
       - alert: LanceNodesMissing
         expr: lance_cluster_healthy_nodes < lance_cluster_nodes
         for: 5m

@@ -54,6 +54,13 @@ constexpr metric_row peer_refusal(counter which, std::string_view reason) {
              "Connections between nodes rejected by either side, by reason.", "reason", reason);
 }
 
+constexpr metric_row stalled(gauge which, std::string_view cause) {
+  return row(which, "lance_stall_seconds",
+             "Seconds that the oldest stalled request of this node has waited, by cause; 0 without "
+             "a stall.",
+             "cause", cause);
+}
+
 constexpr metric_row found(gauge which, std::string_view kind) {
   return row(which, "lance_health_findings",
              "Partitions, topics or nodes with a problem, by its kind. The node that leads the "
@@ -295,6 +302,16 @@ constexpr metric_table table{
         found(gauge::found_few_replicas, "few_replicas"),
         found(gauge::found_replica_incomplete, "replica_incomplete"),
         found(gauge::found_replica_lags, "replica_lags"),
+        found(gauge::found_stalled, "stalled"),
+        stalled(gauge::stall_lane, "lane"),
+        stalled(gauge::stall_disk_writes, "disk_writes"),
+        stalled(gauge::stall_disk_reads, "disk_reads"),
+        stalled(gauge::stall_reply_buffers, "reply_buffers"),
+        stalled(gauge::stall_replicas, "replicas"),
+        stalled(gauge::stall_network_memory, "network_memory"),
+        stalled(gauge::stall_read, "read"),
+        stalled(gauge::stall_commit, "commit"),
+        stalled(gauge::stall_request, "request"),
         row(gauge::tls_certificate_expiry, "lance_tls_certificate_expiry_seconds",
             "Seconds until the first certificate of the server's chain expires, negative after "
             "that; 0 without TLS."),

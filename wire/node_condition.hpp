@@ -32,16 +32,36 @@ enum class unready_reason : std::uint8_t {
   return {"starting", "catching_up", "disk_hangs", "metadata_read_only", "stopping", "withdrawn"};
 }
 
+/// Why requests on a node wait for longer than they may. An earlier cause explains later ones; the
+/// last three say only what is waiting.
+enum class stall_cause : std::uint8_t {
+  lane,           ///< the thread of a network actor or of a shard does not run
+  disk_writes,    ///< batches wait for the node's disk
+  disk_reads,     ///< reads wait for the node's disk
+  reply_buffers,  ///< reads wait for reply buffers
+  replicas,       ///< batches wait for other replicas
+  network_memory, ///< connections wait for buffers or messages
+  read,
+  commit,
+  request,
+};
+[[nodiscard]] constexpr std::array<std::string_view, 9> words_of(stall_cause) noexcept {
+  return {"lane",           "disk_writes", "disk_reads", "reply_buffers", "replicas",
+          "network_memory", "read",        "commit",     "request"};
+}
+
 struct node_condition {
   std::string version{};                   ///< e.g. "0.3.0"
   std::string commit{};                    ///< empty: not known
   std::optional<unready_reason> unready{}; ///< none: it is ready, or for a reason unknown here
   bool disk_full = false;
+  std::optional<stall_cause> stall{}; ///< none: nothing stalls, or for a cause unknown here
   static void layout(auto& self, auto& io) {
     io("version", self.version, {.bytes_max = condition_text_bytes_max});
     io("commit", self.commit, {.sparse = true, .bytes_max = condition_text_bytes_max});
     io("unready", self.unready, {.sparse = true, .open = true});
     io.marked("disk", "full", self.disk_full);
+    io("stall", self.stall, {.sparse = true, .open = true});
   }
   friend bool operator==(const node_condition&, const node_condition&) = default;
 };

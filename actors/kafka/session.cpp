@@ -471,6 +471,7 @@ task<> session::wait_for_partitions(std::uint32_t wait_ms) {
   const auto until = connection_.request_ns() + wait_ms * ms_in_ns;
   const bool closes =
       fetch_session_.partitions().empty(); // the client its session: it will not ask again
+  connection_.expect_wait(wait_ms * ms_in_ns);
   waits_for_time_ = true;
   while (!closes && connection_.now_ns() < until && !input_.more())
     co_await input_.event();

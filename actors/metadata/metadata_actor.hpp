@@ -72,6 +72,8 @@ struct metadata_options {
   std::string commit; ///< empty: not known
   /// Why this node is not ready, as its probes see it. Any thread.
   std::function<std::optional<wire::unready_reason>()> unready = [] { return std::nullopt; };
+  /// Why requests on this node stall; none: they do not.
+  std::function<std::optional<wire::stall_cause>()> stall = [] { return std::nullopt; };
   std::uint64_t max_frame_bytes = 16 * MiB;
   std::uint64_t linger_ns = 0;
   bool direct = true;

@@ -242,6 +242,7 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
   cluster::health_facts facts;
   facts.status = actor_.status();
   facts.unready = actor_.options_.unready();
+  facts.stall = actor_.options_.stall();
   if (!nodes_.notes())
     facts.joins_at = options_.self.peer;
   else if (!options_.alone)

@@ -303,7 +303,7 @@ std::vector<node_id> metadata_actor::node_part::present() const {
 
 wire::node_condition metadata_actor::node_part::own_condition() const {
   const auto& all = actor_.options_;
-  return {all.version, all.commit, all.unready(), actor_.disk_full_};
+  return {all.version, all.commit, all.unready(), actor_.disk_full_, all.stall()};
 }
 
 std::uint32_t metadata_actor::node_part::formats_of(node_id node) const {

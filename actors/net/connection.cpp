@@ -39,7 +39,7 @@ void connection::reset() {
   LANCE_CHECK(free(), number_);
   ++generation_;
   client = {};
-  client.begun_ns = last_receive_ns_ = host_.now_ns();
+  client.begun_ns = last_receive_ns_ = progress_ns_ = expected_until_ns_ = host_.now_ns();
   closing_ = draining_ = parting_ = peer_done_ = unreadable_ = holds_request_ = false;
   sending_ = sending_body_ = false;
   out_size_ = 0;
@@ -300,6 +300,20 @@ void connection::stream_closed() {
   handle_ = nullptr;
   ++generation_; // answers that are still under way are dropped
   host_.ended(*this);
+}
+
+// While a send is under way, or the client is over its quota, the delay is the client's.
+std::uint64_t connection::overdue_ns(std::uint64_t now_ns) {
+  const auto unfinished = protocol_ == nullptr ? 0 : protocol_->unfinished_replies();
+  const bool owes_reply = replies_.size() > unfinished;
+  const bool owes = open() && (owes_reply || holds_request_ || client.waits_for_memory);
+  const bool moved =
+      std::exchange(swept_ticket_, replies_.front_ticket()) != replies_.front_ticket();
+  if (!owes || moved || sending_ || client.held_until_ns != 0)
+    progress_ns_ = now_ns;
+  const auto since_ns = std::max({progress_ns_, send_began_ns_, owes_reply ? 0 : last_receive_ns_,
+                                  replies_.awaits_body() ? expected_until_ns_ : 0});
+  return now_ns - std::min(now_ns, since_ns);
 }
 
 // True if the connection keeps memory that others wait for, until its client takes a reply.

@@ -75,6 +75,7 @@ struct client_notes {
   std::uint64_t older_fetch = 0;      ///< the last Fetch, FetchBatches or OffsetLookup; 0: none
   std::vector<log_id> fetched_topics; ///< a partition of each topic in it
   std::uint64_t leaders_seen = 0;     ///< when they were judged
+  wire::command asked{};              ///< the last command that its protocol has handed to the node
   std::uint64_t begun_ns = 0;
   std::size_t counted_bytes = 0;        ///< connection::held_bytes(), as the lane's sum has them
   std::size_t counted_parked_bytes = 0; ///< the same of its parked input
@@ -136,6 +137,9 @@ class connection final : public runtime::stream {
   void unpark() noexcept { parked_ = false; }
   [[nodiscard]] bool parked() const noexcept { return parked_; }
   [[nodiscard]] const received_bytes& inputs() const noexcept { return inputs_; }
+  /// How long the node has owed the client a reply without any progress, beyond the wait that was
+  /// expected. Progress is seen from one call to the next: call it with each sweep.
+  [[nodiscard]] std::uint64_t overdue_ns(std::uint64_t now_ns);
 
   [[nodiscard]] bool open() const noexcept { return handle_ != nullptr && !closing_; }
   [[nodiscard]] bool free() const noexcept { return handle_ == nullptr; }
@@ -184,6 +188,8 @@ class connection final : public runtime::stream {
     request_ns_ = now_ns;
     client.over_quota_noted = false;
   }
+  /// The request with a long reply has made progress, and may now wait for so long without a stall.
+  void expect_wait(std::uint64_t wait_ns) { expected_until_ns_ = now_ns() + wait_ns; }
   /// Where the next request begins is not known: what comes is thrown away, and the connection
   /// closes once every reply has left.
   void stop_reading();
@@ -254,6 +260,12 @@ class connection final : public runtime::stream {
   bool sending_ = false;
   std::uint64_t send_began_ns_ = 0;
   std::uint64_t parting_ns_ = 0;
+
+  // stalls
+  std::uint64_t expected_until_ns_ = 0;
+  std::uint64_t progress_ns_ =
+      0; // the last sweep that found no reply owed, or another one in front
+  std::uint64_t swept_ticket_ = 0;
 };
 
 } // namespace lance::actors

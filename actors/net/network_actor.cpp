@@ -359,6 +359,7 @@ void network_actor::expired(std::uint64_t now_ns) {
   for (auto& each : connections_)
     if (each->sweep(now_ns, options_.idle_timeout_ns, wanted))
       metrics_.add(counter::errors_timeout);
+  report_stalls();
   for (auto& each : connections_)
     count_memory(*each);
   requests_.report();
@@ -588,6 +589,7 @@ bool network_actor::request(connection& from, const client_frame& frame) {
     payload = joined_;
   }
   const auto code = wire::command_of(frame.header);
+  note_request(from, code);
   if (code == wire::command::fetch_partitions) { // each partition is judged alone
     const bool stranger =
         options_.access != nullptr && from.client.who == nullptr && !book().anonymous;
@@ -664,6 +666,7 @@ void network_actor::read_for(connection& from, wire::command code, byte_view pay
   if (wanted.log.value > client_log_max)
     return from.refuse(errc::topic_not_found,
                        refusal_sentence(errc::topic_not_found, wanted.log.value));
+  from.expect_wait(wanted.max_wait_ms * ms_in_ns);
   wanted.waits_for_buffers = !from.body().lends();
   from.client.older_fetch = fetches_.open(from.body_address(), wanted, routes_.storage.size());
   fetches_.start(from.client.older_fetch, now_ns_);

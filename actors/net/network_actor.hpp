@@ -19,6 +19,7 @@
 #include "actors/messages/group_messages.hpp"
 #include "actors/messages/leader_map.hpp"
 #include "actors/messages/messages.hpp"
+#include "actors/messages/stall_report.hpp"
 #include "actors/net/batch_post.hpp"
 #include "actors/net/connection.hpp"
 #include "actors/net/inner_line.hpp"
@@ -53,6 +54,7 @@ struct network_options {
   protocol_factory speak = begin_lwp;    ///< what clients may speak
   /// Bounds the fetched records that wait for clients outside of pools; null: there is no bound.
   runtime::memory_share* kept_answers = nullptr;
+  stall_report* stalls = nullptr; ///< outlives the actor; null: nothing is reported
 };
 
 /// Memory of one network actor; made before the actor system and destroyed after it.
@@ -217,6 +219,11 @@ class network_actor final : public runtime::resident_actor<>,
                                              bool reads = true);
   [[nodiscard]] std::uint64_t fetch_wait_ns(connection& from, std::uint32_t topic);
   [[nodiscard]] std::uint64_t least_fetch_wait_ns(connection& from, byte_view payload);
+
+  // network_stalls.cpp
+  /// Notes the command, and how long it may wait before that is a stall.
+  static void note_request(connection& from, wire::command code);
+  void report_stalls();
 
   // network_access.cpp
   [[nodiscard]] std::optional<errc> judge_ingest(connection& from, std::uint32_t topic);

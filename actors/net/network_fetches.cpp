@@ -35,6 +35,7 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                     : "invalid FetchPartitions request: the payload does not match the command");
     return true;
   }
+  from.expect_wait(request->max_wait_ms * ms_in_ns);
   fetch_limits limits{.max_bytes = std::min(request->max_bytes, fetched_bytes_max),
                       .min_bytes = request->min_bytes,
                       .until_ns = now_ns_ + request->max_wait_ms * ms_in_ns,

@@ -368,6 +368,7 @@ std::string check_files(const config::config& values, std::string& notice) {
 
 void server::refresh(bool forced) {
   parts_->state.disk_answers = parts_->disk.answers(parts_->clock.steady_ns());
+  parts_->actors->stalls().look(parts_->clock.steady_ns(), *parts_->own_metrics);
   parts_->look_at_files(forced);
   parts_->show_load();
 }

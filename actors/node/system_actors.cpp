@@ -127,6 +127,7 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
     options.access = &with_.access;
     options.quotas = &with_.quotas;
     options.speak = speak;
+    options.stalls = &stalls_.add("network lane " + std::to_string(i));
     options.kept_answers = &with_.memory.shares.relayed_answers;
     networks_.push_back(runtime::lane_scheduler::of(*system_).spawn_on<network_actor>(
         plan.network_lanes[i], options, std::ref(*with_.memory.networks[i]),
@@ -155,6 +156,7 @@ void node_actors::spawn_shards(const config::config& values) {
                               .cache_memory = &with_.memory.read_caches,
                               .pulse = &with_.disk.pulse,
                               .extents = with_.disk.extents.get(),
+                              .stalls = &stalls_.add("shard " + std::to_string(i)),
                               .direct = values.io.o_direct,
                               .retention_grace_ns = values.retention.grace_s * s_in_ns},
         std::ref(memory.storage), std::ref(home), std::ref(with_.metrics.make_set())));
@@ -168,6 +170,7 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
   options.version = LANCE_VERSION;
   options.commit = build_commit();
   options.unready = [&state = with_.state] { return state.why_unready(); };
+  options.stall = [this] { return stalls_.cause(); };
   options.max_frame_bytes = values.network.max_frame_bytes;
   options.linger_ns = values.io.linger_us * us_in_ns;
   options.direct = values.io.o_direct;

@@ -31,6 +31,7 @@
 #include "actors/node/system_disk.hpp"
 #include "actors/node/system_memory.hpp"
 #include "actors/ops/health.hpp"
+#include "actors/ops/stall_watch.hpp"
 #include "config/config.hpp"
 #include "runtime/metrics.hpp"
 
@@ -82,6 +83,7 @@ class node_actors {
   [[nodiscard]] std::optional<std::string> describe_partitions() const;
   /// How far consumer groups lag. Any thread.
   [[nodiscard]] const lag_book& lags() const noexcept { return lags_; }
+  [[nodiscard]] stall_watch& stalls() noexcept { return stalls_; }
 
  private:
   result<> start_lanes(const config::config& values, std::string& explanation);
@@ -101,6 +103,7 @@ class node_actors {
 
   const actor_surroundings with_;
   lag_book lags_;
+  stall_watch stalls_;
   /// What the coordinator of consumer groups reads its logs with.
   runtime::message_pool<read_request> group_reads_{group_logs_max};
   caf::actor_system_config config_;

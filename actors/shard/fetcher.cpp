@@ -105,7 +105,7 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
     return true;
   }
   if (!reserve(*planned, claim)) {
-    request_.reset();
+    release();
     reply = std::move(reply_);
     return false;
   }

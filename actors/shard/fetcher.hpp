@@ -87,6 +87,9 @@ class fetcher final : public storage::read_operation {
 
   [[nodiscard]] runtime::message_ref<read_reply>& reply() noexcept { return reply_; }
   [[nodiscard]] const read_request& request() const noexcept { return *request_; }
+  /// The elapsed time at which the read began.
+  [[nodiscard]] std::uint64_t began_ns() const noexcept { return now_.elapsed_ns; }
+  /// Null while the fetcher is idle.
   [[nodiscard]] storage::log* log() const noexcept { return log_; }
   /// Where this read lies in the reply: the buffer, and the place in its data.
   [[nodiscard]] std::size_t first_buffer() const noexcept { return first_; }

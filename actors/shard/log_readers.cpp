@@ -397,6 +397,20 @@ void log_readers::ask_for_buffers(std::uint64_t now_ns) {
     shard_.send(network, readers_wait{});
 }
 
+void log_readers::find_stalls(std::uint64_t now_ns, stall_list& to) const {
+  const auto note = [&to](wire::stall_cause cause, std::uint64_t waited_ns, log_id log) {
+    to.note(cause, waited_ns, [log] { return "log " + std::to_string(log.value); });
+  };
+  for (const auto& each : starved_)
+    note(wire::stall_cause::reply_buffers, now_ns - std::min(now_ns, each.since_ns),
+         each.request.log);
+  const auto elapsed_ns = storage::elapsed_ns(shard_.lane.time());
+  for (const auto& each : fetchers_)
+    if (each->log() != nullptr)
+      note(wire::stall_cause::disk_reads, elapsed_ns - std::min(elapsed_ns, each->began_ns()),
+           each->log()->id());
+}
+
 void log_readers::show_disk_work() {
   const auto started = reader_->disk_reads();
   const auto finished = reader_->disk_reads_done();

@@ -12,6 +12,7 @@
 #include <memory>
 #include <vector>
 
+#include "actors/messages/stall_report.hpp"
 #include "actors/shard/ahead_reads.hpp"
 #include "actors/shard/fetcher.hpp"
 #include "actors/shard/log_watches.hpp"
@@ -47,6 +48,8 @@ class log_readers final : private fetch_owner, private ahead_host {
   /// While reads wait for reply buffers, tells the network actors to close clients that take none
   /// of their replies.
   void ask_for_buffers(std::uint64_t now_ns);
+  /// Adds the reads that have waited too long for reply buffers or for the disk.
+  void find_stalls(std::uint64_t now_ns, stall_list& to) const;
 
   // -- what producers do, by which the disk's share for readers goes
   /// `since_ns`: of the oldest batch that is not durable yet; 0: there is none.

@@ -342,6 +342,7 @@ void storage_actor::expired(std::uint64_t now_ns) {
 void storage_actor::tick_shard(std::uint64_t now_ns) {
   next_tick_ns_ = now_ns + shard_.options.storage.tick_ns;
   shard_.readers->tick(now_ns);
+  report_stalls(now_ns);
   const bool became_idle = cache_.release_unused(now_ns);
   images_.share(*shard_.options.cache_memory, now_ns);
   shard_.lifecycle->tick(now_ns);
@@ -356,6 +357,25 @@ void storage_actor::tick_shard(std::uint64_t now_ns) {
   }
   if (shard_.handing_over_for)
     hand_over_all();
+}
+
+void storage_actor::report_stalls(std::uint64_t now_ns) {
+  if (shard_.options.stalls == nullptr || now_ns < next_stall_report_ns_)
+    return;
+  next_stall_report_ns_ = now_ns + s_in_ns;
+  stall_list found;
+  shard_.readers->find_stalls(now_ns, found);
+  for (const auto& entry : shard_.logs) {
+    const auto& log = entry.second;
+    if (log.acks.empty() || log.files == nullptr)
+      continue;
+    const auto& oldest = log.acks.first();
+    found.note(oldest.batch < log.files->durable_next() ? wire::stall_cause::replicas
+                                                        : wire::stall_cause::disk_writes,
+               now_ns - std::min(now_ns, oldest.since_ns),
+               [&] { return "log " + std::to_string(log.id.value); });
+  }
+  shard_.options.stalls->publish(now_ns, std::move(found));
 }
 
 void storage_actor::arm_timer(std::uint64_t now_ns) {

@@ -58,6 +58,7 @@ class storage_actor final : public runtime::resident_actor<>,
   [[nodiscard]] std::uint64_t next_due_ns(const shard_log& log, std::uint64_t now_ns) const;
   [[nodiscard]] std::uint64_t step_ns() const noexcept;
   void tick_shard(std::uint64_t now_ns);
+  void report_stalls(std::uint64_t now_ns);
   void arm_timer(std::uint64_t now_ns);
 
   static void wake(void* self);
@@ -68,6 +69,7 @@ class storage_actor final : public runtime::resident_actor<>,
   shard_context shard_;
   outcome_post answers_;
   std::uint64_t next_tick_ns_ = 0;
+  std::uint64_t next_stall_report_ns_ = 0;
 };
 
 } // namespace lance::actors

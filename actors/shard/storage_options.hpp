@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "actors/messages/messages.hpp"
+#include "actors/messages/stall_report.hpp"
 #include "cluster/raft/options.hpp"
 #include "cluster/replica/open_replica.hpp"
 #include "runtime/buffer_pool.hpp"
@@ -35,6 +36,7 @@ struct storage_actor_options {
   storage::cache_memory* cache_memory = nullptr; ///< outlives the actor
   storage::disk_pulse* pulse = nullptr;          ///< outlives the actor
   storage::log_extents* extents = nullptr;       ///< outlives the actor
+  stall_report* stalls = nullptr;                ///< outlives the actor; null: nothing is reported
   bool direct = true;
   std::uint64_t retention_grace_ns = 60 * s_in_ns; ///< storage/segments/retention_grace
 };

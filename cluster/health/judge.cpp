@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/health/cluster_view.hpp"
+#include "cluster/health/stalls.hpp"
 
 namespace lance::cluster {
 
@@ -12,6 +13,11 @@ health_report judge(const health_facts& facts) {
     view.emplace(facts);
   health_report report;
   find_problems(facts, view ? &*view : nullptr, report.findings);
+  std::vector<wire::finding> stalls;
+  find_stalls(facts, stalls);
+  // A stall follows the findings that may explain it, and comes before mere advice.
+  const auto advice = std::ranges::find(report.findings, false, &wire::finding::degraded);
+  report.findings.insert(advice, stalls.begin(), stalls.end());
   report.stops = judge_stops(facts, view ? &*view : nullptr);
   return report;
 }

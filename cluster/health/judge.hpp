@@ -43,6 +43,7 @@ struct health_facts {
   /// These nodes run on a new, empty data directory, and have not joined again yet.
   std::vector<node_id> replaced = {};
   std::map<log_id, leaving_replicas> moving = {}; ///< for the partitions of `cluster` that have any
+  std::optional<wire::stall_cause> stall = std::nullopt; ///< this node's
 };
 
 struct health_report {

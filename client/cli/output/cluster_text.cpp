@@ -55,7 +55,8 @@ std::string versions_of(const std::vector<wire::cluster_node>& nodes) {
 std::string version_of(const wire::cluster_node& node) {
   if (!node.condition)
     return {};
-  const auto& [version, commit, unready, disk_full] = *node.condition;
+  const auto& version = node.condition->version;
+  const auto& commit = node.condition->commit;
   return commit.empty() ? version : version + " (" + commit + ")";
 }
 
