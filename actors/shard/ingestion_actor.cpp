@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/messages/control_messages.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/shard/acks.hpp"
 #include "actors/shard/record_count.hpp"
@@ -421,8 +422,12 @@ bool ingestion_actor::seal(log_slot& slot) {
 }
 
 void ingestion_actor::refuse(const reply_address& to, log_id log, errc why) {
-  if (to.network == reply_address::nobody)
+  if (to.network == reply_address::nobody) { // the control batch that append_controls() has in hand
+    if (!controls_.empty() && controls_.front().log == log)
+      send(routes_.storage, control_refused{log, controls_.front().in_term,
+                                            controls_.front().what.deletes_before.has_value()});
     return;
+  }
   if (to.network == reply_address::internal) {
     send(is_group_log(log) ? routes_.groups : routes_.metadata,
          appended{log, to.ticket, batch_number{}, false, why});

@@ -194,6 +194,15 @@ void log_replica::delete_records(record_number before) {
     deleting_ = before;
 }
 
+void log_replica::control_was_refused(const control_refused& what) {
+  if (!leads_ || leads_->in_term != what.in_term)
+    return;
+  replica_->append_refused(what.in_term);
+  if (what.deletes)
+    deleting_ = {};
+  shard_.changed(log_);
+}
+
 // -- followers that catch up -----------------------------------------------------------------
 
 // The internal logs are small, and the node needs them first: they do not wait for the partitions.

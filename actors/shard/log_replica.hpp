@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "actors/messages/cluster_messages.hpp"
+#include "actors/messages/control_messages.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "actors/shard/fetcher.hpp"
 #include "actors/shard/leader_handover.hpp"
@@ -75,6 +76,8 @@ class log_replica final : private cluster::replica_owner {
   /// Deletes the records before this one, which readers see, in a log that is open. Call it until
   /// visible() says that it is committed: the Raft group may be busy.
   void delete_records(record_number before);
+  /// Ingestion did not append the control batch: it may be asked for again.
+  void control_was_refused(const control_refused& what);
 
   // -- followers that catch up: these two are called by the shard's catch_up_window
   [[nodiscard]] bool in_flight(node_id to, batch_number end) const;

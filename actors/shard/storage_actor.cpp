@@ -83,6 +83,10 @@ caf::behavior storage_actor::make_behavior() {
         if (auto* log = shard_.find(what.log))
           log->replica.producers_held(what.in_term);
       },
+      [this](const control_refused& what) {
+        if (auto* log = shard_.find(what.log))
+          log->replica.control_was_refused(what);
+      },
       [this](const reports_wanted&) { shard_.reports->report_all(); },
       // -- readers
       [this](const read_request& request) { shard_.readers->add(request); },

@@ -148,6 +148,9 @@ class raft {
   /// change of members.
   result<> append_marker(moment at, raft_output& out,
                          std::optional<record_number> deletes_before = {});
+  /// The control batch that the leader asked for in this term will not be appended, as on a full
+  /// disk. The leader accepts requests again; those who asked for the batch repeat theirs.
+  void append_refused(term in_term) noexcept;
   /// Hands leadership over as soon as the follower has everything, and those who appended it here
   /// have their answers, unless the own disk keeps them waiting; gives up after an election time.
   /// Nothing is appended meanwhile. invalid_request: no other voter. throttled: is handing over.

@@ -245,6 +245,11 @@ result<> raft::append_marker(moment at, raft_output& out,
   return {};
 }
 
+void raft::append_refused(term in_term) noexcept {
+  if (role_ == role::leader && term_ == in_term && begun_)
+    appending_ = false;
+}
+
 result<> raft::transfer(moment at, node_id to, raft_output& out, successor_needs what) {
   begin_input(at, out);
   end_input(out);

@@ -260,6 +260,10 @@ result<> replica::append_marker(moment at, std::optional<record_number> deletes_
   return ask(at, [&] { return core_->append_marker(at_, out_, deletes_before); });
 }
 
+void replica::append_refused(term in_term) noexcept {
+  core_->append_refused(in_term);
+}
+
 void replica::step_down(moment at) {
   at_ = at;
   go_on();

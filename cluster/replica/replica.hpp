@@ -152,6 +152,8 @@ class replica final : private runtime::blocking_job {
   // -- what is asked for; errors as of raft, and throttled while busy ----------------------------
   result<> change_members(moment at, membership_step step, node_id node);
   result<> append_marker(moment at, std::optional<record_number> deletes_before = {});
+  /// The owner could not append the control batch that it was asked for in this term.
+  void append_refused(term in_term) noexcept;
   result<> transfer(moment at, node_id to, successor_needs what = successor_needs::everything);
   /// Leads no more, for others to elect whom they like: what is not on their disks is lost to its
   /// producers, who are told that its fate is unknown.
