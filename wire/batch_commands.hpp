@@ -27,6 +27,8 @@ enum class lookup_kind : std::uint8_t {
   record_time_ms = 4,
   /// `value` is a term: the first batch of a later one. Without such a batch, the end of the log.
   term_end = 5,
+  /// The first of the batches that may have the record with the greatest time.
+  newest_record = 6,
 };
 
 struct offset_lookup_request {
@@ -35,7 +37,7 @@ struct offset_lookup_request {
   std::uint64_t value = 0; ///< 0 where the kind needs none
   static constexpr void layout(auto& self, auto& io) {
     io(self.log);
-    io(self.kind, up_to(lookup_kind::term_end));
+    io(self.kind, up_to(lookup_kind::newest_record));
     io.gap(3, {.open = true});
     io(self.value);
   }
@@ -47,6 +49,7 @@ struct offset_lookup_reply {
   byte_offset offset{};
   record_number first_record{};
   /// When the batch was appended; 0 when there is none. Of term_end: the term that ends there.
+  /// Of newest_record: the offset at which the last of those batches ends.
   std::uint64_t time_ns = 0;
   static constexpr void layout(auto& self, auto& io) {
     io.all(self.offset, self.first_record, self.time_ns);

@@ -6,12 +6,11 @@
 #include "actors/kafka/epochs.hpp"
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/lwp_records.hpp"
+#include "actors/kafka/time_lookup.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/fetch_partitions.hpp"
 #include "wire/group_commands.hpp"
-#include "wire/kafka/expander.hpp"
-#include "wire/kafka/record_batch.hpp"
 
 namespace lance::actors::kafka {
 
@@ -22,6 +21,7 @@ namespace {
 
 constexpr std::int64_t of_end = -1;
 constexpr std::int64_t of_begin = -2;
+constexpr std::int64_t of_newest_record = -3;
 
 /// Of one partition: a batch's begin, or an end.
 struct position {
@@ -87,64 +87,6 @@ read_batch(request_context& host, log_id log, byte_offset at) {
   co_return stored_batch{first->entry, {first->payload.begin(), first->payload.end()}};
 }
 
-/// As a record batch: batches of LWP producers are converted.
-struct opened_batch {
-  explicit opened_batch(const stored_batch& from) {
-    if (!from.entry.record_batch)
-      append_record_batch(bytes_, from.entry, from.payload);
-    const byte_view payload = from.entry.record_batch ? byte_view{from.payload} : bytes_;
-    head = read_batch_head(payload.data());
-    head.base_offset = static_cast<std::int64_t>(from.entry.first_record.value);
-    const auto records =
-        expander_.expand(head.compression, payload.subspan(batch_head_bytes), expanded_bytes_max);
-    good = records.has_value();
-    if (good)
-      reader.emplace(head, *records);
-  }
-  batch_head head;
-  bool good = false;
-  std::optional<record_reader> reader;
-
- private:
-  std::vector<std::byte> bytes_;
-  expander expander_;
-};
-
-struct moment_found {
-  error_code error = error_code::none;
-  std::int64_t offset = -1;
-  std::int64_t time = -1;
-};
-
-/// The first record that is not older. None is no error.
-task<moment_found> find_time(request_context& host, log_id log, std::int64_t time) {
-  const auto wanted = wire::encode(wire::offset_lookup_request{
-      .log = log,
-      .kind = wire::lookup_kind::record_time_ms,
-      .value = static_cast<std::uint64_t>(std::max<std::int64_t>(time, 0))});
-  const auto reply = co_await host.ask(command::offset_lookup, {wanted.begin(), wanted.end()});
-  if (!reply)
-    co_return moment_found{wire::kafka::code_of(reply.error().code)};
-  const auto first = wire::decode_offset_reply(*reply);
-  // Of the first batch, records may be deleted.
-  const auto kept = static_cast<std::int64_t>(first ? first->first_record.value : 0);
-  // The lookup knows whole seconds: the next batches may be the ones.
-  for (auto at = first ? first->offset : byte_offset{};;) {
-    const auto batch = co_await read_batch(host, log, at);
-    if (!batch)
-      co_return moment_found{wire::kafka::code_of(batch.error().code)};
-    if (!*batch)
-      co_return moment_found{};
-    opened_batch opened{**batch};
-    if (!opened.good)
-      co_return moment_found{error_code::corrupt_message};
-    while (const auto record = opened.reader->next())
-      if (record->timestamp >= time && record->offset >= kept)
-        co_return moment_found{error_code::none, record->offset, record->timestamp};
-    at = byte_offset{(*batch)->entry.offset.value + (*batch)->entry.payload_length};
-  }
-}
-
 } // namespace
 
 std::optional<log_id> log_of(request_context& host, std::string_view topic,
@@ -169,16 +111,19 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
     topic.name = each.name;
     for (const auto& one : each.partitions) {
       const auto log = log_of(host, each.name, one.partition_index);
-      moment_found found;
+      timed_record found;
       if (!log)
         found.error = error_code::unknown_topic_or_partition;
       else if (is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log)))
         found.error = error_code::fenced_leader_epoch;
-      else if (one.timestamp < of_begin)
+      else if (one.timestamp < of_newest_record)
         found.error = error_code::unsupported_version; // later versions have more such numbers
       else if (one.timestamp >= 0)
-        found = co_await find_time(host, *log, one.timestamp);
-      if (found.error == error_code::none && (one.timestamp < 0 || found.offset >= 0)) {
+        found = co_await find_record_since(host, *log, one.timestamp);
+      else if (one.timestamp == of_newest_record)
+        found = co_await find_newest_record(host, *log);
+      const bool of_an_end = one.timestamp == of_end || one.timestamp == of_begin;
+      if (found.error == error_code::none && (of_an_end || found.offset >= 0)) {
         places.push_back({answer.topics.size() - 1, topic.partitions.size()});
         ends.push_back({.log = *log,
                         .start = one.timestamp == of_end ? wire::partition_end

@@ -224,6 +224,8 @@ void fetcher::look_up() {
   }
   case wire::lookup_kind::term_end:
     return look_up_term_end();
+  case wire::lookup_kind::newest_record:
+    return look_up_newest_record();
   }
 }
 
@@ -239,6 +241,26 @@ void fetcher::look_up_term_end() {
     answer.next = std::max(found->entry.offset, visible_.begin);
     answer.start_record = std::max(found->entry.first_record, visible_.first);
   }
+  end(true);
+}
+
+void fetcher::look_up_newest_record() {
+  auto& answer = *reply_;
+  answer.next = visible_.end;
+  answer.start_record = visible_.records;
+  answer.time_ns = 0;
+  const auto first_readable = visible_.readable_from(*log_, byte_offset{});
+  if (first_readable >= visible_.end)
+    return end(true);
+  const auto oldest = log_->find_offset(first_readable);
+  if (!oldest)
+    return end(false, oldest.error().code);
+  const auto found = log_->find_newest_records(oldest->number, visible_.next);
+  if (!found)
+    return end(false, found.error().code);
+  answer.next = found->first.entry.offset;
+  answer.start_record = std::max(found->first.entry.first_record, visible_.first);
+  answer.time_ns = found->second.entry.end_offset().value;
   end(true);
 }
 

@@ -116,6 +116,7 @@ class fetcher final : public storage::read_operation {
   void finished(result<storage::read_outcome> outcome) override;
   void look_up();
   void look_up_term_end();
+  void look_up_newest_record();
   result<plan> plan_bytes();
   result<plan> plan_batches();
   bool reserve(const plan& planned, buffer_claim claim);

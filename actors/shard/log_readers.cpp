@@ -268,10 +268,16 @@ void log_readers::fetched(fetcher& by) {
     shard_.damage->damage_changed(*by.log());
   if (by.begin_offset() < by.end_offset() && log->is<shard_log::serving>())
     ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
-  if (of_many)
+  if (of_many) {
     part_fetched(by);
-  else
+  } else if (!reply.done && reply.refusal == errc::incomplete &&
+             by.request().kind == read_kind::lookup) {
+    turn_reads_ = turn_reads_max; // a lookup by time has used up this turn, and goes on in the next
+    reads_.push(by.request());
+    by.reply().reset();
+  } else {
     finished_.push_back(std::move(by.reply()));
+  }
   read_ended(*log);
   by.release();
   idle_fetchers_.push_back(&by);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <functional>
 
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
@@ -340,37 +341,148 @@ result<located_batch> log::find_time(std::uint64_t time_ns) {
   return fail(errc::offset_out_of_range);
 }
 
-// Records' own times are in no order. But no producer's clock may be ahead of the receiving node's
-// by more than an hour, so no batch that was appended earlier than that has such a record.
+namespace {
+
+// One call of a lookup by the times of records.
+class time_search {
+ public:
+  using opener = std::function<result<std::shared_ptr<segment>>(const segment&)>;
+  time_search(opener open, const moment& now) : open_(std::move(open)), now_(now) {}
+
+  /// Completes the segment's summary. Errors: incomplete (this call has done enough), and those of
+  /// opening the segment.
+  result<> summarise(segment& in) {
+    const auto batches = static_cast<std::size_t>(in.facts().batches);
+    if (in.times.covered() == batches)
+      return {};
+    if (entries_left_ == 0)
+      return fail(errc::incomplete);
+    if (const auto open = open_(in); !open)
+      return tl::unexpected(open.error());
+    const auto some = std::min(batches - in.times.covered(), entries_left_);
+    entries_left_ -= std::min(entries_left_, some + opening_cost);
+    in.times.extend(in.index(), in.times.covered() + some, now_);
+    if (!in.index_failed())
+      return in.times.covered() == batches ? result<>{} : fail(errc::incomplete);
+    in.times = {};
+    return fail(errc::io_failed, EIO);
+  }
+
+  /// Calls `each` with the batches of a block that lie in [from, end), and with their times.
+  template <class Each>
+  result<> visit(const segment& in, std::size_t block, batch_number from, batch_number end,
+                 Each each) {
+    if (const auto open = open_(in); !open)
+      return tl::unexpected(open.error());
+    const auto first = in.facts().id.first.value;
+    const auto begin = first + block * time_summary::block_entries;
+    const auto stop =
+        std::min({begin + time_summary::block_entries, in.facts().end_number().value, end.value});
+    for (auto number = std::max(begin, from.value); number < stop; ++number) {
+      const auto entry = in.index().entry(number - first);
+      each(located_batch{batch_number{number}, entry}, greatest_times{entry, now_});
+    }
+    return in.index_failed() ? fail(errc::io_failed, EIO) : result<>{};
+  }
+
+ private:
+  /// Opening a segment counts as so many entries.
+  static constexpr std::size_t opening_cost = 4096;
+
+  opener open_;
+  moment now_;
+  std::size_t entries_left_ = 32 * 1024; // 2 MiB of an index: a millisecond or two of the lane
+};
+
+} // namespace
+
 result<located_batch> log::find_record_time(std::uint64_t time_ms) {
-  constexpr std::uint64_t ahead_ns = 3600 * s_in_ns;
-  constexpr std::uint64_t nodes_apart_ns = 300 * s_in_ns; // the clocks of receiver and leader
-  const auto time_ns = std::min(time_ms, ~std::uint64_t{0} / ms_in_ns) * ms_in_ns;
-  const auto from = find_time(time_ns - std::min(time_ns, ahead_ns + nodes_apart_ns));
-  if (!from)
-    return from;
   const auto present = now();
-  const auto may_have = [&](const index_entry& entry) {
-    return entry.record_time_s > 0 ? std::uint64_t{entry.record_time_s} * 1000 >= time_ms
-                                   : told_ns(entry.appended(), present) >= time_ns;
-  };
-  for (const auto& each : core_->segments) {
-    const auto& facts = each->facts();
-    if (facts.batches == 0 || facts.end_number() <= from->number)
+  time_search search{[this](const segment& in) { return segment_of(in.facts().id.first); },
+                     present};
+  for (const auto& in : core_->segments) {
+    if (const auto done = search.summarise(*in); !done)
+      return tl::unexpected(done.error());
+    if (!in->times.whole().reach(time_ms, present))
       continue;
-    const auto in =
-        opened(each, core_->environment, core_->writer.policy(), core_->kept_open, core_->damage);
-    if (!in)
-      return tl::unexpected(in.error());
-    const auto& index = (*in)->index();
-    for (auto at = std::max(from->number, facts.id.first).value - facts.id.first.value;
-         at < facts.batches; ++at)
-      if (const auto entry = index.entry(at); !entry.control && may_have(entry))
-        return located(**in, at);
-    if ((*in)->index_failed())
-      return fail(errc::io_failed, EIO);
+    for (std::size_t block = 0; block < in->times.blocks().size(); ++block) {
+      if (!in->times.blocks()[block].reach(time_ms, present))
+        continue;
+      std::optional<located_batch> found;
+      const auto done = search.visit(*in, block, start_number(), durable_next(),
+                                     [&](const located_batch& batch, const greatest_times& times) {
+                                       if (!found && times.reach(time_ms, present))
+                                         found = batch;
+                                     });
+      if (!done)
+        return tl::unexpected(done.error());
+      if (found)
+        return *found;
+    }
   }
   return fail(errc::offset_out_of_range);
+}
+
+// The summaries say which blocks have the latest second, and only the first and the last of these
+// are read. The blocks at the two ends of the range may have other batches, so they are read, too.
+result<std::pair<located_batch, located_batch>> log::find_newest_records(batch_number from,
+                                                                         batch_number end) {
+  const auto present = now();
+  time_search search{[this](const segment& in) { return segment_of(in.facts().id.first); },
+                     present};
+  using block_place = std::pair<const segment*, std::size_t>;
+  std::optional<std::uint64_t> newest_s;
+  block_place first;
+  block_place last;
+  for (const auto& in : core_->segments) {
+    if (in->facts().end_number() <= from || in->facts().id.first >= end)
+      continue;
+    if (const auto done = search.summarise(*in); !done)
+      return tl::unexpected(done.error());
+    for (std::size_t block = 0; block < in->times.blocks().size(); ++block) {
+      const auto begin = in->facts().id.first.value + block * time_summary::block_entries;
+      const auto stop =
+          std::min(begin + time_summary::block_entries, in->facts().end_number().value);
+      if (stop <= from.value || begin >= end.value)
+        continue;
+      auto times = in->times.blocks()[block];
+      if (begin < from.value || stop > end.value) {
+        times = {};
+        const auto done = search.visit(*in, block, from, end,
+                                       [&](const located_batch& batch, const greatest_times&) {
+                                         times.add(batch.entry, present);
+                                       });
+        if (!done)
+          return tl::unexpected(done.error());
+      }
+      const auto seconds = times.newest_s(present);
+      if (seconds > newest_s) {
+        newest_s = seconds;
+        first = last = {in.get(), block};
+      } else if (seconds == newest_s && newest_s > 0U) {
+        last = {in.get(), block};
+      }
+    }
+  }
+  if (!newest_s)
+    return fail(errc::offset_out_of_range);
+  std::optional<std::pair<located_batch, located_batch>> found;
+  for (const auto& [in, block] : {first, last}) {
+    const auto done = search.visit(*in, block, from, end,
+                                   [&](const located_batch& batch, const greatest_times& times) {
+                                     if (times.newest_s(present) != newest_s)
+                                       return;
+                                     if (!found)
+                                       found = {batch, batch};
+                                     else if (*newest_s > 0)
+                                       found->second = batch;
+                                   });
+    if (!done)
+      return tl::unexpected(done.error());
+  }
+  if (!found) // the index has changed since it was summarised
+    return fail(errc::corrupt);
+  return *found;
 }
 
 moment log::now() const noexcept {

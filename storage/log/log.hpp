@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "runtime/blocking_thread.hpp"
 #include "runtime/clock.hpp"
@@ -162,8 +163,13 @@ class log {
   [[nodiscard]] result<located_batch> find_time(std::uint64_t time_ns);
   /// The first batch that may have a record at or after this time, by the records' own times (in
   /// the index they are whole seconds, rounded up), or by the append time where there are none.
-  /// Looks at the index entries of an hour and more, 64 bytes for each batch.
+  /// The first such lookup reads the indexes up to that batch, 64 bytes for each batch, a part with
+  /// each call. A further error: incomplete (call again, when others have had their turn).
   [[nodiscard]] result<located_batch> find_record_time(std::uint64_t time_ms);
+  /// Of the batches in [from, end): the first and the last one whose newest record lies in the
+  /// latest second. If no record has a time, both are the first batch. Errors as above.
+  [[nodiscard]] result<std::pair<located_batch, located_batch>>
+  find_newest_records(batch_number from, batch_number end);
 
   /// Of the clock that batches' times are compared with.
   [[nodiscard]] moment now() const noexcept;

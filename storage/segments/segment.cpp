@@ -38,6 +38,7 @@ result<std::unique_ptr<mapping>> segment::map_index(disk& door,
 
 result<> segment::reload_index(disk& door, const std::string& directory) {
   LANCE_CHECK(growing_ == nullptr);
+  times = {}; // the previous index may have been corrupted
   if (!is_open())
     return {};
   auto mapped = map_index(door, directory);

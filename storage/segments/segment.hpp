@@ -13,6 +13,7 @@
 #include "storage/format/sealed_run.hpp"
 #include "storage/format/segment_facts.hpp"
 #include "storage/segments/batch_marks.hpp"
+#include "storage/segments/time_summary.hpp"
 
 namespace lance::storage {
 
@@ -63,6 +64,7 @@ class segment {
 
   batch_marks verified; ///< the reader's: large batches whose payload has been verified
   seen_segment seen;    ///< retention's
+  time_summary times;   ///< for lookups by the times of records
 
  private:
   [[nodiscard]] result<std::unique_ptr<mapping>> map_index(disk& door,

@@ -81,6 +81,8 @@ TEST_CASE("a lookup of an unknown kind is refused, reserved bytes are not looked
   payload[5] = std::byte{0xff};
   CHECK(decode_offset_lookup(payload));
   payload[4] = std::byte{6};
+  CHECK(decode_offset_lookup(payload).value().kind == lookup_kind::newest_record);
+  payload[4] = std::byte{7};
   CHECK(decode_offset_lookup(payload).error().code == errc::invalid_request);
 }
 
