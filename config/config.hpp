@@ -45,6 +45,7 @@ struct kafka_section {
   std::uint64_t num_partitions = 1;          ///< of those, and of those that name no number
   std::uint64_t retention_s = 7 * 24 * 3600; ///< of topics made without `retention.ms`; 0: no limit
   bool count_records = true;                 ///< also those of compressed batches
+  bool raise_replicas = true;                ///< A new topic with two replicas gets three.
 };
 
 struct http_section {

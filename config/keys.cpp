@@ -131,6 +131,10 @@ constexpr key key_table[] = {
      [](config& c) -> field { return &c.kafka.retention_s; },
      "Age at which segments are deleted, for topics that Kafka's clients create without "
      "retention.ms; 0: never."},
+    {"kafka", "raise_replicas", kind::boolean,
+     [](config& c) -> field { return &c.kafka.raise_replicas; },
+     "Give three replicas to a topic that Kafka's clients create with two, where there are three "
+     "nodes. With two replicas, a partition stops when either node does."},
     {"kafka", "count_records", kind::boolean,
      [](config& c) -> field { return &c.kafka.count_records; },
      "Decompress the batches of Kafka's producers to verify their number of records; false trusts "

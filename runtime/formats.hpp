@@ -19,6 +19,8 @@
 //                          consumer groups: patterns of topics, members with more than 255 topics,
 //                          negative offsets, the protocol of the last commit
 //                          flag 8 of FetchPartitions and kind 6 of OffsetLookup between nodes
+//                          settings of topics: LogAppendTime, retention as it was set, empty and
+//                          long lists; dry runs and assigned replicas in CreateTopicX and SetTopic
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -37,6 +39,7 @@ inline constexpr std::uint32_t kafka_level =
 /// Nodes may ask each other for the ends of partitions that a fetch does not read, and for the
 /// batches with the newest records.
 inline constexpr std::uint32_t kafka_reads_level = 4;
+inline constexpr std::uint32_t topic_settings_level = 4; ///< Topics take all settings of Kafka.
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9.
 inline constexpr unsigned directory_uuid_version = 10;

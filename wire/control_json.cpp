@@ -80,7 +80,12 @@ result<topic_change_request> decode_topic_change(byte_view payload, bool creates
   json_reader io{*object, request_rules};
   io("name", request.name);
   topic_policy::layout(request.policy, io);
-  if (!io.good())
+  io("assignments", request.assignments, {.count_max = topic_partitions_max});
+  io("validate_only", request.validate_only);
+  io("kafka_errors", request.kafka_errors);
+  // Assigned partitions would not agree with a change of the topic's replication.
+  const bool replicates = !creates && (request.policy.replicas || request.policy.mode);
+  if (!io.good() || (replicates && !request.assignments.empty()))
     return fail(errc::invalid_request);
   if (!valid_topic_name(request.name))
     return fail(errc::invalid_name);
@@ -171,7 +176,21 @@ std::string encode(const topic_change_request& request) {
   object["name"] = request.name;
   for (const auto& begin : request.begins)
     object["begins"].push_back(json::array({begin.offset.value, begin.record.value}));
+  if (!request.assignments.empty())
+    object["assignments"] = json_writer::value_of(request.assignments);
+  if (request.validate_only)
+    object["validate_only"] = true;
+  if (request.kafka_errors)
+    object["kafka_errors"] = true;
   return dump(object);
+}
+
+std::string encode(const kafka_topic_error& refusal) {
+  return to_json(refusal);
+}
+
+result<kafka_topic_error> decode_kafka_topic_error(byte_view payload) {
+  return reply_from_json<kafka_topic_error>(payload);
 }
 
 std::string encode(const describe_topic_request& request) {

@@ -126,8 +126,26 @@ struct topic_change_request {
   topic_policy policy{};
   /// CreateTopicX only: of each partition, in their order. Those left out begin at 0.
   std::vector<log_begin> begins{};
+  // Nodes before format level 4 refuse the following members.
+  /// These nodes get the replicas of each new partition, the preferred leader first.
+  std::vector<std::vector<node_id>> assignments{};
+  bool validate_only = false; ///< The request is checked and answered, but changes nothing.
+  bool kafka_errors = false;  ///< A request that cannot be granted gets a kafka_topic_error.
   friend bool operator==(const topic_change_request&, const topic_change_request&) = default;
 };
+
+/// This reply names the cause of a refusal by Kafka's code, where several causes share LWP's.
+struct kafka_topic_error {
+  std::uint16_t error_code = 0; ///< A reply that is a topic decodes with the code 0.
+  std::string error_message{};
+  static void layout(auto& self, auto& io) {
+    io("error_code", self.error_code);
+    io("error_message", self.error_message);
+  }
+  friend bool operator==(const kafka_topic_error&, const kafka_topic_error&) = default;
+};
+[[nodiscard]] std::string encode(const kafka_topic_error& refusal);
+[[nodiscard]] result<kafka_topic_error> decode_kafka_topic_error(byte_view payload);
 
 /// DescribeTopic (32): by name when there is one, else by id.
 struct describe_topic_request {

@@ -1,5 +1,6 @@
 // Deletes what applications need no more: Kafka Streams does so behind its repartition topics.
 #include "actors/kafka/handlers.hpp"
+#include "actors/kafka/topic_commands.hpp"
 #include "wire/batch_commands.hpp"
 
 namespace lance::actors::kafka {
@@ -48,9 +49,10 @@ task<delete_records_response> handle_delete_records(request_context& host,
     auto& topic = answer.topics.emplace_back();
     topic.name = each.name;
     const auto known = co_await find_topic(host, each.name);
-    const auto why = !known ? wire::kafka::code_of(known.error().code)
-                     : wire::has_retention(known->policy.settings) ? error_code::none
-                                                                   : error_code::policy_violation;
+    auto why = known ? error_code::none : known.error().code;
+    if (known && wire::is_compacted(known->policy.settings) &&
+        !wire::has_retention(known->policy.settings))
+      why = error_code::policy_violation;
     for (const auto& one : each.partitions)
       if (why == error_code::none)
         topic.partitions.push_back(co_await delete_before(host, each.name, one));

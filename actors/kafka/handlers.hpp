@@ -28,14 +28,6 @@ handle_create_partitions(request_context& node,
                          const wire::kafka::create_partitions_request& request);
 /// A topic as clients get it that name a topic which does not exist. Errors: Kafka's.
 [[nodiscard]] task<error_code> create_topic(request_context& node, std::string_view name);
-/// With the number of its partitions.
-[[nodiscard]] task<answered<wire::topic_info>> find_topic(request_context& node,
-                                                          std::string_view name);
-/// Why the cluster refused to make or change a topic.
-[[nodiscard]] error_code code_of_topic(const refused_command& why) noexcept;
-/// The refusal of a setting, with its name.
-[[nodiscard]] wire::kafka::refusal about(std::string_view setting, const wire::kafka::refusal& why,
-                                         request_context& host);
 
 // delete_records.cpp
 [[nodiscard]] task<wire::kafka::delete_records_response>

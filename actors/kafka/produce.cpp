@@ -6,6 +6,7 @@
 #include "actors/kafka/session.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
+#include "actors/net/batch_timestamps.hpp"
 #include "wire/frame.hpp"
 
 namespace lance::actors::kafka {
@@ -79,7 +80,7 @@ task<> session::produce() {
       } else {
         co_await input_.payload(bytes);
         call.partitions.back().log = *log;
-        if (const auto why = validate_batch(bytes, *log, rules.needs_keys)) {
+        if (const auto why = validate_batch(bytes, *log, rules)) {
           complete_partition(number, why->code, -1, why->why);
           work = clock_check_bytes; // how far it was decompressed is not known
         } else {
@@ -148,9 +149,10 @@ bool session::admit_batch(produce_calls::call& call, log_id log, std::size_t byt
 // Validates the record batch, and builds the LWP header with which it goes to a shard or to another
 // node.
 std::optional<wire::kafka::refusal> session::validate_batch(std::size_t bytes, log_id log,
-                                                            bool needs_keys) {
-  const auto judged = host_.judge_records(input_.pieces(), tools_->chosen.count_records ||
-                                                               needs_keys || out_.has_quota);
+                                                            const batch_rules& rules) {
+  const bool needs_keys = rules.needs_keys;
+  auto judged = host_.judge_records(input_.pieces(),
+                                    tools_->chosen.count_records || needs_keys || out_.has_quota);
   if (!judged)
     return judged.error();
   out_.growth = judged->growth(bytes);
@@ -165,6 +167,12 @@ std::optional<wire::kafka::refusal> session::validate_batch(std::size_t bytes, l
     return wire::kafka::refusal{error_code::invalid_record,
                                 "records of a compacted topic need keys"};
   }
+  const auto append_time =
+      apply_timestamp_rules(rules.timestamps, tools_->chosen.formats, input_.pieces(), *judged);
+  if (!append_time)
+    return append_time.error();
+  if (*append_time >= 0)
+    produce_calls::at(calls_.of(out_.number), out_.number).append_time_ms = *append_time;
   auto& header = out_.header;
   header = wire::ingest_header(log, 0, 0, static_cast<std::uint32_t>(judged->head.records));
   header.flags |= wire::flag::place;

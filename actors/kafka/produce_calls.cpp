@@ -91,6 +91,8 @@ bool produce_calls::encode_answer(call& of, std::size_t entries) {
     one.index = each.index;
     one.error_code = static_cast<std::int16_t>(each.error);
     one.base_offset = each.first_record;
+    if (each.error == error_code::none)
+      one.log_append_time_ms = each.append_time_ms;
     if (!each.why.empty() && ++done.messages <= messages_max)
       one.error_message = each.why;
     for (std::size_t i = 0; i < each.faulty; ++i)

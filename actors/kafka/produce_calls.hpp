@@ -28,6 +28,7 @@ class produce_calls {
     std::uint16_t faulty = 0; ///< records of the batch that are the reason, next in call::faulty
     std::string_view why{};   ///< a literal
     std::int64_t first_record = -1;
+    std::int64_t append_time_ms = -1; ///< The records got this time if the topic has LogAppendTime.
   };
   struct call {
     std::uint64_t ticket = 0; ///< its place in the reply queue

@@ -22,6 +22,7 @@ struct options {
   std::uint32_t num_partitions = 1; ///< of those, and of those made without a number
   std::uint64_t retention_s = 0;    ///< of topics made without `retention.ms`; 0: no limit
   bool count_records = true;        ///< also those of compressed batches
+  bool raise_replicas = true;       ///< A new topic with two replicas gets three.
   const runtime::formats_in_use* formats = nullptr; ///< outlives all connections
   runtime::memory_share* fetch_sessions = nullptr;  ///< outlives all connections; null: no bound
   /// All copies of these options count their requests here.

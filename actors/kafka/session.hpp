@@ -114,7 +114,7 @@ class session final : public client_protocol, private request_context {
   [[nodiscard]] bool admit_batch(produce_calls::call& call, log_id log, std::size_t bytes,
                                  const batch_rules& rules, error_code& fault);
   [[nodiscard]] std::optional<wire::kafka::refusal> validate_batch(std::size_t bytes, log_id log,
-                                                                   bool needs_keys);
+                                                                   const batch_rules& rules);
   /// False: come again.
   [[nodiscard]] bool route_batch();
   [[nodiscard]] bool ingest();

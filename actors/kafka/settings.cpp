@@ -1,9 +1,10 @@
-// Settings of topics and nodes, as Kafka's administration reads and changes them.
+// The handlers of the requests that read and change the settings of topics and nodes.
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "actors/kafka/handlers.hpp"
-#include "actors/kafka/topic_settings.hpp"
-#include "wire/control_json.hpp"
+#include "actors/kafka/topic_commands.hpp"
 
 namespace lance::actors::kafka {
 
@@ -14,113 +15,60 @@ namespace {
 constexpr std::int8_t of_topic = 2;
 constexpr std::int8_t of_broker = 4;
 
-enum class operation : std::int8_t { set, remove, append, subtract };
+/// The settings in one response of DescribeConfigs take at most so many bytes, which is enough for
+/// all settings of 10,000 topics.
+constexpr std::size_t described_bytes_max = 16 * MiB;
+/// Beside its name and value, a setting takes at most so many bytes in a response.
+constexpr std::size_t described_setting_bytes = 11;
 
-// Of topics for which nothing else was said, as in Kafka.
-wire::topic_policy usual_policy(const options& chosen) {
-  wire::topic_policy policy;
-  policy.max_age_secs = chosen.retention_s;
-  policy.max_bytes = 0;
-  return policy;
+// AlterConfigs gives every setting that it does not name its default.
+topic_outcome<> collect(const alter_configs_request::alter_configs_resource& resource,
+                        settings_change& change) {
+  change.remove_all();
+  for (const auto& each : resource.configs)
+    if (each.value)
+      if (auto taken = change.apply(config_operation::set, each.name, each.value); !taken)
+        return taken;
+  return {};
 }
 
-// AlterConfigs: what is not named gets its usual value.
-judged<wire::topic_policy> policy_of(const alter_configs_request::alter_configs_resource& asked,
-                                     const wire::topic_policy& before, request_context& host) {
-  auto policy = usual_policy(host.chosen());
-  for (const auto& each : before.settings)
-    wire::set(policy.settings, each.name, {});
-  for (const auto& each : asked.configs)
-    if (const auto taken = take_setting(each.name, each.value, policy); !taken)
-      return tl::unexpected{about(each.name, taken.error(), host)};
-  return policy;
-}
-
-// The items of a list, `a,b`, with or without those of another one.
-std::string changed_list(std::string_view list, std::string_view items, bool added) {
-  std::vector<std::string_view> all;
-  const auto each_of = [](std::string_view text, auto take) {
-    while (!text.empty()) {
-      auto item = text.substr(0, text.find(','));
-      text.remove_prefix(std::min(item.size() + 1, text.size()));
-      while (item.starts_with(' '))
-        item.remove_prefix(1);
-      while (item.ends_with(' '))
-        item.remove_suffix(1);
-      take(item);
-    }
-  };
-  each_of(list, [&](std::string_view item) { all.push_back(item); });
-  each_of(items, [&](std::string_view item) {
-    std::erase(all, item);
-    if (added)
-      all.push_back(item);
-  });
-  std::string text;
-  for (const auto item : all)
-    text.append(text.empty() ? "" : ",") += item;
-  return text;
-}
-
-// IncrementalAlterConfigs: only what changes is there.
-judged<wire::topic_policy>
-policy_of(const incremental_alter_configs_request::alter_configs_resource& asked,
-          const wire::topic_policy& before, request_context& host) {
-  const auto now = settings_of(before);
-  const auto default_value = settings_of(usual_policy(host.chosen()));
-  wire::topic_policy policy;
-  for (const auto& each : asked.configs) {
-    const auto refuse = [&](std::string_view why) {
-      return tl::unexpected{about(each.name, {error_code::invalid_config, why}, host)};
-    };
-    auto value = each.value;
-    const auto how = static_cast<operation>(each.config_operation);
-    if (how == operation::remove) {
-      value = std::nullopt;
-      if (each.name.starts_with("retention."))
-        if (const auto found = std::ranges::find(default_value, each.name, &setting::name);
-            found != default_value.end())
-          value = found->value;
-    } else if (!value) {
-      return refuse("it needs a value");
-    } else if (how != operation::set) {
-      const auto found = std::ranges::find(now, each.name, &setting::name);
-      if (found == now.end() || found->type != wire::setting_type::list)
-        return refuse("only lists are changed in parts");
-      value = host.keep(changed_list(found->value, *value, how == operation::append));
-      if (value->empty())
-        return refuse("the list needs at least one item");
-    }
-    if (const auto taken = take_setting(each.name, value, policy); !taken)
-      return tl::unexpected{about(each.name, taken.error(), host)};
+topic_outcome<> collect(const incremental_alter_configs_request::alter_configs_resource& resource,
+                        settings_change& change) {
+  std::set<std::string_view> named;
+  for (const auto& each : resource.configs) {
+    if (wire::find_setting(each.name) != nullptr && !named.insert(each.name).second)
+      return tl::unexpected{topic_error{error_code::invalid_request,
+                                        "the request names " + std::string{each.name} + " twice"}};
+    const auto operation = static_cast<config_operation>(each.config_operation);
+    if (auto taken = change.apply(operation, each.name, each.value); !taken)
+      return taken;
   }
-  return policy;
+  return {};
 }
 
 template <class Resource>
-task<refusal> change(request_context& host, const Resource& asked, bool validate_only) {
-  const auto known = co_await find_topic(host, asked.resource_name);
+task<topic_outcome<wire::topic_info>> alter_topic(request_context& node, const Resource& resource,
+                                                  bool validate_only) {
+  const auto known = co_await find_topic(node, resource.resource_name);
   if (!known)
-    co_return refusal{wire::kafka::code_of(known.error().code), host.keep(known.error().sentence)};
-  auto wanted = policy_of(asked, known->policy, host);
-  if (!wanted)
-    co_return wanted.error();
-  if (validate_only)
-    co_return refusal{};
+    co_return known;
+  settings_change change{known->policy.settings, node.chosen().retention_s,
+                         runtime::level_of(node.chosen().formats)};
+  auto members = collect(resource, change).and_then([&] { return change.finish(); });
+  if (!members)
+    co_return tl::unexpected{members.error()};
   // A request without settings changes nothing, and needs the permission all the same.
-  if (*wanted == wire::topic_policy{})
-    wanted->partitions = known->policy.partitions;
-  const wire::topic_change_request request{std::string{asked.resource_name}, *wanted};
-  const auto made = co_await host.ask(wire::command::set_topic, bytes_of(encode(request)));
-  if (!made)
-    co_return refusal{code_of_topic(made.error()), host.keep(made.error().sentence)};
-  co_return refusal{};
+  if (*members == wire::topic_policy{})
+    members->partitions = known->policy.partitions;
+  wire::topic_change_request request{
+      .name = known->name, .policy = *std::move(members), .validate_only = validate_only};
+  co_return co_await change_topic(node, wire::command::set_topic, std::move(request));
 }
 
 // `kafka-reassign-partitions.sh --verify` removes the limits for copying, which no node has.
 bool removes_limits(const incremental_alter_configs_request::alter_configs_resource& asked) {
   return std::ranges::all_of(asked.configs, [](const auto& each) {
-    return static_cast<operation>(each.config_operation) == operation::remove &&
+    return static_cast<config_operation>(each.config_operation) == config_operation::remove &&
            (each.name.ends_with(".throttled.rate") ||
             each.name == "replica.alter.log.dirs.io.max.bytes.per.second");
   });
@@ -130,72 +78,106 @@ bool removes_limits(const alter_configs_request::alter_configs_resource& /*asked
 }
 
 template <class Response, class Request>
-task<Response> change_all(request_context& host, const Request& asked) {
-  Response answer;
-  for (const auto& each : asked.resources) {
-    refusal why;
-    if (each.resource_type == of_broker && removes_limits(each))
-      why = {};
-    else if (each.resource_type != of_topic)
-      why = {error_code::invalid_request,
-             "only settings of topics can be changed; a node has its own in its file"};
-    else
-      why = co_await change(host, each, asked.validate_only);
-    auto& to = answer.responses.emplace_back();
-    to.error_code = number_of(why.code);
-    to.error_message = std::nullopt;
-    if (why.code != error_code::none)
-      to.error_message = why.why;
-    to.resource_type = each.resource_type;
-    to.resource_name = each.resource_name;
+task<Response> change_all(request_context& node, const Request& request) {
+  Response response;
+  for (const auto& each : request.resources) {
+    auto& result = response.responses.emplace_back();
+    result.error_message = std::nullopt;
+    result.resource_type = each.resource_type;
+    result.resource_name = each.resource_name;
+    if (each.resource_type == of_topic) {
+      if (const auto changed = co_await alter_topic(node, each, request.validate_only); !changed)
+        set_error(node, result, changed.error());
+    } else if (each.resource_type != of_broker || !removes_limits(each)) {
+      result.error_code = number_of(error_code::invalid_request);
+      result.error_message =
+          "only settings of topics can be changed; a node has its own in its file";
+    }
   }
-  co_return answer;
+  co_return response;
+}
+
+std::vector<setting> settings_of_node(request_context& node) {
+  const auto& chosen = node.chosen();
+  const auto at = node.address_of(node.view().self);
+  const std::string host{at.host};
+  const bool ip6 = host.find(':') != std::string::npos;
+  return settings_of(broker_facts{chosen.num_partitions, chosen.retention_s, chosen.auto_create,
+                                  static_cast<std::uint32_t>(node.view().nodes.list.size()),
+                                  (ip6 ? "[" + host + "]" : host) + ":" + std::to_string(at.port)});
+}
+
+using described_resource = describe_configs_request::describe_configs_resource;
+using described_result = describe_configs_response::describe_configs_result;
+
+task<topic_outcome<std::vector<setting>>> settings_of_resource(request_context& node,
+                                                               const described_resource& resource) {
+  if (resource.resource_type == of_topic) {
+    const auto known = co_await find_topic(node, resource.resource_name);
+    if (!known)
+      co_return tl::unexpected{known.error()};
+    co_return settings_of(known->policy, node.chosen().retention_s);
+  }
+  if (resource.resource_type != of_broker)
+    co_return tl::unexpected{
+        topic_error{error_code::invalid_request, "only topics and brokers have settings"}};
+  // An empty name asks for the defaults that clients have set for all brokers, and there are none.
+  if (resource.resource_name.empty())
+    co_return std::vector<setting>{};
+  const auto id = wire::number_in(resource.resource_name);
+  const auto& nodes = node.view().nodes.list;
+  if (id != node.view().self.value &&
+      std::ranges::none_of(nodes, [&](const auto& each) { return id == each.id.value; }))
+    co_return tl::unexpected{topic_error{error_code::invalid_request, "there is no such broker"}};
+  co_return settings_of_node(node);
+}
+
+// Returns how many bytes the settings take in the response.
+std::size_t add_settings(request_context& node, const described_resource& resource,
+                         std::vector<setting> all, described_result& to) {
+  if (const auto& keys = resource.configuration_keys; keys && !keys->empty())
+    std::erase_if(all, [&](const auto& one) { return std::ranges::count(*keys, one.name) == 0; });
+  std::size_t bytes = 0;
+  to.configs.reserve(all.size());
+  for (const auto& one : all) {
+    bytes += one.name.size() + one.value.size() + described_setting_bytes;
+    to.configs.push_back({.name = one.name,
+                          .value = keep_value(node, one),
+                          .read_only = resource.resource_type == of_broker,
+                          .config_source = static_cast<std::int8_t>(one.source),
+                          .config_type = static_cast<std::int8_t>(one.type),
+                          .documentation = std::nullopt});
+  }
+  return bytes;
 }
 
 } // namespace
 
-task<describe_configs_response> handle_describe_configs(request_context& host,
-                                                        const describe_configs_request& asked) {
-  describe_configs_response answer;
-  for (const auto& each : asked.resources) {
-    auto& to = answer.results.emplace_back();
-    to.resource_type = each.resource_type;
-    to.resource_name = each.resource_name;
-    std::vector<setting> all;
-    if (each.resource_type == of_topic) {
-      const auto known = co_await find_topic(host, each.resource_name);
-      if (!known) {
-        to.error_code = number_of(wire::kafka::code_of(known.error().code));
-        to.error_message = host.keep(known.error().sentence);
-        continue;
-      }
-      all = settings_of(known->policy);
-    } else if (each.resource_type == of_broker) {
-      const auto& chosen = host.chosen();
-      const auto at = host.address_of(host.view().self);
-      const bool ip6 = at.host.find(':') != std::string_view::npos;
-      all =
-          settings_of(broker_facts{chosen.num_partitions, chosen.retention_s, chosen.auto_create,
-                                   static_cast<std::uint32_t>(host.view().nodes.list.size()),
-                                   (ip6 ? "[" + std::string{at.host} + "]" : std::string{at.host}) +
-                                       ":" + std::to_string(at.port)});
-    } else {
-      to.error_code = number_of(error_code::invalid_request);
-      to.error_message = "only topics and brokers have settings";
+task<describe_configs_response> handle_describe_configs(request_context& node,
+                                                        const describe_configs_request& request) {
+  describe_configs_response response;
+  std::map<std::pair<std::int8_t, std::string_view>, const described_resource*> answered_first;
+  std::size_t bytes = 0;
+  for (const auto& each : request.resources) {
+    // Clients look results up by type and name, so an entry that is repeated is answered once.
+    const auto [first, is_new] =
+        answered_first.try_emplace({each.resource_type, each.resource_name}, &each);
+    if (!is_new && first->second->configuration_keys == each.configuration_keys)
       continue;
+    auto& result = response.results.emplace_back();
+    result.resource_type = each.resource_type;
+    result.resource_name = each.resource_name;
+    result.error_message = std::nullopt;
+    if (bytes > described_bytes_max) {
+      result.error_code = number_of(error_code::policy_violation);
+      result.error_message = "a response has at most 16 MiB of settings: ask for fewer";
+    } else if (auto all = co_await settings_of_resource(node, each)) {
+      bytes += add_settings(node, each, *std::move(all), result);
+    } else {
+      set_error(node, result, all.error());
     }
-    to.error_message = std::nullopt;
-    const auto& wanted = each.configuration_keys;
-    for (auto& one : all)
-      if (!wanted || wanted->empty() || std::ranges::find(*wanted, one.name) != wanted->end())
-        to.configs.push_back({.name = one.name,
-                              .value = host.keep(std::move(one.value)),
-                              .read_only = each.resource_type == of_broker,
-                              .config_source = static_cast<std::int8_t>(one.source),
-                              .config_type = static_cast<std::int8_t>(one.type),
-                              .documentation = std::nullopt});
   }
-  co_return answer;
+  co_return response;
 }
 
 // Of what has settings. Version 0 asks for subscriptions to clients' metrics, of which there are

@@ -2,65 +2,216 @@
 
 #include <algorithm>
 #include <limits>
+#include <span>
+#include <unordered_set>
 
-#include "wire/kafka/record_batch.hpp"
+#include "runtime/formats.hpp"
 
 namespace lance::actors::kafka {
 
-using wire::kafka::error_code;
-using wire::kafka::judged;
-
 namespace {
 
-tl::unexpected<wire::kafka::refusal> refuse(std::string_view why) {
-  return tl::unexpected{wire::kafka::refusal{error_code::invalid_config, why}};
+using wire::setting_type;
+using wire::kafka::error_code;
+
+tl::unexpected<topic_error> setting_error(std::string_view name, std::string_view why,
+                                          error_code code = error_code::invalid_config) {
+  return tl::unexpected{topic_error{
+      code, std::string{name.substr(0, wire::setting_name_bytes_max)} + ": " + std::string{why}}};
 }
 
-// Clients read it as a number with a sign.
-std::string limit(std::uint64_t value, std::uint64_t factor = 1) {
+// Clients read a limit as a signed number, in which -1 means none.
+std::string limit_text(std::uint64_t value, std::uint64_t factor = 1) {
   constexpr std::uint64_t most = std::numeric_limits<std::int64_t>::max();
   return value == 0 ? "-1" : std::to_string(value > most / factor ? most : value * factor);
 }
 
+// Joins the items that are not in `left_out`, each once.
+std::string joined_items(std::span<const std::string_view> items,
+                         std::unordered_set<std::string_view> left_out = {}) {
+  std::string text;
+  bool first = true;
+  for (const auto item : items)
+    if (left_out.insert(item).second)
+      text.append(std::exchange(first, false) ? "" : ",").append(item);
+  return text;
+}
+
+std::string changed_list(std::string_view list, std::string_view change, bool appends) {
+  auto items = wire::items_of(list == wire::empty_list ? std::string_view{} : list);
+  const auto named = wire::items_of(change);
+  if (!appends)
+    return joined_items(items, {named.begin(), named.end()});
+  items.insert(items.end(), named.begin(), named.end());
+  return joined_items(items);
+}
+
+// Returns the value as Kafka shows it, which accepts blanks, a plus sign, and `True` or `FALSE`.
+std::string canonical_value(setting_type type, std::string_view given) {
+  auto value = wire::without_blanks(given);
+  if (type == setting_type::list)
+    return joined_items(wire::items_of(value));
+  if (type != setting_type::text && value.size() > 1 && value[0] == '+' && value[1] != '-')
+    value.remove_prefix(type == setting_type::boolean ? 0 : 1);
+  std::string text{value};
+  if (type == setting_type::boolean)
+    for (auto& letter : text)
+      letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
+  return text;
+}
+
+// Kafka's form is `*`, or items such as `0:1` for a partition and a broker.
+bool is_replica_list(std::string_view list) {
+  return list == "*" || std::ranges::all_of(wire::items_of(list), [](std::string_view item) {
+           return item.empty() || (std::ranges::count(item, ':') == 1 &&
+                                   item.find_first_not_of("0123456789:") == std::string_view::npos);
+         });
+}
+
+// Returns why Kafka refuses a value that a topic could store, or an empty text.
+std::string flaw_for_kafka(const wire::known_setting& setting, std::string_view value) {
+  auto least = setting.least;
+  auto most = setting.most;
+  bool in_range = true;
+  switch (setting.type) {
+  case setting_type::integer:
+    least = std::max<std::int64_t>(least, std::numeric_limits<std::int32_t>::min());
+    most = std::min<std::int64_t>(most, std::numeric_limits<std::int32_t>::max());
+    [[fallthrough]];
+  case setting_type::long_integer:
+    in_range = wire::number_in(value) >= least && wire::number_in(value) <= most;
+    break;
+  case setting_type::real:
+    in_range = wire::real_in(value) >= static_cast<double>(least) &&
+               wire::real_in(value) <= static_cast<double>(most);
+    break;
+  case setting_type::list:
+    if (value == wire::empty_list || (setting.choices.empty() && !is_replica_list(value)))
+      return "the list has an item that this setting does not take";
+    break;
+  case setting_type::text:
+    if (std::ranges::any_of(value, [](char c) { return c < ' ' || c > '~'; }))
+      return "the value has to be printable ASCII";
+    break;
+  case setting_type::boolean:
+    break;
+  }
+  return in_range
+             ? ""
+             : "the value has to be from " + std::to_string(least) + " to " + std::to_string(most);
+}
+
+// Without the setting, a topic's retention counts as set wherever it is not the node's default.
+setting retention_setting(const wire::known_setting& known, const wire::topic_policy& policy,
+                          std::uint64_t retention_s) {
+  const bool is_age = known.name == wire::retention_ms_setting;
+  const auto limit = (is_age ? policy.max_age_secs : policy.max_bytes).value_or(0);
+  setting one{known.name, limit_text(limit, is_age ? 1000 : 1), known.type};
+  if (limit != (is_age ? retention_s : 0))
+    one.source = setting_source::topic;
+  else if (one.value != known.default_value)
+    one.source = setting_source::broker;
+  return one;
+}
+
+bool is_retention(std::string_view name) noexcept {
+  return name == wire::retention_ms_setting || name == wire::retention_bytes_setting;
+}
+
 } // namespace
 
-judged<> take_setting(std::string_view name, const std::optional<std::string_view>& value,
-                      wire::topic_policy& to) {
-  const bool age = name == "retention.ms";
-  if (!age && name != "retention.bytes") {
-    const auto text = value.value_or(std::string_view{});
-    if (const auto flaw = wire::flaw_of(name, text); !flaw.empty())
-      return refuse(flaw);
-    wire::set(to.settings, name, text);
+void settings_change::remove_all() {
+  remove(wire::retention_ms_setting);
+  remove(wire::retention_bytes_setting);
+  for (const auto& each : current_)
+    remove(each.name);
+}
+
+// A change of the policy's retention removes the setting that repeated it.
+void settings_change::remove(std::string_view name) {
+  if (name == wire::retention_ms_setting)
+    members_.max_age_secs = retention_s_;
+  else if (name == wire::retention_bytes_setting)
+    members_.max_bytes = 0;
+  else
+    wire::set(members_.settings, name, {});
+}
+
+topic_outcome<> settings_change::apply(config_operation operation, std::string_view name,
+                                       const std::optional<std::string_view>& value) {
+  const auto* const known = wire::find_setting(name);
+  if (operation < config_operation::set || operation > config_operation::subtract)
+    return setting_error(name, "the operation is unknown", error_code::invalid_request);
+  if (operation == config_operation::remove) {
+    if (known != nullptr) // As in Kafka, it is no error to remove what no topic can have.
+      remove(name);
     return {};
   }
   if (!value)
-    return {};
-  const auto number = wire::number_in(*value);
-  if (!number || *number < -1)
-    return refuse("the value of this setting is a number from -1, which is no limit");
-  const auto limit = static_cast<std::uint64_t>(std::max<std::int64_t>(*number, 1));
-  if (age)
-    to.max_age_secs = *number == -1 ? 0 : (limit + 999) / 1000;
-  else
-    to.max_bytes = *number == -1 ? 0 : limit;
+    return setting_error(name, "it needs a value", error_code::invalid_request);
+  // The length is checked before a list is split, so that the work has a bound.
+  if (known == nullptr || value->size() > wire::long_setting_bytes_max)
+    return setting_error(name, wire::flaw_of(name, *value));
+  if (operation == config_operation::set)
+    return set(*known, canonical_value(known->type, *value));
+  if (known->type != setting_type::list)
+    return setting_error(name, "only lists are changed in parts");
+  const auto list = wire::value_of(current_, name);
+  return set(*known, changed_list(list.empty() ? known->default_value : list, *value,
+                                  operation == config_operation::append));
+}
+
+topic_outcome<> settings_change::set(const wire::known_setting& setting, std::string_view value) {
+  const auto name = setting.name;
+  const bool is_list = setting.type == setting_type::list;
+  auto flaw = value.empty() && !is_list ? "it needs a value" : wire::flaw_of(name, value);
+  if (flaw.empty())
+    flaw = flaw_for_kafka(setting, value);
+  if (!flaw.empty())
+    return setting_error(name, flaw);
+  auto stored = value.empty() ? wire::empty_list : value;
+  if (formats_ < wire::level_of_setting(name, stored)) {
+    // Retention, and an empty list that is the default, take effect without being stored.
+    if (!is_retention(name) && value != setting.default_value)
+      return setting_error(name,
+                           "nodes of the previous version cannot follow this value: finish the "
+                           "upgrade first (lnc cluster upgrade --finish)",
+                           error_code::policy_violation);
+    stored = {};
+  }
+  if (is_retention(name))
+    (name == wire::retention_ms_setting ? members_.max_age_secs : members_.max_bytes) =
+        wire::retention_limit_of(name, value);
+  if (!stored.empty() || !is_retention(name))
+    wire::set(members_.settings, name, stored);
   return {};
 }
 
-std::vector<setting> settings_of(const wire::topic_policy& policy) {
+topic_outcome<wire::topic_policy> settings_change::finish() const {
+  constexpr std::string_view least_name = "min.compaction.lag.ms";
+  constexpr std::string_view most_name = "max.compaction.lag.ms";
+  if (wire::value_of(members_.settings, least_name).empty() &&
+      wire::value_of(members_.settings, most_name).empty())
+    return members_;
+  auto after = current_;
+  wire::merge(after, members_.settings);
+  const auto most = wire::number_in(wire::value_of(after, most_name));
+  if (most && wire::number_in(wire::value_of(after, least_name)) > most)
+    return setting_error(least_name, "the value is above max.compaction.lag.ms");
+  return members_;
+}
+
+std::vector<setting> settings_of(const wire::topic_policy& policy, std::uint64_t retention_s) {
   std::vector<setting> all;
-  for (const auto& each : wire::known_settings()) {
-    auto& one = all.emplace_back(setting{each.name, std::string{each.usual}, each.type});
-    if (const auto value = wire::value_of(policy.settings, each.name); !value.empty()) {
-      one.source = setting_source::topic;
-      one.value = value;
-    }
-    if (each.effect != wire::setting_effect::policy)
-      continue;
-    one.value = each.name == "retention.ms" ? limit(policy.max_age_secs.value_or(0), 1000)
-                                            : limit(policy.max_bytes.value_or(0));
-    if (one.value != each.usual)
-      one.source = setting_source::topic;
+  all.reserve(wire::known_settings().size());
+  for (const auto& known : wire::known_settings()) {
+    if (const auto value = wire::value_of(policy.settings, known.name); !value.empty())
+      all.push_back({known.name, value == wire::empty_list ? "" : std::string{value}, known.type,
+                     setting_source::topic});
+    else if (is_retention(known.name))
+      all.push_back(retention_setting(known, policy, retention_s));
+    else if (!known.internal)
+      all.push_back({known.name, std::string{known.default_value}, known.type});
   }
   return all;
 }
@@ -76,7 +227,7 @@ std::vector<setting> settings_of(const broker_facts& broker) {
       {"log.cleanup.policy", "delete", list},
       {"log.message.timestamp.type", "CreateTime", text},
       {"log.retention.bytes", "-1", long_integer},
-      {"log.retention.ms", limit(broker.retention_s, 1000), long_integer},
+      {"log.retention.ms", limit_text(broker.retention_s, 1000), long_integer},
       {"message.max.bytes", "16777216", integer},
       {"min.insync.replicas", number(replicas / 2 + 1), integer},
       {"num.partitions", number(broker.num_partitions), integer},

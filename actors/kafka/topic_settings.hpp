@@ -1,5 +1,6 @@
-// Settings of topics and nodes as Kafka's tools name them. Retention is part of a topic's policy;
-// the others are in wire/topic_settings.hpp. Pure; any thread.
+// Translates between the settings that Kafka's clients send and read, and a topic's policy.
+//
+// The functions are pure, so any thread may call them.
 #pragma once
 
 #include <cstdint>
@@ -9,17 +10,50 @@
 #include <vector>
 
 #include "wire/control_json.hpp"
-#include "wire/kafka/record_batch.hpp"
+#include "wire/kafka/error_code.hpp"
+#include "wire/known_settings.hpp"
 
 namespace lance::actors::kafka {
 
-/// Puts a setting into the policy; without a value it gets its default. Errors: invalid_config, and
-/// why.
-[[nodiscard]] wire::kafka::judged<> take_setting(std::string_view name,
-                                                 const std::optional<std::string_view>& value,
-                                                 wire::topic_policy& to);
+/// Kafka's clients branch on the code, and show the message to their users.
+struct topic_error {
+  wire::kafka::error_code code{};
+  std::string message{};
+};
+template <class T = void>
+using topic_outcome = tl::expected<T, topic_error>;
 
-/// As Kafka numbers them in its responses.
+/// The operations are numbered as in IncrementalAlterConfigs.
+enum class config_operation : std::int8_t { set, remove, append, subtract };
+
+/// Collects the settings of one request for one topic, as the members of CreateTopicX or SetTopic.
+class settings_change {
+ public:
+  /// `current` are the settings that the topic has, and must outlive this object. `retention_s` is
+  /// the node's default retention, and `formats` the format level in use.
+  settings_change(const wire::topic_settings& current, std::uint64_t retention_s,
+                  std::uint32_t formats)
+      : current_(current), retention_s_(retention_s), formats_(formats) {}
+
+  /// Gives every setting its default, before AlterConfigs sets those that it names.
+  void remove_all();
+  /// An error leaves the change as it was.
+  [[nodiscard]] topic_outcome<> apply(config_operation operation, std::string_view name,
+                                      const std::optional<std::string_view>& value);
+  /// Returns the members that change, unless the resulting settings contradict each other.
+  [[nodiscard]] topic_outcome<wire::topic_policy> finish() const;
+
+ private:
+  void remove(std::string_view name);
+  [[nodiscard]] topic_outcome<> set(const wire::known_setting& setting, std::string_view value);
+
+  const wire::topic_settings& current_;
+  std::uint64_t retention_s_;
+  std::uint32_t formats_;
+  wire::topic_policy members_;
+};
+
+/// The sources are numbered as in Kafka's responses.
 enum class setting_source : std::int8_t { topic = 1, broker = 4, default_value = 5 };
 
 struct setting {
@@ -28,15 +62,17 @@ struct setting {
   wire::setting_type type{};
   setting_source source = setting_source::default_value;
 };
-/// All of a topic's, in the order of their names.
-[[nodiscard]] std::vector<setting> settings_of(const wire::topic_policy& policy);
+/// Returns all settings of a topic in the order of their names. `retention_s` is the node's
+/// default.
+[[nodiscard]] std::vector<setting> settings_of(const wire::topic_policy& policy,
+                                               std::uint64_t retention_s);
 
 struct broker_facts {
   std::uint32_t num_partitions = 1;
   std::uint64_t retention_s = 0;
   bool auto_create = true;
   std::uint32_t nodes = 1;
-  std::string address{}; ///< that clients reach it at
+  std::string address{}; ///< Clients reach the node at this address.
 };
 [[nodiscard]] std::vector<setting> settings_of(const broker_facts& broker);
 

@@ -1,11 +1,12 @@
-// Topics as Kafka's administration asks for them.
+// The handlers of CreateTopics, DeleteTopics and CreatePartitions, and automatic creation.
 #include <algorithm>
-#include <charconv>
+#include <unordered_map>
 
 #include "actors/kafka/handlers.hpp"
-#include "actors/kafka/topic_settings.hpp"
+#include "actors/kafka/topic_commands.hpp"
 #include "actors/messages/topic_ids.hpp"
-#include "wire/control_json.hpp"
+#include "runtime/log.hpp"
+#include "wire/topic_names.hpp"
 
 namespace lance::actors::kafka {
 
@@ -14,223 +15,331 @@ using wire::command;
 
 namespace {
 
-wire::topic_policy first_policy(request_context& host) {
+using creatable_topic = create_topics_request::creatable_topic;
+using creation_result = create_topics_response::creatable_topic_result;
+
+/// Kafka takes 10,000 partitions in one request, and so no more topics.
+constexpr std::size_t created_topics_max = 10'000;
+
+constexpr std::string_view replicas_raised_note =
+    "the topic gets 3 replicas instead of 2, because a majority of 2 survives the loss of no node; "
+    "[kafka] raise_replicas = false turns this off";
+
+tl::unexpected<topic_error> topic_refused(error_code code, std::string why) {
+  return tl::unexpected{topic_error{code, std::move(why)}};
+}
+
+wire::topic_policy default_policy(request_context& node) {
   wire::topic_policy policy;
-  policy.partitions = host.chosen().num_partitions;
-  policy.max_age_secs = host.chosen().retention_s;
-  // Whoever asks for all acknowledgements of a replicated topic means its replicas.
-  if (host.view().nodes.list.size() > 1)
+  policy.partitions = node.chosen().num_partitions;
+  policy.max_age_secs = node.chosen().retention_s;
+  // A producer that asks for all acknowledgements of a replicated topic means its replicas.
+  if (node.view().nodes.list.size() > 1)
     policy.mode = ack_mode::l2;
   return policy;
 }
 
-task<answered<wire::topic_info>> make(request_context& host, std::string_view name,
-                                      const wire::topic_policy& policy) {
-  const wire::topic_change_request wanted{std::string{name}, policy};
-  return ask_for(host, command::create_topic_x, bytes_of(encode(wanted)), wire::decode_topic);
-}
-
-constexpr std::string_view places_replicas =
-    "the cluster places replicas itself: ask for numbers of partitions and replicas";
-
-// The cluster places replicas itself, so that an assignment is taken only where it leaves no
-// choice.
-bool names_all_nodes(request_context& host, const std::vector<std::int32_t>& brokers) {
-  const auto& nodes = host.view().nodes.list;
-  return brokers.size() == nodes.size() && std::ranges::all_of(nodes, [&](const auto& node) {
-           return std::ranges::find(brokers, static_cast<std::int32_t>(node.id.value)) !=
-                  brokers.end();
-         });
-}
-
-// How many partitions are assigned; 0: some are missing, or not on all nodes.
-std::uint32_t partitions_in(
-    request_context& host,
-    const std::vector<create_topics_request::creatable_topic::creatable_replica_assignment>&
-        assignments) {
-  std::vector<bool> seen(assignments.size());
-  for (const auto& each : assignments) {
-    const auto at = static_cast<std::size_t>(each.partition_index);
-    if (at >= seen.size() || seen[at] || !names_all_nodes(host, each.broker_ids))
-      return 0;
-    seen[at] = true;
+// Appends the replicas of the next partition. The leader of `__meta` checks that the nodes exist.
+topic_outcome<> add_assignment(const std::vector<std::int32_t>& brokers,
+                               wire::topic_change_request& to) {
+  constexpr auto code = error_code::invalid_replica_assignment;
+  if (brokers.empty() || brokers.size() > wire::topic_replicas_max)
+    return topic_refused(code, "a partition has 1 to 9 replicas");
+  if (!to.assignments.empty() && brokers.size() != to.assignments.front().size())
+    return topic_refused(code, "all partitions of a topic have the same number of replicas");
+  auto& nodes = to.assignments.emplace_back();
+  for (const auto broker : brokers) {
+    nodes.push_back(node_id{static_cast<std::uint16_t>(broker)});
+    if (nodes.back().value != broker)
+      return topic_refused(code, "the cluster has no node " + std::to_string(broker));
   }
-  return static_cast<std::uint32_t>(seen.size());
-}
-
-// Nothing is wrong with it: the policy has what was asked for.
-judged<> judge(request_context& host, const create_topics_request::creatable_topic& request,
-               wire::topic_policy& policy) {
-  const auto refuse = [](error_code code, std::string_view why) {
-    return tl::unexpected{refusal{code, why}};
-  };
-  if (!request.assignments.empty()) {
-    policy.partitions = partitions_in(host, request.assignments);
-    policy.replicas = static_cast<std::uint32_t>(host.view().nodes.list.size());
-    if (policy.partitions == 0U)
-      return refuse(error_code::invalid_replica_assignment, places_replicas);
-  }
-  if (request.num_partitions < -1 || request.num_partitions == 0 ||
-      request.num_partitions > static_cast<std::int32_t>(wire::topic_partitions_max))
-    return refuse(error_code::invalid_partitions, "a topic has 1 to 1024 partitions");
-  if (request.num_partitions > 0)
-    policy.partitions = static_cast<std::uint32_t>(request.num_partitions);
-  if (request.replication_factor < -1 || request.replication_factor == 0 ||
-      request.replication_factor > static_cast<std::int16_t>(wire::topic_replicas_max))
-    return refuse(error_code::invalid_replication_factor, "a topic has 1 to 9 replicas");
-  if (request.replication_factor > 0)
-    policy.replicas = static_cast<std::uint32_t>(request.replication_factor);
-  for (const auto& each : request.configs)
-    if (const auto taken = take_setting(each.name, each.value, policy); !taken)
-      return tl::unexpected{about(each.name, taken.error(), host)};
   return {};
 }
 
-using topic_result = create_topics_response::creatable_topic_result;
+// Until the upgrade is finished, the leader may not know assignments. It places the replicas itself
+// then, which is as good where every partition is to be on every node.
+topic_outcome<> drop_unknown_assignments(request_context& node,
+                                         wire::topic_change_request& change) {
+  if (has_topic_extensions(node))
+    return {};
+  const auto& all = node.view().nodes.list;
+  for (const auto& nodes : std::exchange(change.assignments, {}))
+    if (!std::ranges::is_permutation(nodes, all, {}, {}, &nodes_seen::node::id))
+      return topic_refused(error_code::invalid_replica_assignment,
+                           "nodes of the previous version cannot place replicas on named nodes: "
+                           "finish the upgrade first (lnc cluster upgrade --finish)");
+  return {};
+}
 
-void describe(request_context& host, const wire::topic_policy& policy, topic_result& to) {
+topic_outcome<> take_assignments(const creatable_topic& topic, wire::topic_change_request& to) {
+  const auto count = topic.assignments.size();
+  if (count > wire::topic_partitions_max)
+    return topic_refused(error_code::invalid_partitions, "a topic has 1 to 1024 partitions");
+  std::vector<const std::vector<std::int32_t>*> by_partition(count);
+  for (const auto& each : topic.assignments) {
+    const auto at = static_cast<std::size_t>(each.partition_index);
+    if (at >= count || std::exchange(by_partition[at], &each.broker_ids) != nullptr)
+      return topic_refused(error_code::invalid_replica_assignment,
+                           "the assigned partitions have to be numbered from 0, without a gap");
+  }
+  for (const auto* brokers : by_partition)
+    if (auto added = add_assignment(*brokers, to); !added)
+      return added;
+  const auto replicas = to.assignments.front().size();
+  if ((topic.num_partitions != -1 && std::cmp_not_equal(topic.num_partitions, count)) ||
+      (topic.replication_factor != -1 && std::cmp_not_equal(topic.replication_factor, replicas)))
+    return topic_refused(error_code::invalid_request,
+                         "with assigned replicas, the numbers of partitions and replicas are -1");
+  to.policy.partitions = static_cast<std::uint32_t>(count);
+  to.policy.replicas = static_cast<std::uint32_t>(replicas);
+  return {};
+}
+
+topic_outcome<> take_counts(const creatable_topic& topic, wire::topic_policy& to) {
+  if (topic.num_partitions < -1 || topic.num_partitions == 0 ||
+      std::cmp_greater(topic.num_partitions, wire::topic_partitions_max))
+    return topic_refused(error_code::invalid_partitions, "a topic has 1 to 1024 partitions");
+  if (topic.replication_factor < -1 || topic.replication_factor == 0 ||
+      std::cmp_greater(topic.replication_factor, wire::topic_replicas_max))
+    return topic_refused(error_code::invalid_replication_factor, "a topic has 1 to 9 replicas");
+  if (topic.num_partitions > 0)
+    to.partitions = static_cast<std::uint32_t>(topic.num_partitions);
+  if (topic.replication_factor > 0)
+    to.replicas = static_cast<std::uint32_t>(topic.replication_factor);
+  return {};
+}
+
+topic_outcome<> take_settings(request_context& node, const creatable_topic& topic,
+                              wire::topic_policy& to) {
+  const wire::topic_settings none;
+  settings_change change{none, node.chosen().retention_s, runtime::level_of(node.chosen().formats)};
+  for (const auto& each : topic.configs)
+    if (each.value) // A null value stands for the default.
+      if (auto taken = change.apply(config_operation::set, each.name, each.value); !taken)
+        return taken;
+  auto members = change.finish();
+  if (!members)
+    return tl::unexpected{members.error()};
+  to.max_age_secs = members->max_age_secs.value_or(node.chosen().retention_s);
+  to.max_bytes = members->max_bytes;
+  wire::merge(to.settings, members->settings);
+  return {};
+}
+
+topic_outcome<> check_name(std::string_view name) {
+  if (!wire::valid_topic_name(name))
+    return topic_refused(error_code::invalid_topic,
+                         "the name breaks the rule: " + std::string{wire::topic_name_rule});
+  if (wire::is_reserved_topic_name(name))
+    return topic_refused(error_code::invalid_topic,
+                         "the name is that of an internal log of LANCE or Kafka");
+  return {};
+}
+
+// Until the upgrade is finished, this node's tables answer `validate_only`.
+topic_outcome<> check_without_leader(request_context& node,
+                                     const wire::topic_change_request& creation) {
+  if (!creation.validate_only || has_topic_extensions(node))
+    return {};
+  const auto tables = node.view();
+  if (tables.topics.find(creation.name))
+    return topic_refused(error_code::topic_already_exists, "the topic exists");
+  if (creation.policy.replicas > std::max<std::size_t>(tables.nodes.list.size(), 1))
+    return topic_refused(error_code::invalid_replication_factor,
+                         "the cluster has fewer nodes than the topic has replicas");
+  return {};
+}
+
+topic_outcome<wire::topic_change_request>
+creation_of(request_context& node, const creatable_topic& topic, bool validate_only) {
+  wire::topic_change_request creation{.policy = default_policy(node),
+                                      .validate_only = validate_only};
+  return check_name(topic.name)
+      .and_then([&] {
+        creation.name = topic.name;
+        return topic.assignments.empty() ? take_counts(topic, creation.policy)
+                                         : take_assignments(topic, creation);
+      })
+      .and_then([&] { return take_settings(node, topic, creation.policy); })
+      .and_then([&] { return drop_unknown_assignments(node, creation); })
+      .and_then([&] { return check_without_leader(node, creation); })
+      .map([&] { return std::move(creation); });
+}
+
+// Kafka's two replicas survive the loss of one, but a Raft group of two needs both. Only the leader
+// knows which nodes are draining, so the topic gets two replicas if it refuses three.
+task<topic_outcome<wire::topic_info>> create_surviving_topic(request_context& node,
+                                                             wire::topic_change_request creation) {
+  if (creation.policy.replicas == 2U && node.chosen().raise_replicas &&
+      node.view().nodes.list.size() >= 3) {
+    auto raised = creation;
+    raised.policy.replicas = 3;
+    auto created = co_await change_topic(node, command::create_topic_x, std::move(raised));
+    if (created && !creation.validate_only)
+      runtime::log(runtime::log_level::warning, "topic_replicas_raised",
+                   {{"topic", creation.name},
+                    {"client", node.client_id()},
+                    {"meaning", replicas_raised_note}});
+    if (created || created.error().code != error_code::invalid_replication_factor)
+      co_return created;
+  }
+  co_return co_await change_topic(node, command::create_topic_x, std::move(creation));
+}
+
+void describe_created(request_context& node, const wire::topic_policy& policy,
+                      creation_result& to) {
   to.num_partitions = static_cast<std::int32_t>(policy.partitions.value_or(1));
   to.replication_factor = static_cast<std::int16_t>(policy.replicas.value_or(1));
-  to.configs.emplace();
-  for (auto& each : settings_of(policy))
+  const auto all = settings_of(policy, node.chosen().retention_s);
+  to.configs.emplace().reserve(all.size());
+  for (const auto& each : all)
     to.configs->push_back({.name = each.name,
-                           .value = host.keep(std::move(each.value)),
+                           .value = keep_value(node, each),
                            .config_source = static_cast<std::int8_t>(each.source)});
+}
+
+task<> create_one_topic(request_context& node, const creatable_topic& topic, bool validate_only,
+                        creation_result& to) {
+  auto creation = creation_of(node, topic, validate_only);
+  if (!creation)
+    co_return set_error(node, to, creation.error());
+  const auto replicas = creation->policy.replicas;
+  const auto created = co_await create_surviving_topic(node, *std::move(creation));
+  if (!created)
+    co_return set_error(node, to, created.error());
+  to.error_message = std::nullopt;
+  if (replicas == 2U && created->policy.replicas == 3U)
+    to.error_message = replicas_raised_note;
+  if (!validate_only)
+    to.topic_id = uuid_of(created->id, node.view().nodes.cluster);
+  describe_created(node, created->policy, to);
+}
+
+task<> delete_one_topic(request_context& node, delete_topics_response::deletable_topic_result& to) {
+  const auto tables = node.view();
+  const auto id =
+      to.name ? tables.topics.find(*to.name) : topic_of(to.topic_id, tables.nodes.cluster);
+  if (!id || tables.topics.find(*id) == nullptr) {
+    to.error_code =
+        number_of(to.name ? error_code::unknown_topic_or_partition : error_code::unknown_topic_id);
+    co_return;
+  }
+  auto name = tables.topics.name_of(*id);
+  const auto topic_uuid = uuid_of(*id, tables.nodes.cluster);
+  const auto bytes = wire::encode_topic_id(*id);
+  const auto gone = co_await node.ask(command::delete_topic, {bytes.begin(), bytes.end()});
+  if (!gone)
+    co_return set_error(node, to, error_of_change(gone.error()));
+  to.name = node.keep(std::move(name));
+  to.topic_id = topic_uuid;
+}
+
+topic_outcome<wire::topic_change_request>
+growth_of(request_context& node, const create_partitions_request::create_partitions_topic& topic,
+          const wire::topic_policy& before) {
+  const std::int64_t partitions = before.partitions.value_or(1);
+  if (topic.count <= partitions || std::cmp_greater(topic.count, wire::topic_partitions_max))
+    return topic_refused(error_code::invalid_partitions,
+                         "partitions can be added, up to 1024 in a topic, but not removed");
+  wire::topic_change_request growth{std::string{topic.name},
+                                    {.partitions = static_cast<std::uint32_t>(topic.count)}};
+  if (!topic.assignments || topic.assignments->empty())
+    return growth;
+  if (std::cmp_not_equal(topic.assignments->size(), topic.count - partitions))
+    return topic_refused(error_code::invalid_replica_assignment,
+                         "replicas have to be assigned to each new partition");
+  for (const auto& each : *topic.assignments)
+    if (const auto added = add_assignment(each.broker_ids, growth); !added)
+      return tl::unexpected{added.error()};
+  // A client whose topic got three replicas for two goes on naming two. The topic may also want
+  // more replicas than the cluster has nodes.
+  const auto named = growth.assignments.front().size();
+  const auto replicas = std::min<std::size_t>(
+      before.replicas.value_or(1), std::max<std::size_t>(node.view().nodes.list.size(), 1));
+  if (named != replicas && !(named == 2 && replicas == 3 && node.chosen().raise_replicas))
+    return topic_refused(error_code::invalid_replica_assignment,
+                         "each partition of the topic has " + std::to_string(replicas) +
+                             " replicas");
+  return drop_unknown_assignments(node, growth).map([&] { return std::move(growth); });
+}
+
+task<topic_outcome<wire::topic_info>>
+add_partitions(request_context& node,
+               const create_partitions_request::create_partitions_topic& topic,
+               bool validate_only) {
+  const auto known = co_await find_topic(node, topic.name);
+  if (!known)
+    co_return known;
+  auto growth = growth_of(node, topic, known->policy);
+  if (!growth)
+    co_return tl::unexpected{growth.error()};
+  growth->validate_only = validate_only;
+  co_return co_await change_topic(node, command::set_topic, *std::move(growth));
 }
 
 } // namespace
 
-refusal about(std::string_view setting, const refusal& why, request_context& host) {
-  return {why.code, host.keep(std::string{setting} + ": " + std::string{why.why})};
+task<error_code> create_topic(request_context& node, std::string_view name) {
+  if (!check_name(name))
+    co_return error_code::invalid_topic;
+  wire::topic_change_request creation{std::string{name}, default_policy(node)};
+  const auto created = co_await change_topic(node, command::create_topic_x, std::move(creation));
+  if (created)
+    co_return error_code::none;
+  const auto code = created.error().code;
+  co_return code == error_code::not_controller ? error_code::leader_not_available : code;
 }
 
-error_code code_of_topic(const refused_command& why) noexcept {
-  // What a topic is asked to be is judged here first: what is left are names and numbers.
-  return why.code == errc::invalid_request ? error_code::policy_violation
-                                           : wire::kafka::code_of(why.code);
-}
-
-task<answered<wire::topic_info>> find_topic(request_context& host, std::string_view name) {
-  const wire::describe_topic_request wanted{.name = std::string{name}, .extents = false};
-  auto topic = co_await ask_for(host, command::describe_topic, bytes_of(encode(wanted)),
-                                wire::decode_topic_description);
-  if (!topic)
-    co_return tl::unexpected{topic.error()};
-  topic->topic.policy.partitions = static_cast<std::uint32_t>(topic->partitions.size());
-  co_return std::move(topic->topic);
-}
-
-task<error_code> create_topic(request_context& host, std::string_view name) {
-  const auto made = co_await make(host, name, first_policy(host));
-  co_return made ? error_code::none : code_of_topic(made.error());
-}
-
-task<create_topics_response> handle_create_topics(request_context& host,
+task<create_topics_response> handle_create_topics(request_context& node,
                                                   const create_topics_request& request) {
-  create_topics_response answer;
-  for (const auto& each : request.topics) {
-    auto& to = answer.topics.emplace_back();
-    to.name = each.name;
-    auto policy = first_policy(host);
-    if (const auto fine = judge(host, each, policy); !fine) {
-      to.error_code = number_of(fine.error().code);
-      to.error_message = fine.error().why;
-      continue;
-    }
-    if (request.validate_only) {
-      if (host.view().topics.find(each.name)) {
-        to.error_code = number_of(error_code::topic_already_exists);
-        to.error_message = "the topic exists";
-      } else {
-        to.error_message = std::nullopt;
-        describe(host, policy, to);
-      }
-      continue;
-    }
-    const auto made = co_await make(host, each.name, policy);
-    if (!made) {
-      to.error_code = number_of(code_of_topic(made.error()));
-      to.error_message = host.keep(made.error().sentence);
-      continue;
-    }
-    to.error_message = std::nullopt;
-    to.topic_id = uuid_of(made->id, host.view().nodes.cluster);
-    describe(host, made->policy, to);
+  create_topics_response response;
+  response.topics.reserve(request.topics.size());
+  if (request.topics.size() > created_topics_max) {
+    for (const auto& each : request.topics)
+      response.topics.push_back({.name = each.name,
+                                 .error_code = number_of(error_code::policy_violation),
+                                 .error_message = "a request creates at most 10000 topics"});
+    co_return response;
   }
-  co_return answer;
+  std::unordered_map<std::string_view, std::size_t> entries_by_name;
+  for (const auto& each : request.topics)
+    ++entries_by_name[each.name];
+  for (const auto& each : request.topics) {
+    const auto entries = std::exchange(entries_by_name[each.name], 0);
+    if (entries == 0)
+      continue; // As in Kafka, a repeated name is answered once.
+    auto& result = response.topics.emplace_back();
+    result.name = each.name;
+    if (entries > 1)
+      set_error(node, result, {error_code::invalid_request, "the request names the topic twice"});
+    else
+      co_await create_one_topic(node, each, request.validate_only, result);
+  }
+  co_return response;
 }
 
-task<delete_topics_response> handle_delete_topics(request_context& host,
+task<delete_topics_response> handle_delete_topics(request_context& node,
                                                   const delete_topics_request& request) {
-  delete_topics_response answer;
-  struct wanted {
-    std::optional<std::string_view> name;
-    uuid id{};
-  };
-  std::vector<wanted> all;
-  all.reserve(request.topic_names.size() + request.topics.size());
+  delete_topics_response response;
   for (const auto name : request.topic_names)
-    all.push_back({name});
+    response.responses.push_back({.name = name});
   for (const auto& each : request.topics)
-    all.push_back({each.name, each.topic_id});
-  for (const auto& each : all) {
-    auto& to = answer.responses.emplace_back();
-    to.name = each.name;
-    to.topic_id = each.id;
-    const auto node = host.view();
-    const auto id =
-        each.name ? node.topics.find(*each.name) : topic_of(each.id, node.nodes.cluster);
-    if (!id || node.topics.find(*id) == nullptr) {
-      to.error_code = number_of(each.name ? error_code::unknown_topic_or_partition
-                                          : error_code::unknown_topic_id);
-      continue;
-    }
-    const auto bytes = wire::encode_topic_id(*id);
-    const auto gone = co_await host.ask(command::delete_topic, {bytes.begin(), bytes.end()});
-    if (gone)
-      continue;
-    to.error_code = number_of(wire::kafka::code_of(gone.error().code));
-    to.error_message = host.keep(gone.error().sentence);
-  }
-  co_return answer;
+    response.responses.push_back({.name = each.name, .topic_id = each.topic_id});
+  for (auto& each : response.responses)
+    co_await delete_one_topic(node, each);
+  co_return response;
 }
 
 task<create_partitions_response>
-handle_create_partitions(request_context& host, const create_partitions_request& request) {
-  create_partitions_response answer;
+handle_create_partitions(request_context& node, const create_partitions_request& request) {
+  create_partitions_response response;
   for (const auto& each : request.topics) {
-    auto& to = answer.results.emplace_back();
-    to.name = each.name;
-    const auto on_all_nodes = [&](const auto& assigned) {
-      return names_all_nodes(host, assigned.broker_ids);
-    };
-    const auto refuse = [&](error_code code, std::string_view why) {
-      to.error_code = number_of(code);
-      to.error_message = why;
-    };
-    const auto known = co_await find_topic(host, each.name);
-    const auto before = known ? static_cast<std::int32_t>(known->policy.partitions.value_or(1)) : 0;
-    const bool assigns = each.assignments && !each.assignments->empty();
-    if (!known) {
-      refuse(wire::kafka::code_of(known.error().code), host.keep(known.error().sentence));
-    } else if (each.count <= before ||
-               each.count > static_cast<std::int32_t>(wire::topic_partitions_max)) {
-      refuse(error_code::invalid_partitions,
-             "partitions can be added, up to 1024 in a topic, but not removed");
-    } else if (assigns &&
-               (each.assignments->size() != static_cast<std::size_t>(each.count - before) ||
-                known->policy.replicas.value_or(1) != host.view().nodes.list.size() ||
-                !std::ranges::all_of(*each.assignments, on_all_nodes))) {
-      refuse(error_code::invalid_replica_assignment, places_replicas);
-    } else if (!request.validate_only) {
-      wire::topic_change_request more{std::string{each.name}, {}};
-      more.policy.partitions = static_cast<std::uint32_t>(each.count);
-      const auto made = co_await host.ask(command::set_topic, bytes_of(encode(more)));
-      if (!made)
-        refuse(code_of_topic(made.error()), host.keep(made.error().sentence));
-    }
+    auto& result = response.results.emplace_back();
+    result.name = each.name;
+    if (const auto grown = co_await add_partitions(node, each, request.validate_only); !grown)
+      set_error(node, result, grown.error());
   }
-  co_return answer;
+  co_return response;
 }
 
 } // namespace lance::actors::kafka

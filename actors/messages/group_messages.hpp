@@ -11,6 +11,7 @@
 
 #include "actors/messages/messages.hpp"
 #include "wire/frame.hpp"
+#include "wire/topic_settings.hpp"
 
 namespace lance::actors {
 
@@ -37,6 +38,7 @@ struct groups_placed {
 struct batch_rules {
   std::uint32_t bytes_max = wire::payload_bytes_max;
   bool needs_keys = false;
+  wire::timestamp_rules timestamps{};
   friend bool operator==(const batch_rules&, const batch_rules&) = default;
 };
 struct topic_seen {

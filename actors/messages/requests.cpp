@@ -4,6 +4,7 @@
 
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
+#include "storage/format/batch_header.hpp"
 #include "wire/compress.hpp"
 #include "wire/fetch_partitions.hpp"
 #include "wire/group_commands.hpp"
@@ -85,7 +86,9 @@ incoming_batch batch_of(const wire::frame_header& header, wire::checksum_kind ki
 void take_record_batch(incoming_batch& batch, wire::payload_format format,
                        const wire::kafka::batch_head& head) noexcept {
   batch.record_batch = true;
-  batch.record_time_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(head.max_timestamp, 0));
+  // A topic may accept timestamps behind the year 2106, which is the last one that an index holds.
+  batch.record_time_ms = static_cast<std::uint64_t>(
+      std::clamp<std::int64_t>(head.max_timestamp, 0, storage::record_time_ms_max));
   batch.record_count = static_cast<std::uint32_t>(head.last_offset_delta) + 1;
   batch.count_promised = true;
   if (format != wire::payload_format::produced_batch)

@@ -305,9 +305,10 @@ void metadata_actor::handle(control_request& request) {
     wire::topic_policy members;
     members.max_age_secs = asked->limits.max_age_secs;
     members.max_bytes = asked->limits.max_bytes;
-    return set_policy(to, asked->topic, members, [this, to, set = *asked](const cluster::topic&) {
-      reply_json(to, wire::encode_retention_set(set));
-    });
+    return set_policy(to, asked->topic, {.policy = members},
+                      [this, to, set = *asked](const cluster::topic&) {
+                        reply_json(to, wire::encode_retention_set(set));
+                      });
   }
   case command::set_topic: {
     const auto asked = wire::decode_set_topic(payload);
@@ -317,7 +318,7 @@ void metadata_actor::handle(control_request& request) {
     if (found == nullptr)
       return refuse(to, errc::topic_not_found, "Topic " + in_quotes(asked->name) + " not found");
     return set_policy(
-        to, found->id, asked->policy,
+        to, found->id, *asked,
         [this, to, who = request.who, before = retention_of(*found)](const cluster::topic& row) {
           tell_changed(to, row, storage::shortens(before, retention_of(row)));
           tees_->grow_targets(who, row.id);
@@ -447,13 +448,6 @@ void metadata_actor::create(const reply_address& to, wire::topic_change_request 
     return refuse(to, errc::read_only,
                   "the disk is too full for another topic: delete a topic, or reduce the retention "
                   "of topics");
-  if (!asked.begins.empty() && directory_.formats().level() < 2)
-    return refuse(to, errc::unsupported,
-                  "nodes of the previous version cannot create partitions that continue at an "
-                  "offset: finish the upgrade first (lnc cluster upgrade --finish)");
-  if (!all_nodes_read(to, asked.name) || !has_settings(to, asked.policy.settings) ||
-      !somebody_takes_logs(to) || !may_promise(to, asked.policy) || !room_for(to, asked.policy))
-    return;
   in_turn(to, [this, to, asked = std::move(asked), form] {
     if (!vanishing_.contains(asked.name))
       return plan_creation(to, asked, form);
@@ -463,40 +457,24 @@ void metadata_actor::create(const reply_address& to, wire::topic_change_request 
 
 void metadata_actor::plan_creation(const reply_address& to, const wire::topic_change_request& asked,
                                    wire::topic_form form) {
-  const auto& name = asked.name;
-  auto planned =
-      contents_.topics.plan_create({name, asked.policy, asked.begins}, clock_.wall_ns() / s_in_ns);
-  std::string why;
-  const auto* known = contents_.topics.find(name);
+  const auto planned =
+      cluster::plan_topic_creation(topic_facts(), asked, clock_.wall_ns() / s_in_ns);
+  const auto* known = contents_.topics.find(asked.name);
   if (!planned && planned.error().code == errc::topic_exists && known != nullptr &&
       !takes_records(*known)) {
-    // Who hears that it exists sends records at once.
-    made_soon_[known->id].push_back([this, to, name] {
-      refuse(to, errc::topic_exists, "Topic " + in_quotes(name) + " already exists");
-    });
+    // A client that hears that the topic exists sends records at once.
+    made_soon_[known->id].push_back(
+        [this, to, asked, refusal = planned.error()] { refuse_topic(to, asked, refusal); });
     return;
   }
-  if (!planned) {
-    switch (planned.error().code) {
-    case errc::topic_exists:
-      why = "Topic " + in_quotes(name) + " already exists";
-      break;
-    case errc::invalid_name:
-      why = "Invalid data: topic name " + in_quotes(name) +
-            " breaks the rule: " + std::string{wire::topic_name_rule} +
-            ", and not beginning with __";
-      break;
-    case errc::unsupported:
-      why = "this is a single node: each topic has one replica";
-      break;
-    case errc::throttled:
-      why = "the maximum number of topics is reached";
-      break;
-    default:
-      why = "a value of the topic's policy is out of range";
-    }
+  if (!planned)
+    return refuse_topic(to, asked, planned.error());
+  if (asked.validate_only) {
+    auto info = cluster::info_of(std::get<cluster::topic_created>(*planned).row);
+    info.id = {}; // The next topic that is created gets the planned id.
+    return reply_json(to, wire::encode_topic(info, form));
   }
-  change(to, std::move(planned), why, [this, to, form](const applied_entry& applied) {
+  change(to, *planned, asked.assignments, [this, to, form](const applied_entry& applied) {
     const auto& row = applied.topic->row;
     await_all(row, [this, to, form, row](bool opened, errc refusal) {
       if (!opened)
@@ -508,71 +486,43 @@ void metadata_actor::plan_creation(const reply_address& to, const wire::topic_ch
   });
 }
 
-// Older programs stop reading `__meta` at a topic name with a dot. If there may be any, the refusal
-// is on its way.
-bool metadata_actor::all_nodes_read(const reply_address& to, std::string_view name) {
-  if (!wire::has_dot(name) || directory_.formats().level() >= runtime::kafka_level)
-    return true;
-  refuse(to, errc::unsupported,
-         "nodes of the previous version cannot read topic names with a dot: finish the upgrade "
-         "first (lnc cluster upgrade --finish)");
-  return false;
+cluster::topic_facts metadata_actor::topic_facts() const {
+  return {contents_.topics, contents_.places, options_.member.self.id, options_.member.alone,
+          directory_.formats().level()};
 }
 
-// Whether a topic can have these settings; if not, the refusal is on its way.
-bool metadata_actor::has_settings(const reply_address& to, const wire::topic_settings& asked) {
-  for (const auto& [name, value] : asked)
-    if (const auto flaw = wire::flaw_of(name, value); !flaw.empty()) {
-      refuse(to, errc::invalid_request,
-             "setting " + in_quotes(name.substr(0, wire::setting_name_bytes_max)) + ": " +
-                 std::string{flaw});
-      return false;
-    }
-  if (asked.empty() || directory_.formats().level() >= runtime::kafka_level)
-    return true;
-  refuse(to, errc::unsupported,
-         "nodes of the previous version cannot read settings of topics: finish the upgrade first "
-         "(lnc cluster upgrade --finish)");
-  return false;
+void metadata_actor::refuse_topic(const reply_address& to,
+                                  const wire::topic_change_request& request,
+                                  const cluster::topic_refusal& refusal) {
+  if (!request.kafka_errors)
+    return refuse(to, refusal.code, refusal.why);
+  reply_json(to, wire::encode(wire::kafka_topic_error{
+                     static_cast<std::uint16_t>(refusal.kafka_code), refusal.why}));
 }
 
-// If not, the refusal is on its way.
-bool metadata_actor::somebody_takes_logs(const reply_address& to) {
-  if (cluster::replicas_possible(contents_.places) > 0)
-    return true;
-  refuse(to, errc::unsupported, "all nodes are draining; no node can host a new partition");
-  return false;
-}
-
-// Whether a policy can be kept here; if not, the refusal is on its way.
-bool metadata_actor::may_promise(const reply_address& to, const wire::topic_policy& asked) {
-  const bool alone = options_.member.alone;
-  if (alone && asked.mode == ack_mode::l2) {
-    refuse(to, errc::unsupported, "mode L2 needs a cluster; this is a single node. Use --mode L1");
-    return false;
-  }
-  const auto nodes = cluster::replicas_possible(contents_.places);
-  if (alone || !asked.replicas || *asked.replicas <= nodes)
-    return true;
-  refuse(to, errc::unsupported,
-         "the cluster has only " + std::to_string(nodes) + " nodes that can host replicas");
-  return false;
-}
-
-void metadata_actor::change(const reply_address& to, result<cluster::metadata_entry> planned,
-                            std::string not_done, std::function<void(const applied_entry&)> then) {
-  if (!planned)
-    return refuse(to, planned.error().code, not_done);
-  turns_.write(journal_, cluster::encode(*planned),
-               [this, to, then = std::move(then)](const journal_writer::outcome& what) {
-                 if (!what.made)
-                   refuse(to, what.refusal, "the change could not be saved");
-                 else if (what.refusal != errc{})
-                   refuse(to, what.refusal,
-                          "conflict: the topic was changed by another request; try again");
-                 else
-                   then(what.did);
-               });
+// The turn is kept until the assigned partitions are placed, or the leader's duties would place
+// them elsewhere. Their entries follow only once the topic's is applied: a refused topic must leave
+// no places behind.
+void metadata_actor::change(const reply_address& to, const cluster::metadata_entry& entry,
+                            std::vector<std::vector<node_id>> assignments,
+                            std::function<void(const applied_entry&)> then) {
+  if (options_.member.alone)
+    assignments.clear();
+  journal_.append(
+      cluster::encode(entry), [this, to, round = turns_.began(), nodes = std::move(assignments),
+                               then = std::move(then)](const journal_writer::outcome& what) {
+        if (what.made && what.refusal == errc{} && !nodes.empty())
+          for (const auto& each :
+               cluster::plan_assignments(contents_.places, what.did.topic->row, nodes))
+            turns_.write(journal_, cluster::encode(each), [](const journal_writer::outcome&) {});
+        turns_.ended(round);
+        if (!what.made)
+          refuse(to, what.refusal, "the change could not be saved");
+        else if (what.refusal != errc{})
+          refuse(to, what.refusal, "conflict: the topic was changed by another request; try again");
+        else
+          then(what.did);
+      });
 }
 
 void metadata_actor::in_turn(const reply_address& to, plan_turns::plan change) {
@@ -583,13 +533,15 @@ void metadata_actor::in_turn(const reply_address& to, plan_turns::plan change) {
 
 void metadata_actor::remove(const reply_address& to, topic_id id) {
   in_turn(to, [this, to, id] {
-    change(to, contents_.topics.plan_delete(id),
-           id.value == 0 ? "the default topic cannot be deleted"
-                         : "Topic " + std::to_string(id.value) + " not found",
-           [this, to, id](const applied_entry& applied) {
-             await_gone(id, applied.logs,
-                        [this, to, id](bool, errc) { reply_json(to, wire::encode_deleted(id)); });
-           });
+    const auto planned = contents_.topics.plan_delete(id);
+    if (!planned)
+      return refuse(to, planned.error().code,
+                    id.value == 0 ? "the default topic cannot be deleted"
+                                  : "Topic " + std::to_string(id.value) + " not found");
+    change(to, *planned, {}, [this, to, id](const applied_entry& applied) {
+      await_gone(id, applied.logs,
+                 [this, to, id](bool, errc) { reply_json(to, wire::encode_deleted(id)); });
+    });
   });
 }
 
@@ -607,31 +559,29 @@ void metadata_actor::vanished(const std::string& name, bool gone) {
 }
 
 void metadata_actor::set_policy(const reply_address& to, topic_id id,
-                                const wire::topic_policy& members,
+                                wire::topic_change_request request,
                                 std::function<void(const cluster::topic&)> answer) {
-  if (!has_settings(to, members.settings) || (members.partitions && !somebody_takes_logs(to)) ||
-      !may_promise(to, members) || !room_for(to, members))
-    return;
-  in_turn(to, [this, to, id, members, answer = std::move(answer)] {
-    auto planned = contents_.topics.plan_set_policy(id, members);
-    std::string why = "a value is out of range";
-    if (!planned && planned.error().code == errc::topic_not_found)
-      why = "Topic " + std::to_string(id.value) + " not found";
-    else if (id.value == 0)
-      why = "the default topic uses the node's configuration; clients cannot change it";
-    else if (!planned && planned.error().code == errc::unsupported)
-      why = "this is a single node: each topic has one replica";
-    else if (const auto* row = contents_.topics.find(id);
-             !planned &&
-             members.partitions.value_or(row->policy.partitions) < row->policy.partitions)
-      why = "the topic has " + std::to_string(row->policy.partitions) +
-            " partitions: partitions can be added, but not removed";
-    else if (planned && members.partitions && !tees_->grow(*row, *members.partitions)) {
-      planned = fail(errc::throttled);
-      why =
-          "the topic has tees, and the maximum number of tees would be exceeded: see lnc tee list";
-    }
-    change(to, std::move(planned), why, [this, to, answer](const applied_entry& applied) {
+  in_turn(to, [this, to, id, asked = std::move(request), answer = std::move(answer)] {
+    const auto planned = cluster::plan_topic_change(topic_facts(), id, asked);
+    if (!planned)
+      return refuse_topic(to, asked, planned.error());
+    const auto& before = *contents_.topics.find(id);
+    const auto tees_follow = [&](std::uint32_t partitions) {
+      const auto any_producer = [] { return std::uint64_t{1}; };
+      return asked.validate_only
+                 ? contents_.tees.plan_growth(before, partitions, any_producer).has_value()
+                 : tees_->grow(before, partitions);
+    };
+    if (asked.policy.partitions && !tees_follow(*asked.policy.partitions))
+      return refuse_topic(
+          to, asked,
+          {errc::throttled, wire::kafka::error_code::policy_violation,
+           "the topic has tees, and the maximum number of tees would be exceeded: see lnc tee "
+           "list"});
+    if (asked.validate_only)
+      return reply_json(to,
+                        wire::encode_topic(cluster::info_of(before), wire::topic_form::extended));
+    change(to, *planned, asked.assignments, [this, to, answer](const applied_entry& applied) {
       const auto& [kind, row] = *applied.topic;
       if (kind == change_kind::none)
         return answer(row);

@@ -27,6 +27,7 @@
 #include "actors/metadata/table_news.hpp"
 #include "actors/tees/tee_reach.hpp"
 #include "cluster/metadata/cluster_notes.hpp"
+#include "cluster/metadata/topic_checks.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/metrics.hpp"
 #include "wire/access_commands.hpp"
@@ -133,20 +134,22 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   void create(const reply_address& to, wire::topic_change_request asked, wire::topic_form form);
   void plan_creation(const reply_address& to, const wire::topic_change_request& asked,
                      wire::topic_form form);
-  void change(const reply_address& to, result<cluster::metadata_entry> planned,
-              std::string not_done, std::function<void(const applied_entry&)> then);
+  /// Writes a change of the topic table, and behind it the places of assigned partitions.
+  void change(const reply_address& to, const cluster::metadata_entry& entry,
+              std::vector<std::vector<node_id>> assignments,
+              std::function<void(const applied_entry&)> then);
   /// Plans a change of topics, tees or access rights when the tables have all changes before.
   /// Refused when too many wait.
   void in_turn(const reply_address& to, plan_turns::plan change);
   void remove(const reply_address& to, topic_id id);
   void vanishes(const std::string& name) { ++vanishing_[name].logs; }
   void vanished(const std::string& name, bool gone);
-  void set_policy(const reply_address& to, topic_id id, const wire::topic_policy& members,
+  /// Calls `reply` with the changed topic. Refusals and dry runs are answered here.
+  void set_policy(const reply_address& to, topic_id id, wire::topic_change_request request,
                   std::function<void(const cluster::topic&)> reply);
-  [[nodiscard]] bool all_nodes_read(const reply_address& to, std::string_view name);
-  [[nodiscard]] bool has_settings(const reply_address& to, const wire::topic_settings& asked);
-  [[nodiscard]] bool somebody_takes_logs(const reply_address& to);
-  [[nodiscard]] bool may_promise(const reply_address& to, const wire::topic_policy& asked);
+  [[nodiscard]] cluster::topic_facts topic_facts() const;
+  void refuse_topic(const reply_address& to, const wire::topic_change_request& request,
+                    const cluster::topic_refusal& refusal);
   void subscribe(const reply_address& to, const wire::subscribe_request& asked);
   void commit(const reply_address& to, const wire::commit_offset_request& asked);
   void describe(const reply_address& to, const wire::describe_topic_request& asked);
@@ -209,7 +212,6 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   void await_gone(topic_id id, std::vector<log_id> logs, continuation then);
   void placed(log_id log);
   void unplaceable(topic_id id, errc why);
-  [[nodiscard]] bool room_for(const reply_address& to, const wire::topic_policy& asked);
   void ask_for(log_id log, std::function<void(const log_described&)> then);
   void ask_for_all(const cluster::topic& row,
                    std::function<void(std::vector<wire::partition_info>)> then);

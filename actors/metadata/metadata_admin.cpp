@@ -415,7 +415,7 @@ bool metadata_actor::admin_part::set_replication(const control_request& request,
     unanswered_.push_back({to, row.id, actor_.clock_.steady_ns()});
     answer_changes();
   };
-  actor_.set_policy(to, topic->id, asked.policy, changed);
+  actor_.set_policy(to, topic->id, asked, changed);
   return true;
 }
 

@@ -86,14 +86,6 @@ void metadata_actor::unplaceable(topic_id id, errc why) {
     each(false, why);
 }
 
-// Whether as many logs can be had; if not, the refusal is on its way.
-bool metadata_actor::room_for(const reply_address& to, const wire::topic_policy& asked) {
-  if (contents_.places.logs().size() + asked.partitions.value_or(1) <= cluster::placements_max)
-    return true;
-  refuse(to, errc::throttled, "the maximum number of partitions is reached");
-  return false;
-}
-
 void metadata_actor::tell_partition(log_id log, std::optional<topic_id> topic) {
   for (const auto& network : routes_.networks)
     send(network, partition_named{log, topic});

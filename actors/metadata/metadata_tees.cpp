@@ -81,8 +81,9 @@ void metadata_actor::tee_part::create(const control_request& request,
                          "tees are disabled on this node: set tee.enabled = true");
   const auto& rules = actor_.options_.tees;
   const auto target = wire::parse_tee_target(asked.to);
-  if (target && !actor_.all_nodes_read(to, target->topic))
-    return;
+  if (const auto refusal =
+          target ? cluster::check_name_format(actor_.topic_facts(), target->topic) : std::nullopt)
+    return actor_.refuse(to, refusal->code, refusal->why);
   const bool leaves = target && target->kind != wire::tee_kind::topic;
   const bool ruled = leaves && (rules.reach.listed() || !rules.clients_are_here);
   // Where the formats are those of an older program its tees go on as they did, and so do new ones,
@@ -167,7 +168,8 @@ void metadata_actor::tee_part::grow_targets(const std::shared_ptr<const caller>&
     const auto* target = actor_.contents_.topics.find(name);
     if (target == nullptr || target->policy.partitions >= partitions || !may_administer(who, name))
       continue;
-    actor_.set_policy({.network = reply_address::nobody}, target->id, {.partitions = partitions},
+    actor_.set_policy({.network = reply_address::nobody}, target->id,
+                      {.policy = {.partitions = partitions}},
                       [this, who](const cluster::topic& grown) { grow_targets(who, grown.id); });
   }
 }

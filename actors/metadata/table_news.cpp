@@ -20,7 +20,8 @@ topic_seen table_news::seen(const cluster::topic& row) const {
   topic_seen one{row.id,
                  row.name,
                  {cluster::log_of(row.id)},
-                 {wire::batch_bytes_max(settings), wire::is_compacted(settings)}};
+                 {wire::batch_bytes_max(settings), wire::is_compacted(settings),
+                  wire::timestamp_rules_of(settings)}};
   for (std::uint32_t partition = 1; partition < row.policy.partitions; ++partition) {
     const auto* placed = tables_.places.find(row.id, partition);
     if (placed == nullptr)

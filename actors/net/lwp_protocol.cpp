@@ -8,6 +8,7 @@
 
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
+#include "actors/net/batch_timestamps.hpp"
 #include "actors/net/partitions_body.hpp"
 #include "runtime/check.hpp"
 #include "wire/error_reply.hpp"
@@ -283,7 +284,7 @@ lwp_protocol::judge_records(const wire::frame_header& header) {
   if (judged_)
     return judged_;
   const auto judged = host_.judge_records(assembler_.pieces(), true);
-  if (!judged)
+  if (!judged || !accepts_copied_timestamps(host_.view().topics, run_->log, *judged))
     return fail(errc::invalid_request);
   if (const auto growth = judged->growth(header.payload_length);
       growth > 0 && run_->route.has_quota)

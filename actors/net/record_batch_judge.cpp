@@ -13,10 +13,6 @@ using wire::kafka::refusal;
 
 namespace {
 
-/// Kafka's default for times ahead of the broker's: one broken clock would spoil all lookups by
-/// time.
-constexpr std::uint64_t ahead_ms_max = 3600 * 1000;
-
 /// Memory for batches up to this size is kept.
 constexpr std::size_t usual_batch_bytes = 4 * MiB;
 
@@ -47,6 +43,7 @@ record_batch_judge::judge(std::span<const byte_view> pieces, std::uint64_t wall_
                   "the checksum of the record batch does not match its records");
   bool keyless = false;
   byte_view records;
+  auto oldest_ms = head->first_timestamp;
   if (head->compression == wire::kafka::codec::none || count_compressed) {
     const auto facts = judge_records(*head, payload, *expander_);
     expanded_much_ = expanded_much_ || !facts || facts->records.size() > usual_batch_bytes;
@@ -55,17 +52,18 @@ record_batch_judge::judge(std::span<const byte_view> pieces, std::uint64_t wall_
     head->max_timestamp = std::max(head->max_timestamp, facts->max_timestamp);
     keyless = facts->keyless;
     records = facts->records;
+    oldest_ms = facts->min_timestamp;
   }
-  if (head->max_timestamp > static_cast<std::int64_t>(wall_ns / ms_in_ns + ahead_ms_max))
-    return refuse(error_code::invalid_timestamp,
-                  "a record's time is more than an hour ahead of the broker's clock");
   // What lies before the bytes that the batch's own sum covers is added to it.
   constexpr auto before = wire::kafka::checked_from_byte;
   return judged_batch{*head,
                       wire::combine(wire::checksum_kind::castagnoli,
                                     wire::castagnoli(payload.first(before)), sum,
                                     payload.size() - before),
-                      keyless, records};
+                      keyless,
+                      records,
+                      oldest_ms,
+                      static_cast<std::int64_t>(wall_ns / ms_in_ns)};
 }
 
 void record_batch_judge::release_memory() {

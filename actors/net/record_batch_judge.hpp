@@ -24,6 +24,8 @@ class record_batch_judge {
     std::uint32_t payload_crc = 0; ///< CRC-32C of the whole payload
     bool keyless = false;          ///< at least one of the records that were counted has no key
     byte_view records{};           ///< those that were counted, expanded; valid until the next call
+    std::int64_t oldest_ms = -1; ///< The oldest timestamp is the first one's if none were counted.
+    std::int64_t now_ms = 0;     ///< The caller compares the timestamps with this time.
     /// Returns by how many bytes decompression made a batch of this size larger.
     [[nodiscard]] std::size_t growth(std::size_t batch_bytes) const noexcept {
       const auto expanded = wire::kafka::batch_head_bytes + records.size();

@@ -107,6 +107,7 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
                           .num_partitions = static_cast<std::uint32_t>(values.kafka.num_partitions),
                           .retention_s = values.kafka.retention_s,
                           .count_records = values.kafka.count_records,
+                          .raise_replicas = values.kafka.raise_replicas,
                           .formats = &with_.disk.directory->formats(),
                           .fetch_sessions = &with_.memory.shares.fetch_sessions,
                           .metrics = with_.kafka_requests});

@@ -19,7 +19,7 @@ std::vector<std::byte> encode_summary_ends() {
 }
 
 result<entry_kind> kind_of(byte_view entry) noexcept {
-  if (entry.size() < entry_head_bytes || entry.size() > topic_entry_bytes_max)
+  if (entry.size() < entry_head_bytes || entry.size() > long_topic_entry_bytes_max)
     return fail(errc::bad_format);
   if (std::to_integer<std::uint8_t>(entry[0]) != entry_format_version)
     return fail(errc::unsupported);
@@ -30,6 +30,11 @@ result<entry_kind> kind_of(byte_view entry) noexcept {
   case entry_kind::topic_with_settings_created:
   case entry_kind::topic_with_settings_kept:
   case entry_kind::settings_changed:
+    return entry.size() <= topic_entry_bytes_max ? result<entry_kind>{kind}
+                                                 : fail(errc::bad_format);
+  case entry_kind::topic_with_long_settings_created:
+  case entry_kind::topic_with_long_settings_kept:
+  case entry_kind::long_settings_changed:
     return kind;
   case entry_kind::summary_begins:
   case entry_kind::summary_ends:

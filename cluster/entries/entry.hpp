@@ -26,6 +26,8 @@ inline constexpr std::size_t entry_bytes_max = 4096;
 /// Of a topic: 16 bytes for each of 1,024 partitions whose logs do not begin at 0, and 321 for each
 /// of 64 settings.
 inline constexpr std::size_t topic_entry_bytes_max = 40 * 1024;
+/// A topic may also have two lists of throttled replicas, each of 30,000 bytes.
+inline constexpr std::size_t long_topic_entry_bytes_max = topic_entry_bytes_max + 64 * 1024;
 
 /// Those from 0x40 on are of the logs of consumer groups (group_table.hpp).
 enum class entry_kind : std::uint8_t {
@@ -60,6 +62,9 @@ enum class entry_kind : std::uint8_t {
   topic_with_settings_created = 0x50, ///< from format level 3 on, as the next two
   topic_with_settings_kept = 0x51,
   settings_changed = 0x52,
+  topic_with_long_settings_created = 0x53, ///< This and the next two need format level 4.
+  topic_with_long_settings_kept = 0x54,
+  long_settings_changed = 0x55,
 };
 
 /// Which table an entry is for.

@@ -3,15 +3,11 @@
 #include <algorithm>
 
 #include "runtime/check.hpp"
+#include "wire/topic_names.hpp"
 
 namespace lance::cluster {
 
 namespace {
-
-// Directories of internal logs, e.g. "__meta", lie beside those of topics.
-bool reserved(std::string_view name) {
-  return name.starts_with("__");
-}
 
 result<> in_range(const topic_policy& policy, const metadata_limits& limits) {
   if (policy.partitions < 1 || policy.partitions > wire::topic_partitions_max ||
@@ -33,6 +29,11 @@ topic_policy merged(topic_policy base, const wire::topic_policy& asked) {
     base.limits = wire::retention{asked.max_age_secs.value_or(before.max_age_secs),
                                   asked.max_bytes.value_or(before.max_bytes)};
   }
+  // These two settings repeat the retention as a Kafka client gave it, so they end with it.
+  if (asked.max_age_secs)
+    wire::set(base.settings, wire::retention_ms_setting, {});
+  if (asked.max_bytes)
+    wire::set(base.settings, wire::retention_bytes_setting, {});
   wire::merge(base.settings, asked.settings);
   return base;
 }
@@ -68,7 +69,7 @@ metadata::metadata(const topic_policy& defaults, metadata_limits limits)
 
 result<metadata_entry> metadata::plan_create(const create_request& request,
                                              std::uint64_t now_s) const {
-  if (!wire::valid_topic_name(request.name) || reserved(request.name))
+  if (!wire::valid_topic_name(request.name) || wire::is_reserved_topic_name(request.name))
     return fail(errc::invalid_name);
   if (find(request.name) != nullptr)
     return fail(errc::topic_exists);

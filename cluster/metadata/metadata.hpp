@@ -65,7 +65,12 @@ struct topic_policy {
 
 /// Which kind an entry with a row has. Topics whose logs do not begin at 0 have the begins, those
 /// with settings have both.
-enum class topic_form : std::uint8_t { plain, begun, with_settings };
+enum class topic_form : std::uint8_t { plain, begun, with_settings, with_long_settings };
+
+/// Where a value has more than 255 bytes, the settings have a count, and lengths of two bytes.
+void long_settings_layout(auto& settings, auto& io) {
+  io(settings, {.count_max = wire::topic_settings_max, .width = 1}, wire::long_setting_bytes_max);
+}
 
 struct topic {
   topic_id id;
@@ -81,6 +86,8 @@ struct topic {
     return partition < begins.size() ? begins[partition] : wire::log_begin{};
   }
   [[nodiscard]] topic_form form() const noexcept {
+    if (wire::has_long_value(policy.settings))
+      return topic_form::with_long_settings;
     return !policy.settings.empty() ? topic_form::with_settings
            : !begins.empty()        ? topic_form::begun
                                     : topic_form::plain;
@@ -98,6 +105,8 @@ struct topic {
     if (form == topic_form::begun)
       return io.rest(self.begins);
     io(self.begins, {.count_max = wire::topic_partitions_max});
+    if (form == topic_form::with_long_settings)
+      return long_settings_layout(self.policy.settings, io);
     io.rest(self.policy.settings);
   }
   friend bool operator==(const topic&, const topic&) = default;
@@ -111,7 +120,8 @@ struct topic {
 struct topic_created {
   topic row;
   static constexpr std::array kinds{entry_kind::topic_created, entry_kind::begun_topic_created,
-                                    entry_kind::topic_with_settings_created};
+                                    entry_kind::topic_with_settings_created,
+                                    entry_kind::topic_with_long_settings_created};
   [[nodiscard]] topic_form form() const noexcept { return row.form(); }
   static void layout(auto& self, auto& io, topic_form form) { topic::layout(self.row, io, form); }
   friend bool operator==(const topic_created&, const topic_created&) = default;
@@ -122,14 +132,17 @@ struct topic_deleted {
   static void layout(auto& self, auto& io) { io(self.id); }
   friend bool operator==(const topic_deleted&, const topic_deleted&) = default;
 };
-enum class policy_form : std::uint8_t { plain, with_settings };
+enum class policy_form : std::uint8_t { plain, with_settings, with_long_settings };
 
 /// Changes the members that are there and leaves the others.
 struct policy_changed {
   topic_id id;
   wire::topic_policy members;
-  static constexpr std::array kinds{entry_kind::policy_changed, entry_kind::settings_changed};
+  static constexpr std::array kinds{entry_kind::policy_changed, entry_kind::settings_changed,
+                                    entry_kind::long_settings_changed};
   [[nodiscard]] policy_form form() const noexcept {
+    if (wire::has_long_value(members.settings))
+      return policy_form::with_long_settings;
     return members.settings.empty() ? policy_form::plain : policy_form::with_settings;
   }
   static void layout(auto& self, auto& io, policy_form form) {
@@ -144,6 +157,8 @@ struct policy_changed {
     io.flagged(to.max_bytes);
     if (form == policy_form::with_settings)
       io.rest(to.settings);
+    if (form == policy_form::with_long_settings)
+      long_settings_layout(to.settings, io);
   }
   friend bool operator==(const policy_changed&, const policy_changed&) = default;
 };
@@ -152,7 +167,8 @@ struct policy_changed {
 struct topic_kept {
   topic row;
   static constexpr std::array kinds{entry_kind::topic_kept, entry_kind::begun_topic_kept,
-                                    entry_kind::topic_with_settings_kept};
+                                    entry_kind::topic_with_settings_kept,
+                                    entry_kind::topic_with_long_settings_kept};
   [[nodiscard]] topic_form form() const noexcept { return row.form(); }
   static void layout(auto& self, auto& io, topic_form form) { topic::layout(self.row, io, form); }
   friend bool operator==(const topic_kept&, const topic_kept&) = default;
@@ -207,8 +223,8 @@ class metadata {
   /// `defaults` is the policy of topic 0 and of topics created without one.
   explicit metadata(const topic_policy& defaults = {}, metadata_limits limits = {});
 
-  /// Errors: invalid_name (the rule of wire::valid_topic_name; names beginning with "__" are those
-  /// of internal logs), topic_exists, throttled (topics_max reached, or ids used up),
+  /// Errors: invalid_name (the rule of wire::valid_topic_name; and the names of internal logs in
+  /// wire/topic_names.hpp), topic_exists, throttled (topics_max reached, or ids used up),
   /// invalid_request (a policy out of its range), unsupported (beyond metadata_limits).
   [[nodiscard]] result<metadata_entry> plan_create(const create_request& request,
                                                    std::uint64_t now_s) const;

@@ -45,6 +45,7 @@ enum class error_code : std::int16_t {
   invalid_replication_factor = 38,
   invalid_replica_assignment = 39,
   invalid_config = 40,
+  not_controller = 41,
   invalid_request = 42,
   unsupported_for_message_format = 43,
   policy_violation = 44,

@@ -147,9 +147,6 @@ judged<batch_head> judge_batch_head(byte_view payload, std::size_t payload_bytes
   if (head.compression > codec::zstd)
     return refuse(error_code::unsupported_compression_type,
                   "the records are compressed by an unknown codec");
-  if (head.append_time)
-    return refuse(error_code::invalid_timestamp,
-                  "a producer may not say that the broker set the records' times");
   if (head.last_offset_delta < 0 || head.records < 1 ||
       std::int64_t{head.last_offset_delta} + 1 != head.records)
     return refuse(error_code::invalid_record,
@@ -228,6 +225,9 @@ judged<record_facts> judge_records(const batch_head& head, byte_view payload, ex
   record_reader walk{head, *records};
   while (const auto each = walk.next()) {
     facts.max_timestamp = std::max(facts.max_timestamp, each->timestamp);
+    if (each->timestamp != -1 &&
+        (facts.min_timestamp == -1 || each->timestamp < facts.min_timestamp))
+      facts.min_timestamp = each->timestamp;
     facts.keyless = facts.keyless || !each->key;
   }
   if (!walk.whole())

@@ -136,6 +136,7 @@ struct record_facts {
   std::int64_t max_timestamp = -1; ///< of the records; some producers do not set it in the head
   bool keyless = false;            ///< at least one has no key
   byte_view records{};             ///< expanded; valid until the expander is used again
+  std::int64_t min_timestamp = -1; ///< Records without a timestamp (-1) do not count.
 };
 
 /// What a batch may expand to.

@@ -148,7 +148,6 @@ TEST_CASE("record batch: each wrong head has the code that clients understand") 
   CHECK(changed(8, std::int32_t{1 << 30}) == error_code::corrupt_message);
   CHECK(changed(21, std::uint16_t{32}) == error_code::invalid_record); // control
   CHECK(changed(21, std::uint16_t{16}) == error_code::invalid_record); // transactional, no producer
-  CHECK(changed(21, std::uint16_t{8}) == error_code::invalid_timestamp);
   CHECK(changed(21, std::uint16_t{6}) == error_code::unsupported_compression_type);
   CHECK(changed(23, std::int32_t{7}) == error_code::invalid_record);
   CHECK(changed(57, std::int32_t{0}) == error_code::invalid_record);

@@ -1,0 +1,245 @@
+#include "cluster/metadata/topic_checks.hpp"
+
+#include <algorithm>
+
+#include "cluster/metadata/duties.hpp"
+#include "runtime/formats.hpp"
+#include "wire/known_settings.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+using kafka_error = wire::kafka::error_code;
+using topic_verdict = std::optional<topic_refusal>;
+
+constexpr const char* one_replica_only = "this is a single node: each topic has one replica";
+
+// A client's text may be long, and may hold control characters.
+std::string quoted_name(std::string_view name) {
+  constexpr std::size_t shown_bytes = 64;
+  std::string text = "'";
+  for (const char c : name.substr(0, shown_bytes))
+    text += c >= ' ' && c <= '~' ? c : '?';
+  return text + (name.size() > shown_bytes ? "...'" : "'");
+}
+
+// Kafka's code must not be UNSUPPORTED_VERSION. Connect and MirrorMaker take that for a broker
+// without CreateTopics, and rely on automatic creation, which loses the topic's settings.
+topic_refusal needs_upgrade(const std::string& what) {
+  return {errc::unsupported, kafka_error::policy_violation,
+          "nodes of the previous version cannot " + what +
+              ": finish the upgrade first (lnc cluster upgrade --finish)"};
+}
+
+std::size_t long_value_bytes(const wire::topic_settings& settings) {
+  std::size_t bytes = 0;
+  for (const auto& each : settings)
+    bytes += each.value.size() > wire::setting_value_bytes_max ? each.value.size() : 0;
+  return bytes;
+}
+
+// A retention setting only repeats the policy in Kafka's units, so it needs its member beside it.
+bool contradicts_policy(const wire::topic_setting& setting, const wire::topic_policy& policy) {
+  const bool is_age = setting.name == wire::retention_ms_setting;
+  if (setting.value.empty() || (!is_age && setting.name != wire::retention_bytes_setting))
+    return false;
+  return wire::retention_limit_of(setting.name, setting.value) !=
+         (is_age ? policy.max_age_secs : policy.max_bytes);
+}
+
+topic_verdict check_settings(const topic_facts& facts, const wire::topic_policy& policy) {
+  for (const auto& each : policy.settings) {
+    auto flaw = wire::flaw_of(each.name, each.value);
+    if (flaw.empty() && contradicts_policy(each, policy))
+      flaw = "retention is a part of the topic's policy: see max_age_secs and max_bytes";
+    if (!flaw.empty())
+      return topic_refusal{errc::invalid_request, kafka_error::invalid_config,
+                           "setting " + quoted_name(each.name) + ": " + flaw};
+  }
+  if (!policy.settings.empty() && facts.formats < runtime::kafka_level)
+    return needs_upgrade("read settings of topics");
+  for (const auto& each : policy.settings)
+    if (facts.formats < wire::level_of_setting(each.name, each.value))
+      return needs_upgrade("follow this value of " + each.name);
+  auto bytes = long_value_bytes(policy.settings);
+  if (bytes == 0)
+    return std::nullopt;
+  for (const auto& [id, row] : facts.topics.topics())
+    bytes += long_value_bytes(row.policy.settings);
+  if (bytes <= long_settings_bytes_max)
+    return std::nullopt;
+  return topic_refusal{errc::throttled, kafka_error::policy_violation,
+                       "the lists of throttled replicas of all topics would exceed 16 MiB: remove "
+                       "them from other topics, they have no effect"};
+}
+
+// `new_partitions` is 0 for a change that adds none.
+topic_verdict check_policy(const topic_facts& facts, const wire::topic_policy& policy,
+                           std::uint32_t new_partitions) {
+  if (auto refusal = check_settings(facts, policy))
+    return refusal;
+  const auto nodes = replicas_possible(facts.places);
+  if (new_partitions > 0 && nodes == 0)
+    return topic_refusal{errc::unsupported, kafka_error::invalid_replication_factor,
+                         "all nodes are draining; no node can host a new partition"};
+  if (facts.alone && policy.mode == ack_mode::l2)
+    return topic_refusal{errc::unsupported, kafka_error::policy_violation,
+                         "mode L2 needs a cluster; this is a single node. Use --mode L1"};
+  if (!facts.alone && policy.replicas && *policy.replicas > nodes)
+    return topic_refusal{errc::unsupported, kafka_error::invalid_replication_factor,
+                         "the cluster has only " + std::to_string(nodes) +
+                             " nodes that can host replicas"};
+  if (facts.places.logs().size() + new_partitions > placements_max)
+    return topic_refusal{errc::throttled, kafka_error::policy_violation,
+                         "the maximum number of partitions is reached"};
+  return std::nullopt;
+}
+
+topic_verdict check_assignments(const topic_facts& facts,
+                                const std::vector<std::vector<node_id>>& assignments,
+                                std::uint32_t new_partitions, std::uint32_t replicas) {
+  const auto refuse = [](std::string why) {
+    return topic_refusal{errc::invalid_request, kafka_error::invalid_replica_assignment,
+                         std::move(why)};
+  };
+  if (assignments.empty())
+    return std::nullopt;
+  if (assignments.size() != new_partitions)
+    return refuse(std::to_string(new_partitions) +
+                  " partitions are new, but replicas are assigned to " +
+                  std::to_string(assignments.size()));
+  for (const auto& nodes : assignments) {
+    if (nodes.empty() || nodes.size() > replicas)
+      return refuse("each partition of the topic has " + std::to_string(replicas) + " replicas");
+    for (const auto node : nodes) {
+      const auto* const known = facts.places.find(node);
+      const auto name = "node " + std::to_string(node.value);
+      if (facts.alone ? node != facts.self : known == nullptr)
+        return refuse("the cluster has no " + name);
+      if (!facts.alone && !takes_logs(*known))
+        return refuse(name + " takes no replicas: it is draining, or has never connected");
+      if (std::ranges::count(nodes, node) > 1)
+        return refuse("a partition names " + name + " twice");
+    }
+  }
+  return std::nullopt;
+}
+
+topic_refusal refusal_of_creation(errc code, const std::string& name) {
+  switch (code) {
+  case errc::topic_exists:
+    return {code, kafka_error::topic_already_exists,
+            "Topic " + quoted_name(name) + " already exists"};
+  case errc::invalid_name:
+    return {code, kafka_error::invalid_topic,
+            "Invalid data: topic name " + quoted_name(name) +
+                " breaks the rule: " + std::string{wire::topic_name_rule} +
+                ", and not that of an internal log of LANCE or Kafka"};
+  case errc::unsupported:
+    return {code, kafka_error::invalid_replication_factor, one_replica_only};
+  case errc::throttled:
+    return {code, kafka_error::policy_violation, "the maximum number of topics is reached"};
+  default:
+    return {code, kafka_error::invalid_request, "a value of the topic's policy is out of range"};
+  }
+}
+
+topic_refusal refusal_of_change(errc code, const topic& row, const wire::topic_policy& policy) {
+  if (row.id == default_topic_id)
+    return {code, kafka_error::policy_violation,
+            "the default topic uses the node's configuration; clients cannot change it"};
+  if (code == errc::unsupported)
+    return {code, kafka_error::invalid_replication_factor, one_replica_only};
+  if (policy.partitions.value_or(row.policy.partitions) < row.policy.partitions)
+    return {code, kafka_error::invalid_partitions,
+            "the topic has " + std::to_string(row.policy.partitions) +
+                " partitions: partitions can be added, but not removed"};
+  return {code, kafka_error::invalid_request, "a value is out of range"};
+}
+
+// Adds nodes of `spare` until there are as many replicas as it has, those in other racks first.
+std::vector<node_id> completed(const topology& places, std::vector<node_id> replicas,
+                               std::vector<node_id> spare) {
+  const auto wanted = spare.size();
+  std::erase_if(spare, [&](node_id node) { return std::ranges::count(replicas, node) > 0; });
+  std::ranges::stable_partition(spare, [&](node_id node) {
+    const auto& rack = places.find(node)->rack;
+    return rack.empty() || std::ranges::none_of(replicas, [&](node_id assigned) {
+             return places.find(assigned)->rack == rack;
+           });
+  });
+  for (const auto node : spare)
+    if (replicas.size() < wanted)
+      replicas.push_back(node);
+  return replicas;
+}
+
+} // namespace
+
+std::optional<topic_refusal> check_name_format(const topic_facts& facts, std::string_view name) {
+  if (wire::has_dot(name) && facts.formats < runtime::kafka_level)
+    return needs_upgrade("read topic names with a dot");
+  return std::nullopt;
+}
+
+tl::expected<metadata_entry, topic_refusal>
+plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& request,
+                    std::uint64_t now_s) {
+  if (!request.begins.empty() && facts.formats < 2)
+    return tl::unexpected{needs_upgrade("create partitions that continue at an offset")};
+  if (auto refusal = check_name_format(facts, request.name))
+    return tl::unexpected{*std::move(refusal)};
+  auto planned = facts.topics.plan_create({request.name, request.policy, request.begins}, now_s);
+  // Applications create their topics at each start, and accept only "it exists" as an error.
+  if (planned || planned.error().code != errc::topic_exists)
+    if (auto refusal = check_policy(facts, request.policy, request.policy.partitions.value_or(1)))
+      return tl::unexpected{*std::move(refusal)};
+  if (!planned)
+    return tl::unexpected{refusal_of_creation(planned.error().code, request.name)};
+  const auto& policy = std::get<topic_created>(*planned).row.policy;
+  if (auto refusal =
+          check_assignments(facts, request.assignments, policy.partitions, policy.replicas))
+    return tl::unexpected{*std::move(refusal)};
+  return *std::move(planned);
+}
+
+tl::expected<metadata_entry, topic_refusal>
+plan_topic_change(const topic_facts& facts, topic_id id,
+                  const wire::topic_change_request& request) {
+  const auto* const row = facts.topics.find(id);
+  if (row == nullptr)
+    return tl::unexpected{topic_refusal{errc::topic_not_found,
+                                        kafka_error::unknown_topic_or_partition,
+                                        "Topic " + std::to_string(id.value) + " not found"}};
+  const auto& policy = request.policy;
+  const auto before = row->policy.partitions;
+  const auto new_partitions = std::max(policy.partitions.value_or(before), before) - before;
+  if (auto refusal = check_policy(facts, policy, new_partitions))
+    return tl::unexpected{*std::move(refusal)};
+  auto planned = facts.topics.plan_set_policy(id, policy);
+  if (!planned)
+    return tl::unexpected{refusal_of_change(planned.error().code, *row, policy)};
+  if (auto refusal =
+          check_assignments(facts, request.assignments, new_partitions, row->policy.replicas))
+    return tl::unexpected{*std::move(refusal)};
+  return *std::move(planned);
+}
+
+std::vector<topology_entry> plan_assignments(const topology& places, const topic& row,
+                                             std::span<const std::vector<node_id>> assignments) {
+  const auto count = static_cast<std::uint32_t>(assignments.size());
+  const auto replicas = std::min<std::size_t>(row.policy.replicas, active_nodes(places));
+  // The ordinary plan numbers the logs, and offers the nodes that have the fewest replicas.
+  auto planned = places.plan_topic(row.id, row.policy.partitions - count, count, replicas, {});
+  if (!planned)
+    return {};
+  for (std::size_t at = 0; at < planned->size(); ++at) {
+    auto& placement = std::get<log_placed>((*planned)[at]).row;
+    placement.replicas = completed(places, assignments[at], placement.replicas);
+    placement.created = placement.replicas;
+  }
+  return *std::move(planned);
+}
+
+} // namespace lance::cluster

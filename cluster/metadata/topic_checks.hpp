@@ -1,0 +1,56 @@
+// Decides whether the cluster can create or change a topic as a client asks. A refusal has LWP's
+// code and Kafka's: several causes share one code in LWP, and Kafka's clients branch on the cause.
+//
+// The functions are pure, so any thread may call them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "cluster/metadata/metadata.hpp"
+#include "cluster/metadata/topology.hpp"
+#include "wire/kafka/error_code.hpp"
+
+namespace lance::cluster {
+
+/// Long values of all topics together take at most this much of every node's memory.
+inline constexpr std::size_t long_settings_bytes_max = 16 * MiB;
+
+struct topic_refusal {
+  errc code{};
+  wire::kafka::error_code kafka_code{};
+  std::string why{};
+};
+
+struct topic_facts {
+  const metadata& topics;
+  const topology& places;
+  node_id self{};
+  bool alone = false;        ///< This node is no part of a cluster.
+  std::uint32_t formats = 0; ///< Nodes may write formats up to this level.
+};
+
+/// Refuses a name with a dot while nodes may run that stop reading `__meta` at such a name.
+[[nodiscard]] std::optional<topic_refusal> check_name_format(const topic_facts& facts,
+                                                             std::string_view name);
+
+/// Returns the entry that creates the topic, or why there can be no such topic.
+[[nodiscard]] tl::expected<metadata_entry, topic_refusal>
+plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& request,
+                    std::uint64_t now_s);
+
+/// Returns the entry that changes the topic `id`, or why it cannot be changed. The request's name
+/// is not used.
+[[nodiscard]] tl::expected<metadata_entry, topic_refusal>
+plan_topic_change(const topic_facts& facts, topic_id id, const wire::topic_change_request& request);
+
+/// Returns the entries that put the last partitions of the topic on the assigned nodes. Where the
+/// topic has more replicas than an assignment names, further nodes are chosen.
+[[nodiscard]] std::vector<topology_entry>
+plan_assignments(const topology& places, const topic& row,
+                 std::span<const std::vector<node_id>> assignments);
+
+} // namespace lance::cluster
