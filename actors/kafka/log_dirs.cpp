@@ -1,8 +1,8 @@
 // What the node that a client asks has on its disk.
-#include <algorithm>
 #include <map>
 
 #include "actors/kafka/handlers.hpp"
+#include "actors/kafka/partition_set.hpp"
 #include "wire/storage_commands.hpp"
 
 namespace lance::actors::kafka {
@@ -15,12 +15,8 @@ task<answered<wire::node_storage>> storage_of(request_context& host) {
   return ask_for(host, wire::command::describe_storage, {}, wire::decode_node_storage);
 }
 
-bool asks_for(const describe_log_dirs_request& request, const wire::stored_partition& partition) {
-  return !request.topics || std::ranges::any_of(*request.topics, [&](const auto& each) {
-    return each.topic == partition.topic &&
-           std::ranges::find(each.partitions, static_cast<std::int32_t>(partition.partition)) !=
-               each.partitions.end();
-  });
+named_partition name_of_stored(const wire::stored_partition& stored) {
+  return {stored.topic, static_cast<std::int32_t>(stored.partition)};
 }
 
 } // namespace
@@ -37,9 +33,14 @@ handle_describe_log_dirs(request_context& host, const describe_log_dirs_request&
   directory.log_dir = host.keep(storage->data_dir);
   directory.total_bytes = static_cast<std::int64_t>(storage->total_bytes);
   directory.usable_bytes = static_cast<std::int64_t>(storage->free_bytes);
+  partition_set wanted;
+  if (request.topics)
+    for (const auto& each : *request.topics)
+      add_partitions(wanted, each.topic, each.partitions);
   std::map<std::string_view, std::size_t> places;
   for (const auto& each : storage->partitions) {
-    if (!host.view().topics.find(each.topic) || !asks_for(request, each))
+    if (!host.view().topics.find(each.topic) ||
+        (request.topics && !wanted.contains(name_of_stored(each))))
       continue;
     const auto [at, fresh] = places.try_emplace(each.topic, directory.topics.size());
     if (fresh)
@@ -57,14 +58,16 @@ handle_alter_replica_log_dirs(request_context& host,
                               const alter_replica_log_dirs_request& request) {
   alter_replica_log_dirs_response answer;
   const auto storage = co_await storage_of(host);
+  partition_set stored;
+  if (storage)
+    for (const auto& each : storage->partitions)
+      stored.insert(name_of_stored(each));
   const auto judge = [&](std::string_view path, std::string_view topic, std::int32_t partition) {
     if (!storage)
       return wire::kafka::code_of(storage.error().code, subject::cluster);
     if (path != storage->data_dir)
       return error_code::log_dir_not_found;
-    const bool here = std::ranges::any_of(storage->partitions, [&](const auto& each) {
-      return each.topic == topic && static_cast<std::int32_t>(each.partition) == partition;
-    });
+    const bool here = stored.contains({topic, partition});
     return here ? error_code::none : error_code::replica_not_available;
   };
   for (const auto& directory : request.dirs)

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <map>
 
 #include "actors/kafka/handlers.hpp"
+#include "actors/kafka/partition_set.hpp"
 #include "cluster/metadata/metadata.hpp"
 #include "wire/cluster_commands.hpp"
 
@@ -78,13 +80,22 @@ task<answered<wire::cluster_description>> describe(request_context& host, bool l
   }
 }
 
-const wire::cluster_log* find(const wire::cluster_description& known, std::string_view topic,
-                              std::int32_t partition) {
-  const auto at = std::ranges::find_if(known.logs, [&](const auto& each) {
-    return each.topic == topic && static_cast<std::int32_t>(each.partition) == partition;
-  });
-  return at == known.logs.end() ? nullptr : &*at;
-}
+/// Finds the rows of a description by topic and partition. The description outlives the index.
+class partition_rows {
+ public:
+  explicit partition_rows(const wire::cluster_description& known) {
+    for (const auto& each : known.logs)
+      rows_.emplace(named_partition{each.topic, static_cast<std::int32_t>(each.partition)}, &each);
+  }
+  [[nodiscard]] const wire::cluster_log* find(std::string_view topic,
+                                              std::int32_t partition) const {
+    const auto found = rows_.find({topic, partition});
+    return found == rows_.end() ? nullptr : found->second;
+  }
+
+ private:
+  std::map<named_partition, const wire::cluster_log*> rows_;
+};
 
 /// A replica is being added, or removed. Without a report of the leader there is nothing to tell.
 bool moves(const wire::cluster_log& log) {
@@ -126,22 +137,19 @@ handle_list_partition_reassignments(request_context& host,
     refuse(host, known.error(), answer);
     co_return answer;
   }
-  const auto wanted = [&](const wire::cluster_log& log) {
-    return !request.topics || std::ranges::any_of(*request.topics, [&](const auto& each) {
-      return each.name == log.topic &&
-             std::ranges::find(each.partition_indexes, static_cast<std::int32_t>(log.partition)) !=
-                 each.partition_indexes.end();
-    });
-  };
+  partition_set wanted;
+  if (request.topics)
+    for (const auto& each : *request.topics)
+      add_partitions(wanted, each.name, each.partition_indexes);
+  std::map<std::string_view, std::size_t> places;
   for (const auto& log : known->logs) {
-    if (!moves(log) || !wanted(log))
+    if (!moves(log) ||
+        (request.topics && !wanted.contains({log.topic, static_cast<std::int32_t>(log.partition)})))
       continue;
-    auto topic = std::ranges::find_if(answer.topics,
-                                      [&](const auto& each) { return each.name == log.topic; });
-    if (topic == answer.topics.end()) {
-      topic = answer.topics.emplace(answer.topics.end());
-      topic->name = host.keep(log.topic);
-    }
+    const auto [place, fresh] = places.try_emplace(log.topic, answer.topics.size());
+    if (fresh)
+      answer.topics.emplace_back().name = host.keep(log.topic);
+    auto* topic = &answer.topics[place->second];
     const auto removed = without(log.voters, log.replicas);
     auto all = log.replicas;
     std::ranges::copy(removed, std::back_inserter(all));
@@ -190,11 +198,12 @@ handle_alter_partition_reassignments(request_context& host,
     refuse(host, known.error(), answer);
     co_return answer;
   }
+  const partition_rows rows{*known};
   for (const auto& topic : request.topics) {
     auto& to = answer.responses.emplace_back();
     to.name = topic.name;
     for (const auto& each : topic.partitions) {
-      const auto* log = find(*known, topic.name, each.partition_index);
+      const auto* log = rows.find(topic.name, each.partition_index);
       outcome done{error_code::unknown_topic_or_partition, no_partition};
       if (log != nullptr)
         done = co_await move(host, *log, each.replicas);
@@ -248,10 +257,14 @@ task<elect_leaders_response> handle_elect_leaders(request_context& host,
   }
   auto& results = answer.replica_election_results;
   if (request.topic_partitions) {
+    const partition_rows rows{*known};
+    partition_set seen;
     for (const auto& topic : *request.topic_partitions) {
       results.emplace_back().topic = topic.topic;
       for (const auto partition : topic.partitions) {
-        const auto* log = find(*known, topic.topic, partition);
+        if (!seen.emplace(topic.topic, partition).second)
+          continue; // Each election is a write to `__meta`.
+        const auto* log = rows.find(topic.topic, partition);
         outcome done{error_code::unknown_topic_or_partition, no_partition};
         if (log != nullptr)
           done = co_await elect(host, *known, *log, type);
@@ -306,10 +319,13 @@ task<describe_quorum_response> handle_describe_quorum(request_context& host,
   const auto self = host.view().self;
   const auto journal = known->journal.value_or(
       wire::cluster_log{.leader = known->leader, .voters = {known->leader.value_or(self)}});
+  partition_set seen;
   for (const auto& topic : request.topics) {
     auto& to = answer.topics.emplace_back();
     to.topic_name = topic.topic_name;
     for (const auto& each : topic.partitions) {
+      if (!seen.emplace(topic.topic_name, each.partition_index).second)
+        continue;
       auto& one = to.partitions.emplace_back();
       one.partition_index = each.partition_index;
       one.error_message = std::nullopt;
