@@ -21,6 +21,8 @@
 //                          flag 8 of FetchPartitions and kind 6 of OffsetLookup between nodes
 //                          settings of topics: LogAppendTime, retention as it was set, empty and
 //                          long lists; dry runs and assigned replicas in CreateTopicX and SetTopic
+//                          frames that name leaders and replicas in sync, which nodes send to those
+//                          that read this level
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -32,6 +34,7 @@ namespace lance::runtime {
 inline constexpr std::uint32_t oldest_formats = 1;
 inline constexpr std::uint32_t newest_formats = 4;
 inline constexpr std::uint32_t idle_groups_level = 2;
+inline constexpr std::uint32_t leader_states_level = 4; ///< frames of the kind `leaders`
 inline constexpr std::uint32_t group_extensions_level = 4;
 inline constexpr std::uint32_t acknowledging_level = 2; ///< reports say how leaders acknowledge
 inline constexpr std::uint32_t kafka_level =

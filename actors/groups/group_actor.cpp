@@ -55,6 +55,8 @@ caf::behavior group_actor::make_behavior() {
       },
       [this](const groups_placed& what) { place(what); },
       [this](const topics_seen& what) { see(what); },
+      [this](const tables_lease& lease) { topics_.set_lease(lease); },
+      [this](const leadership_confirmed& what) { confirmed(what); },
       [this](const control_request& request) { handle(request); },
       [this](const appended& what) {
         if (auto* one = find(what.log))
@@ -213,9 +215,10 @@ void group_actor::look(log_id log) {
   runtime::log(log_level::info, "group_coordination_changed",
                {{"coordinator", now}, {"log", log.value}, {"term", one.led_in.value}});
   if (now)
-    core.take_charge(clock_.steady_ns());
-  else
-    core.give_up_charge();
+    return core.take_charge(clock_.steady_ns());
+  core.give_up_charge();
+  for (const auto& each : one.reads.abandon())
+    refuse_unconfirmed(each);
 }
 
 void group_actor::write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) {
@@ -266,6 +269,11 @@ void group_actor::handle(const control_request& request) {
   if (!logs_known_)
     return refuse(request.from, errc::forward_failed,
                   "this node has started and does not know the consumer groups yet; try again");
+  if (logs_.empty() && !may_be_first(request.code) &&
+      topics_.lease().status(clock_.steady_ns()) != tables_status::current)
+    return refuse(request.from, errc::forward_failed,
+                  "this node cannot tell whether there are consumer groups, because its metadata "
+                  "may be out of date; try again");
   if (request.code == command::list_groups)
     return list(request);
   const auto group = wire::group_of(request.payload);
@@ -279,11 +287,41 @@ void group_actor::handle(const control_request& request) {
     return refuse_or_hold(request,
                           "the internal logs of consumer groups are being created; try again");
   }
-  auto& one = *find(log_of_group(*group, static_cast<std::uint32_t>(logs_.size())));
+  const auto log = log_of_group(*group, static_cast<std::uint32_t>(logs_.size()));
+  auto& one = *find(log);
   if (!one.core.in_charge())
     return refuse_or_hold(
         request, "the group's coordinator is not ready yet, or has just changed; try again");
-  one.core.handle(request, clock_.steady_ns());
+  if (!confirmed_reads::reads_table(request))
+    return one.core.handle(request, clock_.steady_ns());
+  one.reads.add(request);
+  confirm(log);
+}
+
+void group_actor::confirm(log_id log) {
+  if (const auto cookie = find(log)->reads.ask())
+    send(routes_.storage[shard_of(log)], confirm_leadership{log, *cookie});
+}
+
+void group_actor::confirmed(const leadership_confirmed& what) {
+  auto* one = find(what.log);
+  if (one == nullptr)
+    return;
+  for (const auto& each : one->reads.answered(what.cookie))
+    if (!what.leads || !one->core.in_charge())
+      refuse_unconfirmed(each);
+    else if (each.code == command::list_groups)
+      list_groups_of(one->core, each);
+    else
+      one->core.handle(each, clock_.steady_ns());
+  confirm(what.log);
+}
+
+// A request for offsets gets the code after which the client's node asks the new coordinator.
+void group_actor::refuse_unconfirmed(const control_request& request) {
+  refuse(request.from,
+         request.code == command::get_group_positions ? errc::log_opening : errc::forward_failed,
+         "the group's coordinator has changed; try again");
 }
 
 // librdkafka never repeats an OffsetFetch that the coordinator it knows has answered with
@@ -319,18 +357,23 @@ void group_actor::list(const control_request& request) {
   if (!number || (*number > 0 && *number >= logs_.size()))
     return refuse(request.from, errc::invalid_request,
                   "there is no internal log of consumer groups with this number");
+  if (logs_.empty())
+    return reply(request.from, command::topic_response,
+                 as_bytes(encode(wire::group_list{.logs = 0})));
+  if (!logs_[*number]->core.in_charge())
+    return refuse(request.from, errc::forward_failed,
+                  "the coordinator of these groups is not ready yet; try again");
+  logs_[*number]->reads.add(request);
+  confirm(group_log_at(*number));
+}
+
+void group_actor::list_groups_of(const group_log& core, const control_request& request) {
   wire::group_list answer;
   answer.logs = static_cast<std::uint32_t>(logs_.size());
-  if (!logs_.empty()) {
-    const auto& core = logs_[*number]->core;
-    if (!core.in_charge())
-      return refuse(request.from, errc::forward_failed,
-                    "the coordinator of these groups is not ready yet; try again");
-    answer.groups = core.list();
-    const visible_names visible{options_.access, request.who.get()};
-    std::erase_if(answer.groups,
-                  [&](const wire::group_summary& group) { return !visible.has(group.name); });
-  }
+  answer.groups = core.list();
+  const visible_names visible{options_.access, request.who.get()};
+  std::erase_if(answer.groups,
+                [&](const wire::group_summary& group) { return !visible.has(group.name); });
   reply(request.from, command::topic_response, as_bytes(encode(answer)));
 }
 

@@ -12,11 +12,13 @@
 #include <caf/event_based_actor.hpp>
 
 #include "actors/auth/access_book.hpp"
+#include "actors/groups/confirmed_reads.hpp"
 #include "actors/groups/group_log.hpp"
 #include "actors/groups/lag_watch.hpp"
 #include "actors/messages/cluster_messages.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/group_messages.hpp"
+#include "actors/messages/state_messages.hpp"
 #include "actors/messages/topic_directory.hpp"
 #include "runtime/clock.hpp"
 #include "storage/node/data_dir.hpp"
@@ -57,6 +59,7 @@ class group_actor final : public caf::event_based_actor, private group_log_host 
     term led_in;
     bool here = false;
     std::optional<journal_settled> settled; ///< of the newest term
+    confirmed_reads reads;
   };
 
   /// Asks for committed offsets at a coordinator that will be ready in a moment.
@@ -82,6 +85,10 @@ class group_actor final : public caf::event_based_actor, private group_log_host 
   void refuse_or_hold(const control_request& request, const std::string& sentence);
   void look_at_early();
   void list(const control_request& request);
+  void list_groups_of(const group_log& core, const control_request& request);
+  void confirm(log_id log);
+  void confirmed(const leadership_confirmed& what);
+  void refuse_unconfirmed(const control_request& request);
   void see(const topics_seen& what);
   void look_at_topics();
   void look_at_lags();

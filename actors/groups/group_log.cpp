@@ -463,6 +463,10 @@ void group_log::join(const control_request& request, std::uint64_t now_ns,
     const auto id = topics_.find(name);
     if (!id && now_ns < wait_until_ns)
       return early_.push_back({request, wait_until_ns});
+    if (!id && topics_.lease().status(now_ns) != tables_status::current)
+      return host_.refuse(to, errc::forward_failed,
+                          "the coordinator cannot tell whether topic '" + name +
+                              "' exists, because its metadata may be out of date; try again");
     if (!id)
       return host_.refuse(to, errc::topic_not_found, "Topic '" + name + "' not found");
     topics.push_back(*id);
@@ -731,8 +735,10 @@ void group_log::tell_positions(const reply_address& to, byte_view payload) {
     told.offsets.push_back({one.at, one.offset, one.record, one.leader_epoch, one.metadata});
   };
   if (const auto* state = table_.find(asked->group); state != nullptr) {
+    std::set<wire::group_partition> seen; // An offset's metadata may be far longer than its name.
     for (const auto& at : asked->partitions)
-      if (const auto known = state->offsets.find(at); known != state->offsets.end())
+      if (const auto known = state->offsets.find(at);
+          known != state->offsets.end() && seen.insert(at).second)
         add(known->second);
     if (asked->partitions.empty())
       for (const auto& [at, offset] : state->offsets)

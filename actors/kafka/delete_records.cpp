@@ -1,5 +1,6 @@
 // Deletes what applications need no more: Kafka Streams does so behind its repartition topics.
 #include "actors/kafka/handlers.hpp"
+#include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/topic_commands.hpp"
 #include "wire/batch_commands.hpp"
 
@@ -21,7 +22,7 @@ task<partition_result> delete_before(
   const auto log = log_of(host, topic, request.partition_index);
   if (!log || request.offset < to_end) {
     result.error_code =
-        number_of(log ? error_code::offset_out_of_range : error_code::unknown_topic_or_partition);
+        number_of(log ? error_code::offset_out_of_range : code_of_missing(host.view().tables));
     co_return result;
   }
   const auto wanted = wire::encode(wire::offset_lookup_request{

@@ -4,6 +4,7 @@
 #include <limits>
 #include <tuple>
 
+#include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/topic_ids.hpp"
 
 namespace lance::actors::kafka {
@@ -178,7 +179,8 @@ void fetch_session::remove_dropped() {
   known_ = false;
 }
 
-void fetch_session::resolve(const topic_directory& topics, std::string_view cluster) {
+void fetch_session::resolve(const topic_directory& topics, std::string_view cluster,
+                            tables_status tables) {
   std::optional<std::uint32_t> looked_up; // the topic that `id` belongs to
   std::optional<topic_id> id;
   for (auto& each : partitions_) {
@@ -190,9 +192,10 @@ void fetch_session::resolve(const topic_directory& topics, std::string_view clus
     const auto before = std::exchange(each.log, std::nullopt);
     if (id && each.index >= 0)
       each.log = topics.log_of({*id, static_cast<std::uint32_t>(each.index)});
-    each.error = each.log             ? error_code::none
-                 : named.name.empty() ? error_code::unknown_topic_id
-                                      : error_code::unknown_topic_or_partition;
+    const auto missing =
+        named.name.empty() ? error_code::unknown_topic_id : error_code::unknown_topic_or_partition;
+    each.error = each.log ? error_code::none
+                          : code_of_missing(tables, error_code::not_leader_or_follower, missing);
     if (each.log != before) {
       each.high_watermark = each.log_start = -1;
       known_ = false;

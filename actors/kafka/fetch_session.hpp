@@ -65,7 +65,8 @@ class fetch_session {
   [[nodiscard]] wire::kafka::error_code take(const wire::kafka::fetch_request& request,
                                              std::int16_t version, std::int32_t fresh_session);
   /// Looks for the logs of partitions that have none; after a full request, for those of all.
-  void resolve(const topic_directory& topics, std::string_view cluster);
+  void resolve(const topic_directory& topics, std::string_view cluster,
+               tables_status tables = tables_status::current);
   /// After resolve(): a partition of which the client names a former leader's epoch is not read.
   /// True: the client has not heard that yet, and should at once.
   [[nodiscard]] bool fence(const leader_map& leaders);

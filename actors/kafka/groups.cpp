@@ -268,7 +268,10 @@ task<list_groups_response> handle_list_groups(request_context& host,
                                               const list_groups_request& asked) {
   list_groups_response answer;
   for (std::uint32_t log = 0; log < host.view().group_logs; ++log) {
-    if (leader_of(host, group_log_at(log)) != host.view().self)
+    const auto leader = leader_of(host, group_log_at(log));
+    if (!leader) // No node would list these groups, and the client would take them for deleted.
+      answer.error_code = number_of(error_code::coordinator_load_in_progress);
+    if (leader != host.view().self)
       continue;
     const auto reply = co_await host.ask(command::list_groups, wire::encode_list_groups(log));
     const auto groups = reply ? wire::decode_group_list(*reply) : fail(errc::invalid_request);

@@ -1,8 +1,12 @@
 // Where everything is: answered from what the lane knows, unless a topic has to be made.
 #include <algorithm>
+#include <set>
+#include <unordered_set>
 
+#include "actors/kafka/cluster_state.hpp"
 #include "actors/kafka/epochs.hpp"
 #include "actors/kafka/handlers.hpp"
+#include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "cluster/metadata/metadata.hpp"
@@ -17,22 +21,9 @@ namespace {
 using topic_response = metadata_response::metadata_response_topic;
 using partition_response = topic_response::metadata_response_partition;
 
-// A node without a replica hears of no election: it takes the preferred replica for the leader.
-// While that one is down, a client that keeps asking this node would wait for it. Any other replica
-// forwards to the leader.
-whereabouts way_for_clients(const node_view& node, log_id log) {
-  const auto way = node.leaders.where(log);
-  const auto replicas = node.leaders.replicas(log);
-  const auto is_connected = [&](node_id id) {
-    const auto found = std::ranges::find(node.nodes.list, id, &nodes_seen::node::id);
-    return found != node.nodes.list.end() && found->connected;
-  };
-  if (way.at != place::node || replicas.empty() || std::ranges::count(replicas, node.self) > 0 ||
-      is_connected(way.node))
-    return way;
-  const auto other = std::ranges::find_if(replicas, is_connected);
-  return other == replicas.end() ? whereabouts{place::leaderless}
-                                 : whereabouts{place::node, *other};
+// A leader whose address clients cannot use is served through this node.
+std::optional<node_id> reachable(request_context& host, std::optional<node_id> leader) {
+  return leader && host.address_of(*leader).host.empty() ? host.view().self : leader;
 }
 
 } // namespace
@@ -50,27 +41,13 @@ std::vector<std::string_view> shown_topics(request_context& host) {
 
 std::optional<node_id> leader_of(request_context& host, log_id log) {
   const auto node = host.view();
-  if (host.stands_alone())
-    return node.self;
-  const auto way = way_for_clients(node, log);
-  if (way.at == place::node && host.address_of(way.node).host.empty())
-    return node.self;
-  switch (way.at) {
-  case place::here:
-  case place::unknown: // a node alone serves all
-    return node.self;
-  case place::node:
-    return way.node;
-  case place::leaderless:
-    break;
-  }
-  return std::nullopt;
+  return host.stands_alone() ? node.self : reachable(host, find_leader(node, log).node);
 }
 
 // Behind one address each connection may reach another node, which calls itself the leader. A
 // client that got a lower epoch from it would keep the former node, which it cannot reach.
 std::int32_t leader_epoch_of(request_context& host, log_id log) {
-  return host.stands_alone() ? no_epoch : epoch_of(host.view().leaders.leader_term(log));
+  return host.stands_alone() ? no_epoch : epoch_of(find_leader(host.view(), log).in_term);
 }
 
 namespace {
@@ -78,20 +55,20 @@ namespace {
 partition_response describe(request_context& host, std::size_t index, log_id log) {
   partition_response one;
   one.partition_index = static_cast<std::int32_t>(index);
-  const auto leader = leader_of(host, log);
-  one.leader_id = leader ? leader->value : -1;
-  one.leader_epoch = leader_epoch_of(host, log);
-  one.error_code = number_of(leader ? error_code::none : error_code::leader_not_available);
+  const auto node = host.view();
   if (host.stands_alone()) {
-    one.replica_nodes = {one.leader_id};
-  } else {
-    const auto node = host.view();
-    for (const auto each : node.leaders.replicas(log))
-      one.replica_nodes.push_back(each.value);
-    if (one.replica_nodes.empty() && leader)
-      one.replica_nodes = {one.leader_id};
+    one.leader_id = node.self.value;
+    one.replica_nodes = one.isr_nodes = {one.leader_id};
+    return one;
   }
-  one.isr_nodes = one.replica_nodes;
+  const auto leader = find_leader(node, log);
+  auto replicas = find_replicas(node, log, leader);
+  one.leader_id = leader.node ? reachable(host, leader.node)->value : -1;
+  one.leader_epoch = epoch_of(leader.in_term);
+  one.error_code = number_of(leader.node ? error_code::none : error_code::leader_not_available);
+  one.replica_nodes = std::move(replicas.all);
+  one.isr_nodes = std::move(replicas.in_sync);
+  one.offline_replicas = std::move(replicas.offline);
   return one;
 }
 
@@ -121,7 +98,8 @@ paged_partition paged(partition_response&& each) {
           .replica_nodes = std::move(each.replica_nodes),
           .isr_nodes = std::move(each.isr_nodes),
           .eligible_leader_replicas = std::vector<std::int32_t>{},
-          .last_known_elr = std::vector<std::int32_t>{}};
+          .last_known_elr = std::vector<std::int32_t>{},
+          .offline_replicas = std::move(each.offline_replicas)};
 }
 
 topic_response missing(std::string_view name, error_code why) {
@@ -134,21 +112,58 @@ topic_response missing(std::string_view name, error_code why) {
 struct known_broker {
   node_id id;
   request_context::endpoint at;
+  std::optional<std::string_view> rack;
+  bool down = false;
 };
-// Those that clients can reach, this one last.
+// Returns the nodes whose addresses clients can use, this one last. Their texts are kept, because
+// the list of nodes may change while a handler waits.
 std::vector<known_broker> brokers_of(request_context& host) {
   std::vector<known_broker> all;
   const auto node = host.view();
-  const auto add = [&](node_id id) {
-    if (const auto at = host.address_of(id); !at.host.empty())
-      all.push_back({id, at});
+  const bool certain = knows_who_is_down(node);
+  const auto add = [&](const nodes_seen::node& broker) {
+    const auto at = host.address_of(broker.id);
+    if (at.host.empty())
+      return;
+    all.push_back({broker.id,
+                   {host.keep(std::string{at.host}), at.port},
+                   broker.rack.empty() ? std::nullopt : std::optional{host.keep(broker.rack)},
+                   certain && !broker.connected});
   };
   if (!host.stands_alone())
     for (const auto& each : node.nodes.list)
       if (each.id != node.self)
-        add(each.id);
-  add(node.self);
+        add(each);
+  const auto self = std::ranges::find(node.nodes.list, node.self, &nodes_seen::node::id);
+  add(self != node.nodes.list.end() ? *self : nodes_seen::node{.id = node.self});
   return all;
+}
+
+// Returns the topic that has this id, if the client may see it.
+std::optional<topic_id> visible_topic(request_context& host, const uuid& asked) {
+  const auto node = host.view();
+  const auto id = topic_of(asked, node.nodes.cluster);
+  const auto* known = id ? node.topics.find(*id) : nullptr;
+  return known != nullptr && host.may_describe(known->name) ? id : std::nullopt;
+}
+
+topic_response missing_by_id(request_context& host, const uuid& asked) {
+  auto topic = missing({}, code_of_missing(host.view().tables, error_code::leader_not_available,
+                                           error_code::unknown_topic_id));
+  topic.name = std::nullopt;
+  topic.topic_id = asked;
+  return topic;
+}
+
+// Returns the error of a topic that the tables lack, after creating it where that is wanted. A node
+// whose tables are not current would not hear of the new topic.
+task<error_code> create_missing(request_context& host, std::string_view name, bool allowed) {
+  const auto tables = host.view().tables;
+  if (!allowed || !host.chosen().auto_create || tables != tables_status::current)
+    co_return code_of_missing(tables, error_code::leader_not_available);
+  const auto why = co_await create_topic(host, name);
+  const bool exists = why == error_code::none || why == error_code::topic_already_exists;
+  co_return exists ? error_code::leader_not_available : why; // This node is about to hear of it.
 }
 
 } // namespace
@@ -167,10 +182,12 @@ task<describe_cluster_response> handle_describe_cluster(request_context& host,
   answer.cluster_id = host.keep(node.nodes.cluster);
   answer.controller_id = node.self.value;
   for (const auto& each : brokers_of(host))
-    answer.brokers.push_back({.broker_id = each.id.value,
-                              .host = each.at.host,
-                              .port = each.at.port,
-                              .rack = std::nullopt});
+    if (!each.down || request.include_fenced_brokers)
+      answer.brokers.push_back({.broker_id = each.id.value,
+                                .host = each.at.host,
+                                .port = each.at.port,
+                                .rack = each.rack,
+                                .is_fenced = each.down});
   co_return answer;
 }
 
@@ -186,6 +203,7 @@ handle_describe_topic_partitions(request_context& host,
   if (names.empty())
     names = shown_topics(host);
   std::ranges::sort(names);
+  names.erase(std::ranges::unique(names).begin(), names.end());
   auto left = static_cast<std::size_t>(std::clamp(request.response_partition_limit, 1, page_max));
   for (const auto name : names) {
     if (request.cursor && name < request.cursor->topic_name)
@@ -202,8 +220,9 @@ handle_describe_topic_partitions(request_context& host,
     const auto id = host.view().topics.find(name);
     if (!id || !host.may_describe(name)) {
       topic.error_code =
-          number_of(host.may_describe(name) ? error_code::unknown_topic_or_partition
-                                            : error_code::topic_authorization_failed);
+          number_of(host.may_describe(name)
+                        ? code_of_missing(host.view().tables, error_code::leader_not_available)
+                        : error_code::topic_authorization_failed);
       continue;
     }
     auto whole = describe(host, *id);
@@ -225,10 +244,11 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
   metadata_response answer;
   const auto node = host.view();
   for (const auto& each : brokers_of(host))
-    answer.brokers.push_back({.node_id = each.id.value,
-                              .host = each.at.host,
-                              .port = each.at.port,
-                              .rack = std::nullopt});
+    if (!each.down)
+      answer.brokers.push_back({.node_id = each.id.value,
+                                .host = each.at.host,
+                                .port = each.at.port,
+                                .rack = each.rack});
   answer.cluster_id = host.keep(node.nodes.cluster);
   answer.controller_id = node.self.value; // every node takes what others send to a controller
 
@@ -237,35 +257,37 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
       answer.topics.push_back(describe(host, *host.view().topics.find(name)));
     co_return answer;
   }
+  // Each topic is answered once, however often and in whichever way the request names it.
+  std::unordered_set<std::string_view> names;
+  std::set<uuid> ids;
+  std::set<topic_id> described;
+  const auto add = [&](topic_id id) {
+    if (described.insert(id).second)
+      answer.topics.push_back(describe(host, id));
+  };
   for (const auto& each : *request.topics) {
-    const bool by_id = !each.name;
-    const auto name = each.name.value_or(std::string_view{});
-    const auto look = [&]() -> std::optional<topic_id> {
-      const auto now = host.view();
-      const auto id = by_id ? topic_of(each.topic_id, now.nodes.cluster) : now.topics.find(name);
-      const auto* known = id ? now.topics.find(*id) : nullptr;
-      return known != nullptr && (!by_id || host.may_describe(known->name)) ? id : std::nullopt;
-    };
-    if (!by_id && !host.may_describe(name)) {
+    // Java's admin client sends an empty name beside an id, other clients send none.
+    if (!each.name || each.topic_id != uuid{}) {
+      if (const auto id = visible_topic(host, each.topic_id))
+        add(*id);
+      else if (ids.insert(each.topic_id).second)
+        answer.topics.push_back(missing_by_id(host, each.topic_id));
+      continue;
+    }
+    const auto name = *each.name;
+    if (!names.insert(name).second)
+      continue;
+    if (!host.may_describe(name)) {
       answer.topics.push_back(missing(name, error_code::topic_authorization_failed));
       continue;
     }
-    auto why = by_id ? error_code::unknown_topic_id : error_code::unknown_topic_or_partition;
-    auto id = look();
-    if (!id && !by_id && request.allow_auto_topic_creation && host.chosen().auto_create) {
-      why = co_await create_topic(host, name);
-      id = look();
-      if (!id && (why == error_code::none || why == error_code::topic_already_exists))
-        why = error_code::leader_not_available; // this node is about to hear of it
-    }
-    if (id) {
-      answer.topics.push_back(describe(host, *id));
-    } else {
+    auto why = error_code::none;
+    if (!node.topics.find(name))
+      why = co_await create_missing(host, name, request.allow_auto_topic_creation);
+    if (const auto id = node.topics.find(name))
+      add(*id);
+    else
       answer.topics.push_back(missing(name, why));
-      answer.topics.back().topic_id = each.topic_id;
-      if (by_id)
-        answer.topics.back().name = std::nullopt;
-    }
   }
   co_return answer;
 }

@@ -1,12 +1,16 @@
 // Positions in partitions: where they begin and end, what was written when, and how far groups are.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
+#include "actors/kafka/cluster_state.hpp"
 #include "actors/kafka/epochs.hpp"
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/lwp_records.hpp"
+#include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/time_lookup.hpp"
+#include "actors/kafka/topic_commands.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/fetch_partitions.hpp"
@@ -113,7 +117,7 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
       const auto log = log_of(host, each.name, one.partition_index);
       timed_record found;
       if (!log)
-        found.error = error_code::unknown_topic_or_partition;
+        found.error = code_of_missing(host.view().tables);
       else if (is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log)))
         found.error = error_code::fenced_leader_epoch;
       else if (one.timestamp < of_newest_record)
@@ -166,7 +170,7 @@ handle_offset_for_leader_epoch(request_context& host,
       to.partition = one.partition;
       const auto log = log_of(host, each.topic, one.partition);
       const auto why = !host.may_describe(each.topic) ? error_code::topic_authorization_failed
-                       : !log                         ? error_code::unknown_topic_or_partition
+                       : !log                         ? code_of_missing(host.view().tables)
                        : is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log))
                            ? error_code::fenced_leader_epoch
                            : error_code::none;
@@ -198,27 +202,30 @@ namespace {
 struct group_state {
   error_code error = error_code::none;
   std::map<wire::group_partition, wire::group_offset> offsets;
+  bool partial = false; ///< An offset is left out, because its partition cannot be read now.
 };
 
-// Older members of LWP committed a place in bytes alone.
-task<> count_records(request_context& host, wire::group_offset& offset) {
+// Older members of LWP committed a place in bytes alone. Returns false if its record cannot be
+// found now, but may be found later.
+task<bool> count_records(request_context& host, wire::group_offset& offset) {
   const auto log = host.view().topics.log_of({offset.at.topic, offset.at.partition});
   if (!log)
-    co_return;
+    co_return host.view().topics.deleted(offset.at.topic);
   const auto batch = co_await read_batch(host, *log, offset.offset);
   if (!batch)
-    co_return;
+    co_return code_of_fetch(batch.error().code) != error_code::not_leader_or_follower;
   if (!*batch) { // at the end, where the next record will be
     std::vector<wire::wanted_partition> end{{.log = *log, .start = wire::partition_end}};
     const auto found = co_await locate(host, std::move(end));
     if (found.front().error == error_code::none)
       offset.record = found.front().record;
-    co_return;
+    co_return offset.record.has_value();
   }
   const auto& entry = (*batch)->entry;
   const auto inside = offset.offset.value - std::min(entry.offset, offset.offset).value;
   offset.record = record_number{entry.first_record.value +
                                 records_before((*batch)->payload, inside, entry.record_count)};
+  co_return true;
 }
 
 task<group_state> read_offsets(request_context& host, std::string_view group,
@@ -243,8 +250,10 @@ task<group_state> read_offsets(request_context& host, std::string_view group,
   if (!positions)
     co_return group_state{error_code::unknown_server_error, {}};
   for (auto& each : positions->offsets) {
-    if (!each.record)
-      co_await count_records(host, each);
+    if (!each.record) {
+      const bool settled = co_await count_records(host, each);
+      found.partial = found.partial || !settled;
+    }
     if (each.record)
       found.offsets[each.at] = std::move(each);
   }
@@ -303,7 +312,7 @@ task<> drop_unreached_epochs(request_context& host, group_state& state) {
     const auto node = host.view();
     const auto log = node.topics.log_of({at.topic, at.partition});
     if (log && offset.leader_epoch &&
-        std::cmp_greater(*offset.leader_epoch, epoch_of(node.leaders.leader_term(*log)))) {
+        std::cmp_greater(*offset.leader_epoch, epoch_of(find_leader(node, *log).in_term))) {
       ends.push_back({.log = *log, .start = wire::partition_end});
       of_ends.push_back(&offset);
     }
@@ -395,7 +404,8 @@ task<offset_commit_response> handle_offset_commit(request_context& host,
       if (misnamed != error_code::none)
         to.error_code = number_of(misnamed);
       else if (!log_of(host, each.name, one.partition_index))
-        to.error_code = number_of(error_code::unknown_topic_or_partition);
+        to.error_code = number_of(
+            code_of_missing(host.view().tables, error_code::coordinator_load_in_progress));
       else if (one.committed_offset < 0 && !takes_negative)
         to.error_code = number_of(error_code::invalid_request);
       else if (metadata.size() > wire::group_metadata_bytes_max)
@@ -432,53 +442,140 @@ task<offset_commit_response> handle_offset_commit(request_context& host,
 
 namespace {
 
+/// A response takes further groups until their offsets need this much memory. The remaining groups
+/// get an error that clients retry, so each request makes progress.
+constexpr std::size_t offset_fetch_bytes_max = 16 * MiB;
+
+/// What the groups of one OffsetFetch request share.
+struct offset_fetch_progress {
+  std::size_t bytes = 0;
+  std::set<std::string_view> missing_topics; ///< These topics certainly do not exist.
+};
+
+// A consumer that hears "no commit" skips its backlog or reads it again. So this node's tables do
+// not suffice to say that of an unknown topic: they may lack the newest entries of `__meta`.
+task<bool> is_certainly_missing(request_context& host, std::string_view topic) {
+  if (!wire::valid_topic_name(topic))
+    co_return true;
+  if (host.view().tables != tables_status::current)
+    co_return false;
+  if (host.view().nodes.list.size() <= 1)
+    co_return true;
+  const auto found = co_await find_topic(host, topic);
+  if (found)
+    co_return false;
+  const auto why = found.error().code;
+  co_return why == error_code::unknown_topic_or_partition ||
+      why == error_code::topic_authorization_failed;
+}
+
+struct wanted_topic {
+  std::string_view name;
+  std::optional<topic_id> id{};
+  std::vector<std::int32_t> partitions{};
+};
+
+// Returns each topic and each of its partitions once, in the order of the request.
+template <class Wanted>
+std::vector<wanted_topic> distinct_partitions(const node_view& node,
+                                              const std::vector<Wanted>& wanted) {
+  std::vector<wanted_topic> topics;
+  std::map<std::string_view, std::size_t> places;
+  std::set<std::pair<std::size_t, std::int32_t>> seen;
+  for (const auto& each : wanted) {
+    const auto [place, fresh] = places.try_emplace(each.name, topics.size());
+    if (fresh)
+      topics.push_back({each.name, node.topics.find(each.name)});
+    for (const auto index : each.partition_indexes)
+      if (seen.emplace(place->second, index).second)
+        topics[place->second].partitions.push_back(index);
+  }
+  return topics;
+}
+
+// Returns the topics in which a group has offsets, or nothing if this node cannot name one of them.
+std::optional<std::vector<wanted_topic>> topics_with_offsets(request_context& host,
+                                                             const group_state& state) {
+  const auto& known = host.view().topics;
+  std::vector<wanted_topic> topics;
+  for (const auto& [at, offset] : state.offsets) {
+    if (known.deleted(at.topic))
+      continue; // The coordinator is about to forget its offsets.
+    if (known.find(at.topic) == nullptr)
+      return std::nullopt;
+    if (topics.empty() || topics.back().id != at.topic)
+      topics.push_back({host.keep(known.name_of(at.topic)), at.topic});
+    topics.back().partitions.push_back(static_cast<std::int32_t>(at.partition));
+  }
+  return topics;
+}
+
+// Without `topics`, it reads all offsets of the group.
+task<group_state> read_certain_offsets(request_context& host, std::string_view group,
+                                       const std::optional<std::vector<wanted_topic>>& topics,
+                                       offset_fetch_progress& progress) {
+  std::vector<wire::group_partition> partitions;
+  for (std::size_t i = 0; topics && i < topics->size(); ++i) {
+    const auto& topic = (*topics)[i];
+    if (topic.id) {
+      for (const auto index : topic.partitions)
+        if (index >= 0)
+          partitions.push_back({*topic.id, static_cast<std::uint32_t>(index)});
+    } else if (!progress.missing_topics.contains(topic.name)) {
+      const bool missing = co_await is_certainly_missing(host, topic.name);
+      if (!missing)
+        co_return group_state{error_code::coordinator_load_in_progress, {}};
+      progress.missing_topics.insert(topic.name);
+    }
+  }
+  if (topics && partitions.empty())
+    co_return group_state{};
+  auto state = co_await read_offsets(host, group, std::move(partitions));
+  if (state.partial)
+    state.error = error_code::coordinator_load_in_progress;
+  co_return state;
+}
+
 // Topics are shaped alike in both layouts of the response.
 template <class Topics, class Wanted>
 task<error_code> fill(request_context& host, std::string_view group,
-                      const std::optional<std::vector<Wanted>>& wanted, Topics& to) {
-  std::vector<wire::group_partition> partitions;
+                      const std::optional<std::vector<Wanted>>& wanted, Topics& to,
+                      offset_fetch_progress& progress) {
+  if (progress.bytes >= offset_fetch_bytes_max)
+    co_return error_code::coordinator_load_in_progress;
+  std::optional<std::vector<wanted_topic>> topics;
   if (wanted)
-    for (const auto& each : *wanted)
-      if (const auto id = host.view().topics.find(each.name))
-        for (const auto index : each.partition_indexes)
-          if (index >= 0)
-            partitions.push_back({*id, static_cast<std::uint32_t>(index)});
-  group_state state;
-  if (!wanted || !partitions.empty())
-    state = co_await read_offsets(host, group, std::move(partitions));
+    topics = distinct_partitions(host.view(), *wanted);
+  auto state = co_await read_certain_offsets(host, group, topics, progress);
   if (state.error != error_code::none)
     co_return state.error;
   co_await drop_unreached_epochs(host, state);
-  const auto add = [&](auto& topic, std::int32_t index, const wire::group_offset* offset) {
-    auto& one = topic.partitions.emplace_back();
-    one.partition_index = index;
-    one.committed_offset =
-        offset == nullptr ? -1 : static_cast<std::int64_t>(offset->record->value);
-    if (offset != nullptr && offset->leader_epoch)
-      one.committed_leader_epoch = static_cast<std::int32_t>(*offset->leader_epoch);
-    one.metadata = offset == nullptr ? std::string_view{} : host.keep(offset->metadata);
-  };
-  if (wanted) {
-    for (const auto& each : *wanted) {
-      auto& topic = to.emplace_back();
-      topic.name = each.name;
-      const auto id = host.view().topics.find(each.name);
-      for (const auto index : each.partition_indexes) {
-        const auto known = id && index >= 0
-                               ? state.offsets.find({*id, static_cast<std::uint32_t>(index)})
-                               : state.offsets.end();
-        add(topic, index, known == state.offsets.end() ? nullptr : &known->second);
-      }
+  if (!wanted)
+    topics = topics_with_offsets(host, state);
+  if (!topics)
+    co_return error_code::coordinator_load_in_progress;
+  for (const auto& each : *topics) {
+    auto& topic = to.emplace_back();
+    topic.name = each.name;
+    progress.bytes += sizeof topic + 2 * each.name.size();
+    for (const auto index : each.partitions) {
+      auto& one = topic.partitions.emplace_back();
+      one.partition_index = index;
+      one.committed_offset = -1;
+      progress.bytes += sizeof one;
+      const auto known = each.id && index >= 0
+                             ? state.offsets.find({*each.id, static_cast<std::uint32_t>(index)})
+                             : state.offsets.end();
+      if (known == state.offsets.end())
+        continue;
+      auto& offset = known->second;
+      one.committed_offset = static_cast<std::int64_t>(offset.record->value);
+      if (offset.leader_epoch)
+        one.committed_leader_epoch = static_cast<std::int32_t>(*offset.leader_epoch);
+      progress.bytes += offset.metadata.size();
+      if (!offset.metadata.empty())
+        one.metadata = host.keep(std::move(offset.metadata));
     }
-    co_return error_code::none;
-  }
-  std::optional<topic_id> last;
-  for (const auto& [at, offset] : state.offsets) {
-    if (last != at.topic) {
-      last = at.topic;
-      to.emplace_back().name = host.keep(host.view().topics.name_of(at.topic));
-    }
-    add(to.back(), static_cast<std::int32_t>(at.partition), &offset);
   }
   co_return error_code::none;
 }
@@ -488,13 +585,16 @@ task<error_code> fill(request_context& host, std::string_view group,
 task<offset_fetch_response> handle_offset_fetch(request_context& host,
                                                 const offset_fetch_request& request) {
   offset_fetch_response answer;
+  offset_fetch_progress progress;
   for (const auto& each : request.groups) {
     auto& group = answer.groups.emplace_back();
     group.group_id = each.group_id;
-    group.error_code = number_of(co_await fill(host, each.group_id, each.topics, group.topics));
+    group.error_code =
+        number_of(co_await fill(host, each.group_id, each.topics, group.topics, progress));
   }
   if (request.groups.empty()) {
-    const auto error = co_await fill(host, request.group_id, request.topics, answer.topics);
+    const auto error =
+        co_await fill(host, request.group_id, request.topics, answer.topics, progress);
     answer.error_code = number_of(error);
     // Before version 2 there is no place for it but the partitions.
     if (error != error_code::none && request.topics)
@@ -517,7 +617,7 @@ task<error_code> forget_offsets(request_context& host, std::string_view group,
   if (!fits(group))
     co_return error_code::invalid_group_id;
   if (partitions.empty())
-    co_return error_code::unknown_topic_or_partition;
+    co_return code_of_missing(host.view().tables, error_code::coordinator_load_in_progress);
   while (!partitions.empty()) {
     wire::get_group_positions_request gone;
     gone.group = group;
@@ -559,9 +659,11 @@ task<offset_delete_response> handle_offset_delete(request_context& host,
     for (const auto& one : each.partitions)
       topic.partitions.push_back(
           {.partition_index = one.partition_index,
-           .error_code = number_of(log_of(host, each.name, one.partition_index)
-                                       ? why
-                                       : error_code::unknown_topic_or_partition)});
+           .error_code =
+               number_of(log_of(host, each.name, one.partition_index)
+                             ? why
+                             : code_of_missing(host.view().tables,
+                                               error_code::coordinator_load_in_progress))});
   }
   co_return answer;
 }

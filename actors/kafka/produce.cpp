@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/kafka/session.hpp"
+#include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/net/batch_timestamps.hpp"
@@ -69,7 +70,7 @@ task<> session::produce() {
       out_ = {};
       out_.number = number;
       auto fault = !known_acks ? error_code::invalid_required_acks
-                   : !log      ? error_code::unknown_topic_or_partition
+                   : !log      ? code_of_missing(host_.view().tables)
                                : error_code::none;
       while (fault == error_code::none && !admit_batch(call, *log, bytes, rules, fault))
         co_await input_.again();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/kafka/request_table.hpp"
+#include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/net/lwp_protocol.hpp"
 #include "actors/net/partitions_body.hpp"
@@ -203,6 +204,8 @@ task<> session::serve() {
     co_await input_.again();
   connection_.begin_request(connection_.now_ns());
   connection_.replies().open({.kind = reply_kind::body, .began_ns = connection_.request_ns()});
+  if (host_.view().tables != tables_status::current)
+    co_await wait_for_tables();
   if (head_.key == wire::kafka::fetch_request::api.key) {
     co_await fetch();
   } else {
@@ -215,6 +218,23 @@ task<> session::serve() {
   texts_.clear();
   if (body_.capacity() > pending_bytes_min / 2)
     body_ = std::vector<std::byte>{}; // frees its memory, which `= {}` does not
+}
+
+task<> session::wait_for_tables() {
+  const auto judge = [this] {
+    return judge_by_tables(host_.view(), head_, body_, connection_.now_ns());
+  };
+  auto verdict = judge();
+  waits_for_time_ = true;
+  while (verdict != tables_verdict::answer &&
+         connection_.now_ns() < connection_.request_ns() + tables_wait_ns) {
+    co_await input_.event();
+    verdict = judge();
+  }
+  waits_for_time_ = false;
+  if (verdict == tables_verdict::wait_or_close)
+    co_await end("this node's metadata is not current: it starts, belongs to no cluster, or "
+                 "reaches no majority; the client has to ask another node");
 }
 
 // A new cluster raises its formats within seconds, and a client asks only once what there is.
@@ -333,7 +353,7 @@ task<> session::fetch() {
     refuse_fetch(fault);
   } else {
     const auto node = host_.view();
-    fetch_session_.resolve(node.topics, node.nodes.cluster);
+    fetch_session_.resolve(node.topics, node.nodes.cluster, node.tables);
     const bool fenced = !stands_alone() && fetch_session_.fence(node.leaders);
     const bool at_once = fenced || fetch_session_.must_not_wait();
     const auto wait_ms = static_cast<std::uint32_t>(

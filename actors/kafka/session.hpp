@@ -88,6 +88,7 @@ class session final : public client_protocol, private request_context {
   task<> read_tags();
   task<> produce();
   task<> serve();
+  task<> wait_for_tables();
   task<> authenticate_raw();
   /// The request cannot be read, or is none that a client may send now: the connection closes.
   [[nodiscard]] input::pause end(std::string_view why);

@@ -3,6 +3,7 @@
 #include <unordered_map>
 
 #include "actors/kafka/handlers.hpp"
+#include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/topic_commands.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "runtime/log.hpp"
@@ -142,6 +143,8 @@ topic_outcome<> check_without_leader(request_context& node,
   if (!creation.validate_only || has_topic_extensions(node))
     return {};
   const auto tables = node.view();
+  if (tables.tables != tables_status::current)
+    return topic_refused(error_code::not_controller, "this node's metadata may be out of date");
   if (tables.topics.find(creation.name))
     return topic_refused(error_code::topic_already_exists, "the topic exists");
   if (creation.policy.replicas > std::max<std::size_t>(tables.nodes.list.size(), 1))
@@ -220,8 +223,9 @@ task<> delete_one_topic(request_context& node, delete_topics_response::deletable
   const auto id =
       to.name ? tables.topics.find(*to.name) : topic_of(to.topic_id, tables.nodes.cluster);
   if (!id || tables.topics.find(*id) == nullptr) {
-    to.error_code =
-        number_of(to.name ? error_code::unknown_topic_or_partition : error_code::unknown_topic_id);
+    to.error_code = number_of(code_of_missing(tables.tables, error_code::not_controller,
+                                              to.name ? error_code::unknown_topic_or_partition
+                                                      : error_code::unknown_topic_id));
     co_return;
   }
   auto name = tables.topics.name_of(*id);

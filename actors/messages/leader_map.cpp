@@ -34,6 +34,7 @@ void leader_map::placed(log_id log, std::span<const node_id> replicas) {
   ++edition_;
   if (replicas.empty()) {
     logs_.erase(log.value);
+    reports_.erase(log.value);
     return;
   }
   auto& known = logs_[log.value];
@@ -42,6 +43,31 @@ void leader_map::placed(log_id log, std::span<const node_id> replicas) {
     known = {};
   known.elsewhere = elsewhere;
   known.replicas.assign(replicas.begin(), replicas.end());
+}
+
+void leader_map::take(const leaders_reported& what) {
+  // The term of a leader that has gone is kept as long as its log is known.
+  const auto resign = [this](auto at) {
+    ++edition_;
+    at->second.in_sync.clear();
+    return logs_.contains(at->first) ? std::next(at) : reports_.erase(at);
+  };
+  if (what.unlinked)
+    for (auto at = reports_.begin(); at != reports_.end();)
+      at = at->second.leader == what.node ? resign(at) : std::next(at);
+  for (const auto& each : what.logs) {
+    const auto known = reports_.find(each.log.value);
+    const bool led = known != reports_.end() && known->second.leads();
+    const bool same_node = led && known->second.leader == what.node;
+    if (each.in_sync.empty()) {
+      if (same_node)
+        resign(known);
+    } else if (!led || same_node || each.current_term > known->second.in_term) {
+      // After a leader has gone any term counts: a log that was lost begins with lower ones.
+      edition_ += same_node ? 0 : 1;
+      reports_[each.log.value] = {what.node, each.current_term, each.in_sync};
+    }
+  }
 }
 
 whereabouts leader_map::where(log_id log) const {
@@ -60,6 +86,9 @@ whereabouts leader_map::where(log_id log) const {
   const auto& known = found->second;
   if (known.heard && known.here)
     return {place::here, self_};
+  if (const auto* report = known.elsewhere ? report_of(log) : nullptr;
+      report != nullptr && report->leads() && report->leader != self_)
+    return {place::node, report->leader};
   if (known.heard && known.leader && *known.leader != self_)
     return {place::node, *known.leader};
   if (known.elsewhere)
@@ -82,6 +111,20 @@ std::span<const node_id> leader_map::replicas(log_id log) const {
   if (found == logs_.end())
     return {};
   return found->second.replicas;
+}
+
+const reported_leader* leader_map::report_of(log_id log) const {
+  const auto found = reports_.find(log.value);
+  return found == reports_.end() ? nullptr : &found->second;
+}
+
+bool leader_map::any_partition_led() const {
+  return std::ranges::any_of(logs_, [this](const auto& each) {
+    const auto& [log, known] = each;
+    const auto* report = report_of(log_id{log});
+    const bool heard = !known.elsewhere && (known.here || (known.leader && known.leader != self_));
+    return !known.replicas.empty() && (heard || (report != nullptr && report->leads()));
+  });
 }
 
 } // namespace lance::actors

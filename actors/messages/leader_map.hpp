@@ -1,5 +1,5 @@
 // Who leads which log, as far as this node knows. Pure; one thread; each actor that has to choose a
-// way keeps one of its own, fed by the messages log_led and log_placed.
+// way keeps one of its own, fed by the messages log_led, log_placed and leaders_reported.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,9 @@
 #include <unordered_map>
 #include <vector>
 
+#include "actors/messages/tables_status.hpp"
 #include "runtime/types.hpp"
+#include "wire/leader_states.hpp"
 
 namespace lance::actors {
 
@@ -23,6 +25,22 @@ struct whereabouts {
   place at = place::unknown;
   node_id node{}; ///< with place::node
   friend bool operator==(const whereabouts&, const whereabouts&) = default;
+};
+
+/// The metadata actor tells the networks and the forwarder what a node reports of the logs that it
+/// leads. A storage actor tells the metadata actor the same of this node's logs.
+struct leaders_reported {
+  node_id node;
+  std::vector<wire::led_log> logs{};
+  bool unlinked = false; ///< The connection to the node has ended, and so have its reports.
+};
+
+/// What the newest leader of a log has reported.
+struct reported_leader {
+  node_id leader;
+  term in_term;
+  std::vector<node_id> in_sync{}; ///< The list is empty once the node leads no longer, or is gone.
+  [[nodiscard]] bool leads() const noexcept { return !in_sync.empty(); }
 };
 
 class leader_map {
@@ -48,6 +66,7 @@ class leader_map {
   void led_alone(log_id log, term in_term);
   /// These nodes have a replica of the log, the preferred leader first. None: it is gone.
   void placed(log_id log, std::span<const node_id> replicas);
+  void take(const leaders_reported& what);
 
   [[nodiscard]] whereabouts where(log_id log) const;
   /// The term of the last leader that the replica here has heard of. Nothing without a replica:
@@ -57,6 +76,10 @@ class leader_map {
   [[nodiscard]] std::uint64_t edition() const noexcept { return edition_; }
   /// The nodes that are to have one, the preferred leader first.
   [[nodiscard]] std::span<const node_id> replicas(log_id log) const;
+  /// Returns null if no leader has reported the log. Nodes of format level 3 report none.
+  [[nodiscard]] const reported_leader* report_of(log_id log) const;
+  /// Returns whether any partition is known to have a leader.
+  [[nodiscard]] bool any_partition_led() const;
 
  private:
   struct entry {
@@ -74,6 +97,15 @@ class leader_map {
   bool knows_all_ = false;
   std::uint64_t edition_ = 0;
   std::unordered_map<std::uint32_t, entry> logs_;
+  std::unordered_map<std::uint32_t, reported_leader> reports_;
 };
+
+/// Returns whether a node lists all its topics for a client. A list cannot say that it may be
+/// incomplete, so it needs current tables, with one exception: many clients list all topics before
+/// they produce, and partitions that keep their majority stay usable while `__meta` has none.
+[[nodiscard]] inline bool may_list_topics(tables_status tables, const leader_map& leaders) {
+  return tables == tables_status::current ||
+         (tables == tables_status::unconfirmed && leaders.any_partition_led());
+}
 
 } // namespace lance::actors

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/messages/group_messages.hpp"
+#include "actors/messages/tables_status.hpp"
 #include "cluster/groups/group_coordinator.hpp"
 #include "runtime/types.hpp"
 
@@ -60,6 +61,10 @@ class topic_directory {
   /// Topics below this that are not here were deleted.
   void set_next(topic_id next) noexcept { next_ = next; }
 
+  /// The lease says whether a topic that is not here may exist. Without one the topics are current.
+  void set_lease(const tables_lease& lease) noexcept { lease_ = lease; }
+  [[nodiscard]] const tables_lease& lease() const noexcept { return lease_; }
+
   [[nodiscard]] const known_topic* find(topic_id id) const {
     const auto known = topics_.find(id);
     return known == topics_.end() ? nullptr : &known->second;
@@ -104,6 +109,7 @@ class topic_directory {
   std::map<std::string, topic_id, std::less<>> by_name_;
   std::map<topic_id, std::string> former_; ///< deleted since this node began
   topic_id next_{};
+  tables_lease lease_{.granted = tables_status::current};
 };
 
 } // namespace lance::actors

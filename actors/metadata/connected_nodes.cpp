@@ -2,13 +2,19 @@
 
 namespace lance::actors {
 
-peer_write connected_nodes::frame() const {
-  const auto text = wire::encode(own_);
-  const auto body = as_bytes(text);
-  const auto head = wire::encode_peer_header(wire::peer_kind::condition, body, 0);
+namespace {
+
+peer_write control_frame(wire::peer_kind kind, byte_view body) {
+  const auto head = wire::encode_peer_header(kind, body, 0);
   peer_write made{{head.begin(), head.end()}, nullptr};
   made.frames.insert(made.frames.end(), body.begin(), body.end());
   return made;
+}
+
+} // namespace
+
+peer_write connected_nodes::frame() const {
+  return control_frame(wire::peer_kind::condition, as_bytes(wire::encode(own_)));
 }
 
 void connected_nodes::say(const wire::node_condition& own) {
@@ -42,6 +48,18 @@ void connected_nodes::heard(const peer_condition& what) {
   if (const auto known = others_.find(what.peer);
       known != others_.end() && known->second.link == what.link)
     known->second.said = what.what;
+}
+
+void connected_nodes::send(const wire::leader_states& states, std::optional<node_id> to) const {
+  const auto made = control_frame(wire::peer_kind::leaders, wire::encode(states));
+  for (const auto& [node, each] : others_)
+    if (each.broker && each.formats >= runtime::leader_states_level && to.value_or(node) == node)
+      send_(each.broker, made);
+}
+
+bool connected_nodes::is_link(node_id node, std::uint64_t link) const {
+  const auto known = others_.find(node);
+  return known != others_.end() && known->second.link == link;
 }
 
 std::vector<node_id> connected_nodes::all() const {

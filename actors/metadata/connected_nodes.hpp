@@ -8,6 +8,7 @@
 #include <map>
 
 #include "actors/messages/cluster_messages.hpp"
+#include "wire/leader_states.hpp"
 
 namespace lance::actors {
 
@@ -21,7 +22,11 @@ class connected_nodes {
   /// Of any lane. The control lane decides, and conditions travel on it.
   void linked(const peer_link& what);
   void heard(const peer_condition& what);
+  /// Sends to one node, or without `to` to all. Nodes that cannot read the frame get nothing.
+  void send(const wire::leader_states& states, std::optional<node_id> to) const;
 
+  /// Returns whether this is the node's present connection.
+  [[nodiscard]] bool is_link(node_id node, std::uint64_t link) const;
   [[nodiscard]] bool has(node_id node) const { return others_.contains(node); }
   [[nodiscard]] std::vector<node_id> all() const;
   /// The newest formats that the node reads; 0: it is not connected.

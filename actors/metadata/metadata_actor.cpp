@@ -90,6 +90,8 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const peer_link& what) { cluster_->linked(what); },
       [this](const peer_seen& what) { cluster_->seen(what); },
       [this](const peer_condition& what) { cluster_->heard(what); },
+      [this](const peer_leaders& what) { cluster_->heard(what); },
+      [this](leaders_reported& what) { cluster_->reported(std::move(what)); },
       [this](const log_condition& what) { cluster_->changed(what); },
   };
 }
@@ -240,6 +242,10 @@ void metadata_actor::reply_json(const reply_address& to, const std::string& json
 }
 
 void metadata_actor::refuse(const reply_address& to, errc code, const std::string& sentence) {
+  if (code == errc::topic_not_found && cluster_->tables() != tables_status::current)
+    return refuse(to, errc::forward_failed,
+                  "this node cannot tell whether the topic exists, because its metadata may be out "
+                  "of date; try again");
   reply(to, command::error_response, as_bytes(wire::error_text(code, sentence)));
 }
 

@@ -111,8 +111,9 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
 
  private:
   using continuation = std::function<void(bool made, errc refusal)>;
-  class cluster_part; ///< this node as a part of its cluster; it has the next five
+  class cluster_part; ///< this node as a part of its cluster; it has the next six
   class node_part;
+  class state_part;
   class replica_part;
   class leader_part;
   class health_part;
@@ -180,7 +181,7 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   void tell_topic(topic_id id);
   void tell_all_topics();
   void tell_topics(topics_seen news);
-  void tell_nodes(std::span<const node_id> connected);
+  void tell_nodes(std::span<const nodes_seen::node> connected);
   [[nodiscard]] std::uint32_t group_logs() const;
   /// `__meta`, and the logs of consumer groups.
   [[nodiscard]] std::vector<log_id> internal_logs() const;

@@ -36,13 +36,21 @@ bool makes_logs(command code) noexcept {
          code == command::create_topic_x || code == command::set_topic;
 }
 
+// A leader that was paused may have a successor. A change finds that out when it is written, but
+// these commands write nothing.
+bool only_reads_tables(command code) noexcept {
+  return code == command::get_topic || code == command::describe_topic ||
+         code == command::describe_cluster || code == command::describe_access ||
+         code == command::list_tees;
+}
+
 } // namespace
 
 metadata_actor::cluster_part::cluster_part(metadata_actor& actor)
     : actor_(actor), options_(actor.options_.member), empty_{actor.contents_.topics.emptied(),
                                                              cluster::consumer_offsets{}},
-      journal_(options_.self.id), nodes_(actor, journal_), replicas_(actor),
-      leader_(actor, journal_, nodes_, replicas_),
+      journal_(options_.self.id), nodes_(actor, journal_), state_(actor, journal_, nodes_),
+      replicas_(actor), leader_(actor, journal_, nodes_, replicas_),
       health_(actor, journal_, nodes_, leader_, replicas_),
       admin_(actor, journal_, nodes_, leader_, health_) {}
 
@@ -56,6 +64,7 @@ void metadata_actor::cluster_part::begin() {
     journal_.read_to(*options_.read_to);
     join(*options_.notes);
     complete_tables(); // so that networks know all logs before clients may come
+    state_.judge_tables();
   }
   actor_.send(actor_.routes_.supervisor, opening_begun{});
   if (options_.read_to) {
@@ -92,9 +101,16 @@ void metadata_actor::cluster_part::seen(const peer_seen& what) {
 }
 
 void metadata_actor::cluster_part::linked(const peer_link& what) {
+  const bool was_connected = nodes_.connected(what.peer);
   nodes_.linked(what);
+  state_.linked(what, was_connected);
   leader_.check_soon();
   publish();
+}
+
+void metadata_actor::cluster_part::heard(const peer_leaders& what) {
+  state_.heard(what);
+  serve_waiting();
 }
 
 // -- 2. the tables ---------------------------------------------------------------------------
@@ -149,6 +165,7 @@ void metadata_actor::cluster_part::read(read_reply& reply) {
 // An entry that this version does not understand must not be skipped: other nodes do what it says.
 void metadata_actor::cluster_part::refuse_entry(errc why) {
   journal_.blocked();
+  state_.judge_tables();
   runtime::log(log_level::error, "journal_entry_unsupported",
                {{"offset", journal_.position().value},
                 {"error", lance::describe(why)},
@@ -158,6 +175,7 @@ void metadata_actor::cluster_part::refuse_entry(errc why) {
 
 void metadata_actor::cluster_part::led(const log_led& what) {
   actor_.leaders_.led(what.log, what.in_term, what.leader, what.here);
+  state_.led(what);
   // What others lead is reported to the leader of `__meta` when it can be used.
   if ((!leader_.leads() && (what.leader || what.here)) || (what.here && what.settled))
     actor_.arrived(what.log, true, {});
@@ -189,6 +207,7 @@ void metadata_actor::cluster_part::follow_up() {
                      {{"error", describe_error(moved.error())}});
     complete_tables();
   }
+  state_.judge_tables();
   leader_.check_leadership();
   leader_.work();
   publish();
@@ -202,6 +221,7 @@ void metadata_actor::cluster_part::complete_tables() {
   journal_.completed();
   actor_.tell_rights();
   nodes_.take_table();
+  state_.tell_nodes();
   for (const auto& [id, row] : actor_.contents_.topics.topics())
     actor_.tell_name(id, row.name);
   actor_.tell_all_topics();
@@ -219,8 +239,10 @@ void metadata_actor::cluster_part::applied(const applied_entry& what) {
     actor_.tell_rights();
   if (what.removed_node)
     nodes_.removed(*what.removed_node);
-  if (what.nodes || what.formats)
+  if (what.nodes || what.formats) {
     nodes_.take_table();
+    state_.tell_nodes();
+  }
   if (what.topic)
     applied_to_topic(*what.topic, what.logs);
   for (const auto log : what.logs) {
@@ -272,6 +294,8 @@ void metadata_actor::cluster_part::tick() {
   nodes_.place_journal(); // a draining node may be empty by now
   if (journal_.complete())
     nodes_.take_table();
+  state_.tell_nodes();
+  state_.tick();
   leader_.tick();
   leader_.work();
   serve_waiting();
@@ -319,13 +343,17 @@ bool metadata_actor::cluster_part::handle(const control_request& request) {
   return true;
 }
 
-// Incomplete tables would deny what exists.
+// Tables that are not current would deny what exists.
 bool metadata_actor::cluster_part::can_answer(command code) const {
   if (code == command::hello || code == command::get_cluster_status)
     return true;
   if (makes_logs(code) && !actor_.is_formed())
     return false;
-  return who_serves(code) == served_by::meta_leader ? journal_.leads() : journal_.complete();
+  if (code == command::list_topics || code == command::subscribe)
+    return journal_.complete() && may_list_topics(tables(), actor_.leaders_);
+  if (who_serves(code) != served_by::meta_leader)
+    return journal_.complete();
+  return journal_.leads() && (!only_reads_tables(code) || tables() == tables_status::current);
 }
 
 // Whether waiting helps: it does not where another node leads by now.

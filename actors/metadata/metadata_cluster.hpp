@@ -8,7 +8,8 @@
 //   4. It serves when all are open, and is ready when they have caught up with their leaders:
 //      cluster/metadata/node_start.hpp. metadata_health.hpp tells clients and probes.
 //
-// From then on it applies each committed entry. While it leads `__meta` it also plans them:
+// From then on it applies each committed entry, and metadata_state.hpp watches that it keeps up.
+// While it leads `__meta` it also plans them:
 // metadata_leader.hpp. A node without replication.peers takes the same steps, alone.
 //
 // Private to the metadata actor's source files.
@@ -23,6 +24,7 @@
 #include "actors/metadata/metadata_leader.hpp"
 #include "actors/metadata/metadata_nodes.hpp"
 #include "actors/metadata/metadata_replicas.hpp"
+#include "actors/metadata/metadata_state.hpp"
 #include "cluster/metadata/journal_progress.hpp"
 
 namespace lance::actors {
@@ -36,6 +38,7 @@ class metadata_actor::cluster_part {
   void seen(const peer_seen& what);
   void linked(const peer_link& what);
   void heard(const peer_condition& what) { nodes_.heard(what); }
+  void heard(const peer_leaders& what);
   void led(const log_led& what);
   void settled(const journal_settled& what);
   /// Committed entries of `__meta`, or why there are none.
@@ -44,6 +47,7 @@ class metadata_actor::cluster_part {
   void caught_up(log_id log) { replicas_.caught_up(log); }
   void changed(const log_condition& what) { health_.changed(what); }
   void reported(const leader_report& what);
+  void reported(leaders_reported what) { state_.reported(std::move(what.logs)); }
   void tick();
 
   /// An entry of `__meta` was applied.
@@ -57,6 +61,7 @@ class metadata_actor::cluster_part {
   // -- what other parts of the metadata actor ask
   /// This node leads `__meta`, and may plan changes.
   [[nodiscard]] bool leads() const noexcept { return journal_.leads(); }
+  [[nodiscard]] tables_status tables() const { return state_.tables(); }
   [[nodiscard]] wire::cluster_status status() const { return health_.status(); }
   [[nodiscard]] const cluster::health_report& judged(bool with_names) {
     return health_.judged(with_names);
@@ -96,6 +101,7 @@ class metadata_actor::cluster_part {
   const journal_contents empty_; ///< the tables before the first entry
   cluster::journal_progress journal_;
   node_part nodes_;
+  state_part state_;
   replica_part replicas_;
   leader_part leader_;
   health_part health_;

@@ -26,10 +26,11 @@ void metadata_actor::tell_topics(topics_seen news) {
     send(network, message);
 }
 
-void metadata_actor::tell_nodes(std::span<const node_id> connected) {
-  const auto news = options_.member.alone ? news_.only_node(cluster_uuid(), options_.member.self.id,
-                                                            options_.advertised)
-                                          : news_.nodes(cluster_uuid(), connected);
+void metadata_actor::tell_nodes(std::span<const nodes_seen::node> connected) {
+  const auto news = options_.member.alone
+                        ? news_.only_node(cluster_uuid(), options_.member.self.id,
+                                          options_.advertised, options_.member.self.rack)
+                        : news_.nodes(cluster_uuid(), connected);
   if (!news)
     return;
   for (const auto& network : routes_.networks)

@@ -156,7 +156,6 @@ std::vector<node_id> metadata_actor::node_part::removed_nodes() const {
 void metadata_actor::node_part::take_table() {
   take_formats();
   note_nodes();
-  actor_.tell_nodes(present());
 }
 
 // For the next start, and for the directory of peers.

@@ -61,18 +61,24 @@ std::optional<topics_seen> table_news::topic(topic_id id) {
 }
 
 std::optional<nodes_seen> table_news::nodes(std::string cluster,
-                                            std::span<const node_id> connected) {
+                                            std::span<const nodes_seen::node> connected) {
   nodes_seen now{std::move(cluster)};
-  for (const auto& [id, row] : tables_.places.nodes())
-    if (!is_nil(row.uuid)) // else it was named, and has never connected
-      now.list.push_back(
-          {id, address_for_clients(row.client), std::ranges::count(connected, id) > 0});
+  for (const auto& [id, row] : tables_.places.nodes()) {
+    if (is_nil(row.uuid))
+      continue; // The node was named, and has never connected.
+    const auto found = std::ranges::find(connected, id, &nodes_seen::node::id);
+    auto& node = now.list.emplace_back(
+        found != connected.end() ? *found : nodes_seen::node{.id = id, .connected = false});
+    node.address = address_for_clients(row.client);
+    node.rack = row.rack;
+  }
   return unless_told(std::move(now));
 }
 
 std::optional<nodes_seen> table_news::only_node(std::string cluster, node_id self,
-                                                std::string advertised) {
-  return unless_told({std::move(cluster), {{self, std::move(advertised)}}});
+                                                std::string advertised, std::string rack) {
+  return unless_told({std::move(cluster),
+                      {{.id = self, .address = std::move(advertised), .rack = std::move(rack)}}});
 }
 
 std::optional<nodes_seen> table_news::unless_told(nodes_seen now) {

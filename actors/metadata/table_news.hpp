@@ -26,13 +26,14 @@ class table_news {
   /// topic for the whole.
   [[nodiscard]] std::optional<topics_seen> topic(topic_id id);
 
-  /// None: as it was told. `cluster`: its id.
+  /// None: as it was told. `cluster`: its id. `connected` has the condition of each connected
+  /// node; addresses and racks come from the table.
   [[nodiscard]] std::optional<nodes_seen> nodes(std::string cluster,
-                                                std::span<const node_id> connected);
+                                                std::span<const nodes_seen::node> connected);
   /// The same of a node that runs alone; its table of nodes may be empty. `advertised` may be
   /// empty.
   [[nodiscard]] std::optional<nodes_seen> only_node(std::string cluster, node_id self,
-                                                    std::string advertised);
+                                                    std::string advertised, std::string rack = {});
 
  private:
   [[nodiscard]] topic_seen seen(const cluster::topic& row) const;

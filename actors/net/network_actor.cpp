@@ -15,6 +15,7 @@
 #include "actors/messages/internal_logs.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
+#include "actors/messages/state_messages.hpp"
 #include "actors/net/vanished.hpp"
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
@@ -75,6 +76,7 @@ network_actor::network_actor(caf::actor_config& config, const network_options& o
       leaders_(options.node), budget_(*memory.assembly, memory.assembly->count()),
       batches_(memory.frames_messages, memory.opened_bytes, &metrics),
       fetches_(*this, options.number, wire::batches_head_bytes) {
+  topics_.set_lease({});
   const auto own = options.listeners.size();
   for (std::size_t i = 0; i < entrances_.size(); ++i) {
     entrances_[i].home = this;
@@ -123,6 +125,8 @@ caf::behavior network_actor::make_behavior() {
           leaders_.led(what.log, what.in_term, what.leader, what.here);
       },
       [this](const log_placed& what) { leaders_.placed(what.log, what.replicas); },
+      [this](const leaders_reported& what) { leaders_.take(what); },
+      [this](const tables_lease& lease) { renew(lease); },
       [this](const metadata_charge& what) { leaders_.knows_all(what.here); },
       [this](const groups_placed& what) {
         group_logs_ = static_cast<std::uint32_t>(what.starts.size());
@@ -567,7 +571,7 @@ batch_route network_actor::route(connection& from, log_id log) {
     route.refusal = judge_ingest(from, log.value);
   if (route.refusal)
     return route;
-  route.way = routes_.forwarder ? leaders_.where(log) : whereabouts{place::here, {}};
+  route.way = routes_.forwarder ? way_to(log) : whereabouts{place::here, {}};
   if (route.way.at == place::leaderless)
     route.refusal = errc::forward_failed;
   route.has_quota = counts(from) && options_.quotas->limits(quota_book::way::ingest);
@@ -674,6 +678,25 @@ void network_actor::read_for(connection& from, wire::command code, byte_view pay
 
 // -- what other nodes lead -------------------------------------------------------------------
 
+// Requests may wait for the tables.
+void network_actor::renew(const tables_lease& lease) {
+  const bool changed = lease.status(now_ns_) != topics_.lease().status(now_ns_);
+  topics_.set_lease(lease);
+  if (changed)
+    for (const auto& each : connections_)
+      if (each->open())
+        activate(*each);
+}
+
+// The leader of `__meta` refuses a log that it does not know, but only while its tables are
+// current.
+whereabouts network_actor::way_to(log_id log) const {
+  const auto way = leaders_.where(log);
+  const bool unsure =
+      way.at == place::unknown && topics_.lease().status(now_ns_) != tables_status::current;
+  return unsure ? whereabouts{place::leaderless, {}} : way;
+}
+
 // True: the request is not this node's to answer. It is on its way, refused, or has to wait.
 bool network_actor::send_away(connection& from, const client_frame& frame, byte_view payload,
                               bool& waits) {
@@ -681,7 +704,7 @@ bool network_actor::send_away(connection& from, const client_frame& frame, byte_
   if (!log || (log->value > client_log_max && *log != meta_log && !is_group_log(*log)) ||
       payload.size() > request_bytes_max(wire::command_of(frame.header)))
     return false; // served or refused here
-  switch (leaders_.where(*log).at) {
+  switch (way_to(*log).at) {
   case place::unknown:
   case place::here:
     return false;

@@ -123,7 +123,7 @@ class network_actor final : public runtime::resident_actor<>,
   void wants_memory(connection& which) override;
   void wants_assembly(connection& which) override;
   [[nodiscard]] node_view view() const override {
-    return {options_.node, topics_, nodes_, leaders_, group_logs_};
+    return {options_.node, topics_, nodes_, leaders_, group_logs_, topics_.lease().status(now_ns_)};
   }
   [[nodiscard]] bool knows(connection& which) override;
   [[nodiscard]] bool shows(connection& which, std::string_view name) override;
@@ -155,6 +155,8 @@ class network_actor final : public runtime::resident_actor<>,
   void expired(std::uint64_t now_ns) override;
 
   void read_for(connection& from, wire::command code, byte_view payload);
+  void renew(const tables_lease& lease);
+  [[nodiscard]] whereabouts way_to(log_id log) const;
   bool send_away(connection& from, const client_frame& frame, byte_view payload, bool& waits);
   void take(forward_replies& replies);
   [[nodiscard]] bool judges_by_caller(wire::command code);

@@ -119,7 +119,7 @@ void network_actor::judge(connection& from, std::vector<asked_partition>& wanted
     one.refusal = judged->second;
     if (!one.refusal.empty() || !routes_.forwarder)
       continue;
-    one.way = leaders_.where(one.log);
+    one.way = way_to(one.log);
     if (one.way.at == place::leaderless)
       one.refusal = refusal_text(errc::forward_failed, one.log.value);
   }

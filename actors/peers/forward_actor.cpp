@@ -8,6 +8,7 @@
 #include "actors/messages/internal_logs.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
+#include "actors/messages/state_messages.hpp"
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "wire/error_reply.hpp"
@@ -104,6 +105,7 @@ caf::behavior forward_actor::make_behavior() {
       [this](const end_forwarded_fetch& what) { end_wait(what); },
       [this](const log_led& what) { leaders_.led(what.log, what.in_term, what.leader, what.here); },
       [this](const log_placed& what) { leaders_.placed(what.log, what.replicas); },
+      [this](const leaders_reported& what) { leaders_.take(what); },
       [this](const metadata_charge& what) { leaders_.knows_all(what.here); },
       [this](const groups_placed& what) {
         group_logs_ = static_cast<std::uint32_t>(what.starts.size());

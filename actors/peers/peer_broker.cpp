@@ -9,6 +9,7 @@
 #include <caf/io/network/scribe_impl.hpp>
 #include <caf/send.hpp>
 
+#include "actors/messages/state_messages.hpp"
 #include "cluster/replica/message_bytes.hpp"
 #include "runtime/check.hpp"
 #include "wire/forward.hpp"
@@ -196,6 +197,12 @@ void peer_broker::take(peer_frame& frame) {
     if (!condition)
       return refuse(refusal_reason::malformed, "invalid condition");
     return send(call_.routes->metadata, peer_condition{peer_, call_.number, std::move(*condition)});
+  }
+  case peer_kind::leaders: {
+    auto states = wire::decode_leader_states(frame.body);
+    if (!states)
+      return refuse(refusal_reason::malformed, "invalid states of leaders");
+    return send(call_.routes->metadata, peer_leaders{peer_, call_.number, std::move(*states)});
   }
   case peer_kind::forward:
   case peer_kind::forwarded: {

@@ -32,6 +32,15 @@ void leader_reports::settled(shard_log& log) {
   shard_.wake_at(rounds_.new_due_ns());
 }
 
+void leader_reports::peer_changed(node_id peer, bool connected) {
+  if (connected)
+    linked_ns_[peer] = shard_.now_ns();
+  else
+    linked_ns_.erase(peer);
+  rounds_.has_new(shard_.now_ns());
+  shard_.wake_at(rounds_.new_due_ns());
+}
+
 void leader_reports::tick(std::uint64_t now_ns) {
   if (now_ns >= rounds_.new_due_ns())
     report(true);
@@ -47,6 +56,7 @@ void leader_reports::report(bool only_new) {
   if (shard_.options.groups.alone)
     return; // there is nothing that this node does not know
   leader_report found;
+  leaders_reported states{shard_.options.groups.self};
   lag most;
   for (auto& [id, log] : shard_.logs) {
     if (!only_new) {
@@ -60,6 +70,8 @@ void leader_reports::report(bool only_new) {
     const auto& leads = log.replica.leads();
     if (!leads || !log.replica.core().settled()) // what it knows of replicas may not be committed
       continue;
+    if (!only_new || !log.reported_idle || !leads->reported)
+      check_in_sync(log, states.logs);
     const bool known = leads->reported;
     log.replica.mark_reported();
     if (known && only_new)
@@ -72,7 +84,31 @@ void leader_reports::report(bool only_new) {
     shard_.metrics.set(runtime::gauge::replication_lag_age,
                        static_cast<double>(most.time_ns) / static_cast<double>(s_in_ns));
   }
+  // The states go first: CreateTopic is answered after the report, and clients then ask any node.
+  if (!states.logs.empty())
+    shard_.send(shard_.routes.metadata, std::move(states));
   shard_.send(shard_.routes.metadata, std::move(found));
+}
+
+void leader_reports::check_in_sync(shard_log& log, std::vector<wire::led_log>& changed) {
+  constexpr std::uint64_t look_again_ns = 100 * ms_in_ns;
+  const auto& core = log.replica.core();
+  const auto& entries = core.log();
+  auto eligible = entries.members.before(entries.committed_end).members.voters;
+  eligible.insert(eligible.end(), log.config.group.mute.begin(), log.config.group.mute.end());
+  const auto now_ns = shard_.now_ns();
+  if (log.in_sync.update({.self = shard_.options.groups.self,
+                          .in_term = core.current_term(),
+                          .committed_end = entries.committed_end,
+                          .followers = core.followers(),
+                          .eligible = eligible,
+                          .linked_ns = linked_ns_,
+                          .opened_ns = log.opened_ns,
+                          .idle = core.idle()},
+                         now_ns))
+    changed.push_back({log.id, core.current_term(), log.in_sync.list()});
+  if (log.in_sync.expects_more())
+    rounds_.has_new(now_ns + look_again_ns);
 }
 
 wire::log_report leader_reports::describe(shard_log& log) const {

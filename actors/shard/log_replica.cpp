@@ -5,6 +5,7 @@
 
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
+#include "actors/messages/state_messages.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_state_reports.hpp"
 #include "actors/shard/shard_context.hpp"
@@ -56,6 +57,8 @@ void log_replica::tick(std::uint64_t now_ns) {
 void log_replica::settle() {
   replica_->settle(shard_.now());
   report_counts();
+  if (confirmation_)
+    report_confirmation();
   if (!log_.config.group.losses.lost.empty())
     apply_losses();
   if (log_.files == nullptr)
@@ -272,6 +275,20 @@ bool log_replica::led_at(std::uint64_t ns) {
       leads_->asking = asked && core().confirmed_ns() < ns;
   }
   return leads_ && core().confirmed_ns() >= ns;
+}
+
+void log_replica::confirm_leadership(std::uint64_t cookie) {
+  confirmation_ = {cookie, shard_.now_ns()};
+  shard_.changed(log_);
+}
+
+void log_replica::report_confirmation() {
+  const bool confirmed = leads_ && led_at(confirmation_->asked_ns);
+  if (!confirmed && leads_)
+    return; // The followers' answers settle the log again.
+  shard_.send(shard_.user_of(log_.id),
+              leadership_confirmed{log_.id, confirmation_->cookie, confirmed});
+  confirmation_.reset();
 }
 
 cluster::term_position log_replica::end_of(term wanted) const noexcept {

@@ -99,6 +99,8 @@ class log_replica final : private cluster::replica_owner {
   /// Whether this node certainly led at this time or later. If not, the followers are asked, and
   /// waiting reads are woken when they have answered.
   [[nodiscard]] bool led_at(std::uint64_t ns);
+  /// Sends leadership_confirmed to the user of this internal log, when led_at() now is decided.
+  void confirm_leadership(std::uint64_t cookie);
   /// Where the batches up to this term end, and the last term among them.
   [[nodiscard]] cluster::term_position end_of(term wanted) const noexcept;
 
@@ -158,6 +160,7 @@ class log_replica final : private cluster::replica_owner {
   void find_begin(storage::log& files);
   void report_leader(const log_led& what);
   void report_settled();
+  void report_confirmation();
   void report_counts();
   void report_follower(const cluster::follower_event& what);
   [[nodiscard]] runtime::log_level event_level() const noexcept;
@@ -175,6 +178,11 @@ class log_replica final : private cluster::replica_owner {
   std::unique_ptr<cluster::replica> replica_;
   visible_part visible_;
   std::optional<leadership> leads_;
+  struct confirmation {
+    std::uint64_t cookie = 0;
+    std::uint64_t asked_ns = 0;
+  };
+  std::optional<confirmation> confirmation_; // asked for, and not answered yet
   blocked_leader blocked_;
   std::optional<term> left_in_;    // the node stops, and began to hand over in this term
   std::optional<term> settled_in_; // the reader of an internal log knows all earlier terms' end

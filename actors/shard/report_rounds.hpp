@@ -4,6 +4,7 @@
 // Plain; one owner.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "actors/shard/due_logs.hpp"
@@ -19,8 +20,7 @@ class report_rounds {
 
   /// A log is led that no report has named.
   void has_new(std::uint64_t now_ns) noexcept {
-    if (new_due_ns_ == never_ns)
-      new_due_ns_ = now_ns + soon_ns;
+    new_due_ns_ = std::min(new_due_ns_, now_ns + soon_ns);
   }
   [[nodiscard]] std::uint64_t new_due_ns() const noexcept { return new_due_ns_; }
   void told_new() noexcept { new_due_ns_ = never_ns; }

@@ -12,6 +12,7 @@
 #include "actors/messages/messages.hpp"
 #include "actors/shard/acks.hpp"
 #include "actors/shard/due_logs.hpp"
+#include "actors/shard/in_sync_replicas.hpp"
 #include "actors/shard/log_replica.hpp"
 #include "actors/shard/log_watches.hpp"
 #include "storage/segments/retention_grace.hpp"
@@ -78,6 +79,7 @@ struct shard_log {
 
   // -- what others know of it
   storage::log_state reported_state = storage::log_state::open;
+  in_sync_replicas in_sync;       ///< while this node leads
   bool reported_idle = false;     ///< and nothing has happened since
   std::uint64_t unwritten_ns = 0; ///< since when batches wait for the disk; 0: none do
   bool writing = false;           ///< a write is under way, as the pace of readers knows

@@ -87,6 +87,12 @@ caf::behavior storage_actor::make_behavior() {
         if (auto* log = shard_.find(what.log))
           log->replica.control_was_refused(what);
       },
+      [this](const confirm_leadership& asked) {
+        if (auto* log = shard_.find(asked.log))
+          log->replica.confirm_leadership(asked.cookie);
+        else
+          send(shard_.user_of(asked.log), leadership_confirmed{asked.log, asked.cookie, false});
+      },
       [this](const reports_wanted&) { shard_.reports->report_all(); },
       // -- readers
       [this](const read_request& request) { shard_.readers->add(request); },
@@ -227,9 +233,11 @@ void storage_actor::receive(peer_messages& heard) {
 
 void storage_actor::peer_linked(const peer_link& link) {
   const auto change = shard_.peers.linked(link);
-  if (change != peer_lines::change::none)
-    for (auto& [id, log] : shard_.logs)
-      log.replica.peer_changed(link.peer, change == peer_lines::change::gained);
+  if (change == peer_lines::change::none)
+    return;
+  shard_.reports->peer_changed(link.peer, change == peer_lines::change::gained);
+  for (auto& [id, log] : shard_.logs)
+    log.replica.peer_changed(link.peer, change == peer_lines::change::gained);
 }
 
 void storage_actor::vote_is_saved(const vote_saved& what) {

@@ -9,6 +9,7 @@
 #include "tests/fuzz/peer_repair.hpp"
 #include "tests/fuzz/target.hpp"
 #include "wire/forward.hpp"
+#include "wire/leader_states.hpp"
 #include "wire/node_condition.hpp"
 #include "wire/peer.hpp"
 
@@ -52,6 +53,10 @@ void look_at_body(wire::peer_kind kind, byte_view body) {
     if (const auto condition = wire::decode_node_condition(body))
       LANCE_CHECK(wire::decode_node_condition(as_bytes(wire::encode(*condition))) == condition,
                   body.size());
+    break;
+  case wire::peer_kind::leaders:
+    if (const auto states = wire::decode_leader_states(body))
+      LANCE_CHECK(same(wire::encode(*states), body), body.size());
     break;
   case wire::peer_kind::messages:
     look_at_messages(body, false);

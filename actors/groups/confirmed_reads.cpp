@@ -1,0 +1,50 @@
+#include "actors/groups/confirmed_reads.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "wire/group_commands.hpp"
+#include "wire/kafka/messages.hpp"
+
+namespace lance::actors {
+
+bool confirmed_reads::reads_table(const control_request& request) {
+  switch (request.code) {
+  case wire::command::get_group_positions:
+  case wire::command::describe_group:
+  case wire::command::list_groups:
+  // The next three are refused without a write if the table lacks the group.
+  case wire::command::delete_group:
+  case wire::command::delete_group_positions:
+  case wire::command::set_group_offsets:
+    return true;
+  case wire::command::classic_group: {
+    const auto asked = wire::decode_classic_group(request.payload);
+    return asked && (asked->key == wire::kafka::describe_groups_request::api.key ||
+                     asked->key == wire::kafka::consumer_group_describe_request::api.key);
+  }
+  default:
+    return false;
+  }
+}
+
+std::optional<std::uint64_t> confirmed_reads::ask() {
+  if (!asked_.empty() || next_.empty())
+    return std::nullopt;
+  asked_.swap(next_);
+  return ++cookie_;
+}
+
+std::vector<control_request> confirmed_reads::answered(std::uint64_t cookie) {
+  return cookie == cookie_ ? std::exchange(asked_, {}) : std::vector<control_request>{};
+}
+
+std::vector<control_request> confirmed_reads::abandon() {
+  auto all = std::exchange(asked_, {});
+  std::ranges::move(next_, std::back_inserter(all));
+  next_.clear();
+  return all;
+}
+
+} // namespace lance::actors

@@ -1,0 +1,36 @@
+// Requests that a coordinator answers from its table alone, while they wait until a majority has
+// confirmed that the coordinator still leads the log. A coordinator that was paused or cut off may
+// have a successor, which has acknowledged newer commits.
+//
+// One confirmation is under way at a time, for all requests that came before it was asked for. Each
+// request is its connection's only one, which bounds their number. The class has one owner.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "actors/messages/messages.hpp"
+
+namespace lance::actors {
+
+class confirmed_reads {
+ public:
+  /// Returns whether the answer to a request may come from the table without a write to the log.
+  [[nodiscard]] static bool reads_table(const control_request& request);
+
+  void add(control_request request) { next_.push_back(std::move(request)); }
+  /// Returns the cookie of a confirmation that the owner has to ask for now, if there is one.
+  [[nodiscard]] std::optional<std::uint64_t> ask();
+  /// Returns the requests that waited for this confirmation.
+  [[nodiscard]] std::vector<control_request> answered(std::uint64_t cookie);
+  /// Returns all requests, because this node coordinates no longer. Late answers are ignored.
+  [[nodiscard]] std::vector<control_request> abandon();
+
+ private:
+  std::uint64_t cookie_ = 0;
+  std::vector<control_request> asked_;
+  std::vector<control_request> next_;
+};
+
+} // namespace lance::actors

@@ -1,0 +1,57 @@
+#include "actors/kafka/stale_tables.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace lance::actors::kafka {
+
+using namespace wire::kafka;
+
+namespace {
+
+/// The answers to these requests do not come from the tables.
+constexpr std::array keys_without_tables{
+    api_versions_request::api.key, sasl_handshake_request::api.key,
+    sasl_authenticate_request::api.key, init_producer_id_request::api.key};
+
+/// Consumers send these requests all the time, and the node only routes them to a leader.
+constexpr std::array keys_never_delayed{fetch_request::api.key,
+                                        offset_commit_request::api.key,
+                                        join_group_request::api.key,
+                                        sync_group_request::api.key,
+                                        heartbeat_request::api.key,
+                                        leave_group_request::api.key,
+                                        consumer_group_heartbeat_request::api.key};
+
+bool lists_all_topics(const request_head& head, byte_view body) {
+  if (head.key == metadata_request::api.key) {
+    const auto asked = read_message<metadata_request>(head, body);
+    return asked && (!asked->topics || (head.version == 0 && asked->topics->empty()));
+  }
+  if (head.key == describe_topic_partitions_request::api.key) {
+    const auto asked = read_message<describe_topic_partitions_request>(head, body);
+    return asked && asked->topics.empty();
+  }
+  return head.key == list_config_resources_request::api.key;
+}
+
+} // namespace
+
+tables_verdict judge_by_tables(const node_view& view, const request_head& head, byte_view body,
+                               std::uint64_t now_ns) {
+  if (view.tables == tables_status::current ||
+      std::ranges::count(keys_without_tables, head.key) > 0)
+    return tables_verdict::answer;
+  if (view.tables == tables_status::incomplete ||
+      (lists_all_topics(head, body) && !may_list_topics(view.tables, view.leaders)))
+    return tables_verdict::wait_or_close;
+  // A node that stays behind, as with a full disk, must not delay every request.
+  const auto& lease = view.topics.lease();
+  const bool recent = now_ns >= lease.until_ns || now_ns < lease.since_ns + tables_wait_ns;
+  return view.tables == tables_status::behind && recent &&
+                 std::ranges::count(keys_never_delayed, head.key) == 0
+             ? tables_verdict::wait
+             : tables_verdict::answer;
+}
+
+} // namespace lance::actors::kafka

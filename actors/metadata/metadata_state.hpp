@@ -1,0 +1,59 @@
+// The state of the cluster as this node shows it to clients: whether its tables are current, which
+// nodes are up, which node leads each log, and which replicas are in sync.
+//
+// Each node tells all others directly about the logs that it leads. The leader of `__meta` has no
+// part in that, so the state stays right while `__meta` has no majority.
+//
+// The class is private to the metadata actor's source files.
+#pragma once
+
+#include <map>
+#include <set>
+#include <span>
+#include <vector>
+
+#include "actors/messages/state_messages.hpp"
+#include "actors/metadata/metadata_nodes.hpp"
+#include "actors/metadata/tables_watch.hpp"
+
+namespace lance::actors {
+
+class metadata_actor::state_part {
+ public:
+  /// All arguments outlive this.
+  state_part(metadata_actor& actor, const cluster::journal_progress& journal, node_part& nodes);
+
+  void tick();
+  /// Call it after node_part::linked(). `was_connected` is from before that call.
+  void linked(const peer_link& what, bool was_connected);
+  void heard(const peer_leaders& what);
+  /// A storage actor reports changes of logs that this node leads.
+  void reported(std::vector<wire::led_log> logs);
+  void led(const log_led& what);
+  /// Tells the other actors if the tables have another status now.
+  void judge_tables();
+  /// Tells the networks if nodes have changed.
+  void tell_nodes();
+
+  [[nodiscard]] tables_status tables() const;
+
+ private:
+  void take(leaders_reported what);
+  /// Sends to one node, or without `to` to all that read such frames.
+  void announce(std::span<const wire::led_log> logs, std::optional<node_id> to = std::nullopt);
+  [[nodiscard]] bool reports_leaders(node_id node) const;
+  [[nodiscard]] bool lags_in_internal_logs(node_id node);
+
+  metadata_actor& actor_;
+  const node_id self_;
+  const cluster::journal_progress& journal_;
+  node_part& nodes_;
+  tables_watch watch_;
+  std::map<log_id, wire::led_log> led_here_;
+  /// These nodes were in sync in all internal logs at some time since they connected.
+  std::set<node_id> caught_up_;
+  term announced_term_;
+  byte_offset announced_end_;
+};
+
+} // namespace lance::actors
