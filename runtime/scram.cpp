@@ -277,7 +277,9 @@ std::optional<std::string> scram_exchange::finish(std::string_view message) {
   const auto proof = message.substr(proof_at + 3);
   const auto binding = take_member(message, 'c');
   const auto nonce = take_member(message, 'r');
-  if (binding != binding_ || nonce != nonce_)
+  // librdkafka before 2.6.1 puts its own nonce in front a second time. The proof covers the whole
+  // message, and with it the server's fresh nonce, so that no login can be replayed.
+  if (binding != binding_ || !nonce || !nonce->ends_with(nonce_))
     return std::nullopt;
   return hash_ == scram_hash::sha_256 ? judge<32>(password_, proof, about)
                                       : judge<64>(password_, proof, about);

@@ -4,6 +4,14 @@
 
 namespace lance::wire {
 
+std::string encode(const acl_query& query) {
+  return to_json(query);
+}
+
+result<acl_query> decode_acl_query(byte_view payload) {
+  return request_from_json<acl_query>(payload);
+}
+
 std::string encode(const access_description& description) {
   return to_json(description);
 }
@@ -18,7 +26,8 @@ namespace {
 
 /// The one member of the object says what changes: one name for each alternative.
 constexpr std::array<const char*, std::variant_size_v<access_change>> change_names{
-    "add_token", "revoke_token", "allow", "deny", "withdraw", "quota", "password"};
+    "add_token", "revoke_token", "allow",    "deny",       "withdraw",
+    "quota",     "password",     "add_acls", "remove_acls"};
 
 /// What that member has: an object, or a name alone.
 template <class Change>

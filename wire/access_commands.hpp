@@ -13,6 +13,7 @@
 
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
+#include "wire/acl.hpp"
 #include "wire/layout.hpp"
 
 namespace lance::wire {
@@ -70,16 +71,35 @@ struct quota_facts {
   friend bool operator==(const quota_facts&, const quota_facts&) = default;
 };
 
+/// A request with this payload is answered with one page of ACLs and nothing else.
+struct acl_query {
+  acl_filter filter{};
+  std::optional<acl> after{}; ///< This is the last ACL of the previous page.
+  static void layout(auto& self, auto& io) {
+    io("acls", self.filter, {.required = true});
+    io("after", self.after, {.sparse = true});
+  }
+  friend bool operator==(const acl_query&, const acl_query&) = default;
+};
+inline constexpr std::size_t acl_page_max = 500;
+
+[[nodiscard]] std::string encode(const acl_query& query);
+[[nodiscard]] result<acl_query> decode_acl_query(byte_view payload);
+
 struct access_description {
   std::vector<token_facts> tokens{};
   std::vector<rule_facts> rules{};
   std::string caller{}; ///< an identity of the client that asks; empty: not known
   std::vector<quota_facts> quotas{};
+  std::vector<acl> acls{};
+  bool more_acls = false;
   static void layout(auto& self, auto& io) {
     io("tokens", self.tokens);
     io("rules", self.rules);
     io("quotas", self.quotas, {.sparse = true});
     io("caller", self.caller, {.sparse = true});
+    io("acls", self.acls, {.sparse = true});
+    io("more_acls", self.more_acls, {.sparse = true});
   }
   friend bool operator==(const access_description&, const access_description&) = default;
 };
@@ -133,9 +153,25 @@ struct changed_password {
   friend bool operator==(const changed_password&, const changed_password&) = default;
 };
 
+/// These two changes hold one batch (in_batches()) and need format level 4. An ACL that is stored
+/// already, or not at all, is no error.
+struct added_acls {
+  std::vector<acl> acls{};
+  static void layout(auto& self, auto& io) {
+    io("acls", self.acls, {.required = true, .count_min = 1, .count_max = acl_batch_max});
+  }
+  friend bool operator==(const added_acls&, const added_acls&) = default;
+};
+struct removed_acls {
+  std::vector<acl> acls{};
+  static void layout(auto& self, auto& io) { added_acls::layout(self, io); }
+  friend bool operator==(const removed_acls&, const removed_acls&) = default;
+};
+
 /// Answered with `80`, `{}`.
-using access_change = std::variant<new_token, revoked_token, rule_facts, denied_identity,
-                                   withdrawn_rights, quota_facts, changed_password>;
+using access_change =
+    std::variant<new_token, revoked_token, rule_facts, denied_identity, withdrawn_rights,
+                 quota_facts, changed_password, added_acls, removed_acls>;
 
 [[nodiscard]] std::string encode(const access_change& change);
 [[nodiscard]] result<access_change> decode_change_access(byte_view payload);

@@ -50,16 +50,20 @@ struct forward_head {
   checksum_kind kind = checksum_kind::iso_hdlc; ///< of the client's connection
   producer_identity producer;                   ///< that its batches are of; 0: nobody's
   std::vector<std::string> identities;          ///< of the client; the origin's gate let it through
+  /// The client's address decides which ACLs apply. Nodes send it from format level 4 on.
+  std::optional<std::string> address{};
   static void layout(auto& self, auto& io) {
     auto& [network, session, generation, ticket] = self.place;
     io(network);
     io(self.hops, {.least = 1, .most = forward_hops_max});
-    io.flags({}, self.judged);
+    io.flags({}, self.judged, self.address);
     io.all(session, generation, ticket, self.producer.producer, self.producer.epoch);
     io(self.kind, up_to(checksum_kind::castagnoli));
     io.count(self.identities, {.count_max = forward_identities_max, .width = 1});
     io.gap(2);
     io.elements(self.identities, {.bytes_max = forward_identity_bytes_max});
+    if (self.address)
+      io(*self.address);
   }
   friend bool operator==(const forward_head&, const forward_head&) = default;
 };

@@ -17,10 +17,13 @@ access_book joined(access_book files, const cluster::security& kept) {
     for (const auto& rule : kept.rules().rules())
       (void)files.rules->add(rule, why); // beyond the bound: nothing is allowed by it
   }
-  files.anonymous = files.enabled && files.rules && files.rules->know_anonymous();
-  files.token_ends.clear();
+  files.acls = kept.acls();
+  files.anonymous = files.enabled && files.rules &&
+                    (files.rules->know_anonymous() || files.acls.allows_anonymous());
+  files.token_terms.clear();
   for (const auto& row : files.tokens.rows())
-    files.token_ends.emplace("token:" + row.name, row.expires_s);
+    files.token_terms.emplace("token:" + row.name,
+                              access_book::token_term{row.expires_s, row.hash, row.created_s});
   return files;
 }
 
@@ -45,6 +48,13 @@ void access_source::publish() {
   auto next = joined(files_, kept_.value_or(cluster::security{}));
   next.complete = kept_.has_value();
   next.edition = edition_.load(std::memory_order_relaxed) + 1;
+  for (auto& [identity, token] : next.token_terms) {
+    const auto previous = current_->token_terms.find(identity);
+    const bool same = previous != current_->token_terms.end() &&
+                      previous->second.hash == token.hash &&
+                      previous->second.created_s == token.created_s;
+    token.first_edition = same ? previous->second.first_edition : next.edition;
+  }
   current_ = std::make_shared<const access_book>(std::move(next));
   edition_.store(current_->edition, std::memory_order_release);
 }

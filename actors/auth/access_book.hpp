@@ -10,6 +10,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "actors/auth/login_throttle.hpp"
 #include "cluster/security/access.hpp"
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/security.hpp"
@@ -23,17 +24,27 @@ struct access_book {
   bool complete = true;    ///< false: what the cluster keeps is not known yet
   cluster::credentials tokens;
   std::optional<cluster::access_rules> rules; ///< none: whoever is known may do everything
-  bool anonymous = false;                     ///< rules name clients that are not authenticated
-  std::uint64_t edition = 0;                  ///< another one with each replacement
-  std::unordered_map<std::string, std::uint64_t> token_ends; ///< by identity; 0: never
+  cluster::acl_table acls;
+  bool anonymous = false;    ///< rules or ACLs admit User:ANONYMOUS
+  std::uint64_t edition = 0; ///< another one with each replacement
+  struct token_term {
+    std::uint64_t expires_s = 0; ///< 0: never
+    /// A token that is created again under its name is another one. These two members tell.
+    runtime::secret_hash hash{};
+    std::uint64_t created_s = 0;
+    std::uint64_t first_edition = 0; ///< Every edition since this one has had the token.
+  };
+  std::unordered_map<std::string, token_term> token_terms; ///< by identity
 
-  /// Whether an identity that was shown once still counts: its token is there and has not expired.
-  /// Certificates are judged when they are shown.
-  [[nodiscard]] bool counts(const std::string& identity, std::uint64_t now_s) const {
+  /// Tells whether an identity that was shown under the edition `shown_in` still counts: its token
+  /// is the same one, and has not expired. Certificates are judged when they are shown.
+  [[nodiscard]] bool counts(const std::string& identity, std::uint64_t now_s,
+                            std::uint64_t shown_in = ~std::uint64_t{0}) const {
     if (!identity.starts_with("token:"))
       return true;
-    const auto found = token_ends.find(identity);
-    return found != token_ends.end() && (found->second == 0 || now_s < found->second);
+    const auto found = token_terms.find(identity);
+    return found != token_terms.end() && found->second.first_edition <= shown_in &&
+           (found->second.expires_s == 0 || now_s < found->second.expires_s);
   }
 };
 
@@ -60,10 +71,12 @@ class access_source {
   void keep(std::optional<cluster::security> kept);
   /// The book as it would be if the cluster kept this.
   [[nodiscard]] access_book with(const cluster::security& kept) const;
+  [[nodiscard]] login_throttle& logins() const noexcept { return logins_; }
 
  private:
   void publish();
 
+  mutable login_throttle logins_;
   mutable std::mutex guard_;
   access_book files_;
   std::optional<cluster::security> kept_ = cluster::security{};

@@ -1,9 +1,11 @@
 #include "actors/auth/gate.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include "cluster/metadata/metadata.hpp"
 #include "cluster/metadata/topology.hpp"
+#include "wire/access_commands.hpp"
 #include "wire/control_json.hpp"
 #include "wire/group_commands.hpp"
 #include "wire/kafka/messages.hpp"
@@ -11,8 +13,9 @@
 
 namespace lance::actors {
 
-using cluster::right;
+using cluster::needed_right;
 using wire::command;
+namespace rights = cluster::rights;
 
 namespace {
 
@@ -52,47 +55,11 @@ std::optional<std::string> topic_of(command code, byte_view payload, const topic
     if (const auto asked = wire::decode_describe_topic(payload))
       return asked->name.empty() ? by_id(asked->id.value) : asked->name;
     return std::nullopt;
-  case command::join_group:
-  case command::heartbeat_group:
-  case command::commit_group:
-  case command::leave_group:
-  case command::describe_group:
-  case command::set_group_offsets:
-  case command::delete_group:
-  case command::remove_group_member:
-  case command::commit_group_positions:
-  case command::get_group_positions:
-  case command::delete_group_positions:
-  case command::classic_group:
-  case command::commit_classic_group:
-  case command::set_group_positions: // groups are named by rules as topics are
-    if (const auto group = wire::group_of(payload))
-      return std::string{*group};
-    return std::nullopt;
   default: // all others begin with the id of a topic or a log
     if (payload.size() < 4)
       return std::nullopt;
     return by_id(load_le<std::uint32_t>(payload.data()));
   }
-}
-
-// A tee reads its topic and writes in the node's name: who makes it, or has it send everything once
-// more, must be allowed to read there, and to write into a topic of this cluster. Where an existing
-// tee writes is known to the metadata actor, which asks for that right.
-bool may_copy(const cluster::access_rules& rules, const caller& who, command code,
-              std::string_view topic, byte_view payload) {
-  if (code == command::change_tee) {
-    const auto change = wire::decode_change_tee(payload);
-    return !change || !change->offset || rules.allow(who.identities, right::consume, topic);
-  }
-  if (code != command::create_tee)
-    return true;
-  if (!rules.allow(who.identities, right::consume, topic))
-    return false;
-  const auto asked = wire::decode_create_tee(payload);
-  const auto target = asked ? wire::parse_tee_target(asked->to) : fail(errc::invalid_request);
-  return !target || target->kind != wire::tee_kind::topic ||
-         rules.allow(who.identities, right::produce, target->topic);
 }
 
 // Of Kafka's requests: DescribeGroups and ConsumerGroupDescribe.
@@ -101,6 +68,135 @@ bool only_describes(command code, byte_view payload) noexcept {
   return key == wire::kafka::describe_groups_request::api.key ||
          key == wire::kafka::consumer_group_describe_request::api.key;
 }
+
+/// Checks the rights of one command, and notes each in `checked`. The first refusal stands.
+class command_check {
+ public:
+  command_check(const access_book& book, const caller& who, const topic_names& names,
+                checked_right& checked)
+      : book_(book), client_(book, who), names_(names), checked_(checked) {}
+
+  permission run(command code, byte_view payload, const needed_right& right) {
+    if (right.resource == wire::acl_resource::cluster)
+      need(code == command::change_access && changes_quota(payload) ? rights::alter_cluster_configs
+                                                                    : right,
+           "*");
+    else if (right.resource == wire::acl_resource::group)
+      check_group(code, payload, only_describes(code, payload) ? rights::describe_group : right);
+    else
+      check_topic(code, payload, right);
+    return verdict_;
+  }
+
+ private:
+  static bool changes_quota(byte_view payload) {
+    const auto change = wire::decode_change_access(payload);
+    return change && std::holds_alternative<wire::quota_facts>(*change);
+  }
+
+  void note(permission verdict, const needed_right& right, std::string_view name) {
+    if (verdict_ != permission::allowed || (checked_.right && verdict == permission::allowed))
+      return;
+    verdict_ = verdict;
+    checked_.right = right;
+    checked_.name = name;
+  }
+  void need(const needed_right& right, std::string_view name) {
+    note(client_.check(right, name), right, name);
+  }
+
+  void check_topic(command code, byte_view payload, const needed_right& right) {
+    const auto topic = topic_of(code, payload, names_);
+    if (!topic)
+      return;
+    // An unknown topic gets the answer of a forbidden one, unless no topic is forbidden.
+    if (topic->empty() && book_.rules && (right.changes || !book_.write_only))
+      return note(client_.refusal(), right, {});
+    if ((right == rights::create_topic && client_.has(rights::create_any_topic)) ||
+        (code == command::delete_topic && client_.has(rights::delete_any_topic)))
+      return note(permission::allowed, right, *topic);
+    if (code == command::set_topic)
+      return check_topic_change(*topic, wire::decode_set_topic(payload)->policy);
+    need(right, *topic);
+    check_tee(code, *topic, payload);
+  }
+
+  void check_topic_change(std::string_view topic, wire::topic_policy policy) {
+    const bool resizes = policy.partitions || policy.replicas;
+    if (resizes)
+      need(rights::alter_topic, topic);
+    policy.partitions = policy.replicas = std::nullopt;
+    if (!resizes || policy != wire::topic_policy{})
+      need(rights::alter_topic_configs, topic);
+  }
+
+  // A tee reads its topic and writes in the node's name. So a client that creates one, or has it
+  // send everything again, must be allowed to read the topic and to write to a target in this
+  // cluster. The metadata actor checks the target of an existing tee.
+  void check_tee(command code, std::string_view topic, byte_view payload) {
+    constexpr auto copy_topic = rights::commit_in_topic; // auth.write_only does not grant it.
+    if (code == command::change_tee && wire::decode_change_tee(payload)->offset)
+      need(copy_topic, topic);
+    if (code != command::create_tee)
+      return;
+    need(copy_topic, topic);
+    const auto target = wire::parse_tee_target(wire::decode_create_tee(payload)->to);
+    if (target && target->kind == wire::tee_kind::topic)
+      need(rights::write_topic, target->topic);
+  }
+
+  void check_group(command code, byte_view payload, const needed_right& right) {
+    const auto group = wire::group_of(payload);
+    if (!group)
+      return;
+    need(right, *group);
+    if (verdict_ != permission::allowed)
+      return;
+    if (code == command::join_group) // A member is told the offsets of its partitions.
+      if (const auto join = wire::decode_join_group(payload))
+        for (const auto& topic : join->topics)
+          need(rights::describe_topic, topic);
+    if (book_.acls.empty()) // Rules ask for nothing but the right on the group.
+      return;
+    for (const auto id : topics_with_offsets(code, payload))
+      if (const auto topic = names_.find(id.value); !topic.empty())
+        note(client_.check_in_group(rights::read_topic, topic, right, *group), rights::read_topic,
+             topic);
+      else if (names_.may_be_new(id.value))
+        note(permission::not_yet, rights::read_topic, {});
+  }
+
+  /// Returns the topics in which a command changes a group's offsets.
+  static std::set<topic_id> topics_with_offsets(command code, byte_view payload) {
+    std::set<topic_id> topics;
+    const auto take = [&](const auto& request) {
+      if (request)
+        for (const auto& each : request->offsets)
+          topics.insert(each.at.topic);
+    };
+    if (code == command::commit_group)
+      take(wire::decode_commit_group(payload));
+    else if (code == command::commit_group_positions)
+      take(wire::decode_commit_group_positions(payload));
+    else if (code == command::commit_classic_group)
+      take(wire::decode_commit_classic_group(payload));
+    else if (code == command::set_group_offsets)
+      take(wire::decode_set_group_offsets(payload));
+    else if (code == command::set_group_positions)
+      take(wire::decode_set_group_positions(payload));
+    else if (code == command::delete_group_positions)
+      if (const auto request = wire::decode_get_group_positions(payload))
+        for (const auto& each : request->partitions)
+          topics.insert(each.topic);
+    return topics;
+  }
+
+  const access_book& book_;
+  const authorizer client_;
+  const topic_names& names_;
+  checked_right& checked_;
+  permission verdict_ = permission::allowed;
+};
 
 } // namespace
 
@@ -133,17 +229,6 @@ std::uint32_t topic_names::topic_of(std::uint32_t log) const noexcept {
 
 namespace {
 
-// A client that has not been authenticated has the rights of its own rules, and no others.
-const caller& judged_as(const access_book& book, const caller& who) noexcept {
-  static const caller anonymous{{std::string{cluster::anonymous_identity}}};
-  return who.known() || !book.anonymous ? who : anonymous;
-}
-
-// A token may help one that has shown none.
-permission denied(const caller& who) noexcept {
-  return who.known() ? permission::not_authorized : permission::not_authenticated;
-}
-
 // What can be answered before the cluster's rules are known. Clients begin with Hello, and take a
 // refusal for that of an old server; the others are free for every authenticated client, and name
 // no topic.
@@ -160,56 +245,32 @@ permission judge_ingest(const access_book& book, const caller& who, std::uint32_
     return permission::allowed;
   if (!book.complete)
     return permission::not_yet;
-  const auto& asks = judged_as(book, who);
-  if (!asks.known())
-    return permission::not_authenticated;
-  if (!book.rules)
-    return permission::allowed;
+  const authorizer client{book, who};
   const auto name = names.find(topic);
-  return !name.empty() && book.rules->allow(asks.identities, right::produce, name)
-             ? permission::allowed
-             : denied(who);
+  return name.empty() && book.rules ? client.refusal() : client.check(rights::write_topic, name);
 }
 
 permission judge_request(const access_book& book, const caller& who, command code,
-                         byte_view payload, const topic_names& names, std::string& topic) {
+                         byte_view payload, const topic_names& names, checked_right& checked) {
+  checked = {};
   if (who.node)
     return permission::allowed;
-  const auto& asks = judged_as(book, who);
+  const bool admitted = !book.enabled || who.known() || book.anonymous;
   const auto* what = find_operation(code);
   if (what == nullptr)
-    return book.enabled && !asks.known() ? permission::not_authenticated : permission::no_operation;
+    return admitted ? permission::no_operation : permission::not_authenticated;
   const auto& asked = what->asks;
   if (asked.nodes)
     return book.enabled && !who.known() ? permission::not_authenticated
                                         : permission::not_authorized;
-  if (!book.enabled || asked.free || (book.write_only && !asked.changes))
+  if (!book.enabled || asked.free || (book.write_only && !asked.right))
     return permission::allowed;
   if (!book.complete)
     return needs_no_rules(code, who) ? permission::allowed : permission::not_yet;
-  if (!asks.known())
+  if (!admitted && (!book.write_only || asked.right->changes))
     return permission::not_authenticated;
-  if (!asked.right && !asked.any_right)
-    return permission::allowed;
-  if (asked.every_topic) {
-    topic = "*";
-    return !book.rules || book.rules->allow(asks.identities, *asked.right, every_topic_name)
-               ? permission::allowed
-               : denied(who);
-  }
-  const auto about = topic_of(code, payload, names);
-  if (!about)
-    return permission::allowed;
-  topic = *about;
-  if (!book.rules)
-    return permission::allowed;
-  if (topic.empty())
-    return denied(who);
-  const bool may = asked.any_right || only_describes(code, payload)
-                       ? book.rules->allow_any(asks.identities, topic)
-                       : book.rules->allow(asks.identities, *asked.right, topic) &&
-                             may_copy(*book.rules, asks, code, topic, payload);
-  return may ? permission::allowed : denied(who);
+  return asked.right ? command_check{book, who, names, checked}.run(code, payload, *asked.right)
+                     : permission::allowed;
 }
 
 bool goes_by_caller(const access_book& book, command code) noexcept {
@@ -218,14 +279,13 @@ bool goes_by_caller(const access_book& book, command code) noexcept {
   if (code == command::describe_access || code == command::change_access ||
       code == command::create_tee || code == command::change_tee || code == command::set_topic)
     return true; // auth.write_only does not open these
-  return book.rules && !book.write_only;
+  return book.rules && (!book.write_only || book.acls.has_denials());
 }
 
 bool loses_administration(const access_book& before, const access_book& after, const caller& who,
                           std::uint64_t now_s) {
   const auto administers = [](const access_book& book, const caller& asks) {
-    std::string topic;
-    return judge_request(book, asks, command::change_access, {}, {}, topic) == permission::allowed;
+    return authorizer{book, asks}.has(rights::alter_cluster);
   };
   auto left = who;
   std::erase_if(left.identities, [&](const auto& each) {
@@ -240,8 +300,29 @@ visible_names::visible_names(const access_source* access, const caller* who)
     book_.reset();
 }
 
-bool visible_names::has(std::string_view name) const noexcept {
-  return book_ == nullptr || book_->rules->allow_any(who_->identities, name);
+visible_names visible_names::in_cluster_lists(const access_source* access, const caller* who) {
+  visible_names visible{access, who};
+  visible.all_names_ = visible.has_right(rights::list_all_names);
+  return visible;
+}
+
+bool visible_names::has(std::string_view topic) const noexcept {
+  return book_ == nullptr || all_names_ ||
+         authorizer{*book_, *who_}.has(rights::describe_topic, topic);
+}
+
+bool visible_names::has_group(std::string_view group) const noexcept {
+  return book_ == nullptr || all_names_ ||
+         authorizer{*book_, *who_}.has(rights::describe_group, group);
+}
+
+bool visible_names::has_all_topics() const noexcept {
+  return book_ == nullptr || all_names_ ||
+         authorizer{*book_, *who_}.has_on_all(rights::describe_topic);
+}
+
+bool visible_names::has_right(const needed_right& right) const noexcept {
+  return book_ == nullptr || authorizer{*book_, *who_}.has(right);
 }
 
 } // namespace lance::actors

@@ -1,5 +1,6 @@
-// Permissions: the one place that is asked before every operation. It goes by the table of
-// operations and refuses what has no row there. Pure; one thread.
+// The gate is asked before every command of LWP. It finds the resources that the payload names, and
+// asks the authorizer for the right in the command's row of the table of operations. It refuses a
+// command without a row. The functions are pure; one thread uses a topic_names.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <unordered_map>
 
 #include "actors/auth/access_book.hpp"
+#include "actors/auth/authorizer.hpp"
 #include "actors/messages/caller.hpp"
 #include "actors/messages/operations.hpp"
 #include "runtime/bytes.hpp"
@@ -16,14 +18,6 @@
 #include "wire/control.hpp"
 
 namespace lance::actors {
-
-enum class permission : std::uint8_t {
-  allowed,
-  not_authenticated,
-  not_authorized,
-  no_operation, ///< there is no such operation
-  not_yet,      ///< the cluster's tokens and rules are not known yet: the client tries again
-};
 
 /// The names of topics by id, and which logs are theirs, kept by whoever owns a gate. Topic 0 is
 /// always there.
@@ -49,19 +43,20 @@ class topic_names {
   std::uint32_t newest_log_ = 0;
 };
 
-/// What concerns a whole cluster takes the right on this, which is the name of no topic or group:
-/// only rules for all of them, `*`, match it.
-inline constexpr std::string_view every_topic_name = "\n";
-
 /// May this caller append to the topic?
 [[nodiscard]] permission judge_ingest(const access_book& book, const caller& who,
                                       std::uint32_t topic, const topic_names& names) noexcept;
 
-/// May it ask this? `topic` is set to the name of the topic it is about, when that is known. A
-/// payload that cannot be read is allowed: who handles the command refuses it unread.
+/// The audit log names the right that was checked last, which is the missing one after a refusal.
+struct checked_right {
+  std::optional<cluster::needed_right> right{};
+  std::string name{}; ///< This is a topic or group, or `*` for the cluster.
+};
+
+/// May it ask this? A payload that cannot be read is allowed: its handler refuses it unread.
 [[nodiscard]] permission judge_request(const access_book& book, const caller& who,
                                        wire::command code, byte_view payload,
-                                       const topic_names& names, std::string& topic);
+                                       const topic_names& names, checked_right& checked);
 
 /// Whether the node that answers has to know the caller, since the answer depends on its rights.
 [[nodiscard]] bool goes_by_caller(const access_book& book, wire::command code) noexcept;
@@ -71,16 +66,26 @@ inline constexpr std::string_view every_topic_name = "\n";
 [[nodiscard]] bool loses_administration(const access_book& before, const access_book& after,
                                         const caller& who, std::uint64_t now_s);
 
-/// Which names of topics and groups an answer may hold.
+/// Says which names of topics and groups an answer may hold.
 class visible_names {
  public:
-  /// `who`: null: everybody may see everything.
+  /// Without `who` every name is visible.
   visible_names(const access_source* access, const caller* who);
-  [[nodiscard]] bool has(std::string_view name) const noexcept;
+  /// As in Kafka, an ACL to describe the cluster shows all names in the lists of groups, replicas
+  /// and log directories.
+  [[nodiscard]] static visible_names in_cluster_lists(const access_source* access,
+                                                      const caller* who);
+
+  [[nodiscard]] bool has(std::string_view topic) const noexcept;
+  [[nodiscard]] bool has_group(std::string_view group) const noexcept;
+  [[nodiscard]] bool has_all_topics() const noexcept;
+  /// Tells whether the caller has a right on the cluster that shows a part of an answer.
+  [[nodiscard]] bool has_right(const cluster::needed_right& right) const noexcept;
 
  private:
   std::shared_ptr<const access_book> book_; ///< null: all
   const caller* who_;
+  bool all_names_ = false;
 };
 
 } // namespace lance::actors

@@ -117,6 +117,7 @@ void group_actor::place(const groups_placed& what) {
       group_log_host& host = *this; // nobody else may see it as one
       auto settings = options_.settings;
       settings.formats = &home_.formats();
+      settings.access = options_.access;
       logs_.push_back(std::make_unique<open_group_log>(log, settings, host, topics_));
       send(routes_.ingestion[shard_of(log)], log_absent{log});
     }
@@ -371,9 +372,9 @@ void group_actor::list_groups_of(const group_log& core, const control_request& r
   wire::group_list answer;
   answer.logs = static_cast<std::uint32_t>(logs_.size());
   answer.groups = core.list();
-  const visible_names visible{options_.access, request.who.get()};
+  const auto visible = visible_names::in_cluster_lists(options_.access, request.who.get());
   std::erase_if(answer.groups,
-                [&](const wire::group_summary& group) { return !visible.has(group.name); });
+                [&](const wire::group_summary& group) { return !visible.has_group(group.name); });
   reply(request.from, command::topic_response, as_bytes(encode(answer)));
 }
 

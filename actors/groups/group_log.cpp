@@ -396,7 +396,7 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
   case command::leave_group:
     return leave(to, payload, now_ns);
   case command::describe_group:
-    return describe(to, std::string{*group}, now_ns);
+    return describe(request, std::string{*group}, now_ns);
   case command::set_group_offsets:
     return set_offsets(to, wire::decode_set_group_offsets(payload));
   case command::set_group_positions:
@@ -424,7 +424,7 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
   case command::commit_classic_group:
     return commit_classic(to, wire::decode_commit_classic_group(payload));
   case command::get_group_positions:
-    return tell_positions(to, payload);
+    return tell_positions(request);
   case command::delete_group_positions:
     return delete_positions(to, payload);
   default:
@@ -624,12 +624,16 @@ void group_log::remove(const reply_address& to, const std::string& group) {
   append(to, table_.plan_remove(group));
 }
 
-void group_log::describe(const reply_address& to, const std::string& group, std::uint64_t now_ns) {
+void group_log::describe(const control_request& request, const std::string& group,
+                         std::uint64_t now_ns) {
+  const auto& to = request.from;
   const auto* state = table_.find(group);
   if (state == nullptr)
     return host_.refuse(to, errc::unknown_member, no_such_group(group));
-  host_.reply(to, command::topic_response,
-              as_bytes(encode(described(*state, unread_partitions::listed, now_ns))));
+  auto description = described(*state, unread_partitions::listed, now_ns);
+  const visible_names visible{settings_.access, request.who.get()};
+  std::erase_if(description.partitions, [&](const auto& each) { return !visible.has(each.topic); });
+  host_.reply(to, command::topic_response, as_bytes(encode(description)));
 }
 
 wire::group_description group_log::described(const cluster::group_table::group_state& group,
@@ -726,8 +730,9 @@ void group_log::handle_classic(const reply_address& to, byte_view payload, const
   });
 }
 
-void group_log::tell_positions(const reply_address& to, byte_view payload) {
-  const auto asked = wire::decode_get_group_positions(payload);
+void group_log::tell_positions(const control_request& request) {
+  const auto& to = request.from;
+  const auto asked = wire::decode_get_group_positions(request.payload);
   if (!asked)
     return refuse(to, asked.error().code);
   wire::group_positions told;
@@ -744,6 +749,9 @@ void group_log::tell_positions(const reply_address& to, byte_view payload) {
       for (const auto& [at, offset] : state->offsets)
         add(offset);
   }
+  if (const visible_names visible{settings_.access, request.who.get()}; !visible.has_all_topics())
+    std::erase_if(told.offsets,
+                  [&](const auto& each) { return !visible.has(topics_.name_of(each.at.topic)); });
   host_.reply(to, command::group_reply, encode(told));
 }
 

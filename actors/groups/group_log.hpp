@@ -16,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/auth/access_book.hpp"
+#include "actors/auth/gate.hpp"
 #include "actors/groups/classic_groups.hpp"
 #include "actors/groups/consumer_members.hpp"
 #include "actors/groups/group_answers.hpp"
@@ -36,7 +36,7 @@ struct group_settings {
   std::uint32_t session_timeout_ms = 30'000;        ///< of members that name none
   std::uint32_t heartbeat_ms = 3'000;               ///< how often members are to be heard
   const runtime::formats_in_use* formats = nullptr; ///< outlives it
-  const access_source* access = nullptr;            ///< which topics a pattern may match; null: all
+  const access_source* access = nullptr;            ///< which topics a client may see; null: all
   runtime::memory_share* memory = nullptr;          ///< of all groups of the node; null: no bound
 };
 
@@ -154,7 +154,7 @@ class group_log final : private journal_host {
   void make_group(const std::string& group, journal_writer::continuation then);
   void remove(const reply_address& to, const std::string& group);
   void send_away(const reply_address& to, byte_view payload, std::uint64_t now_ns);
-  void describe(const reply_address& to, const std::string& group, std::uint64_t now_ns);
+  void describe(const control_request& request, const std::string& group, std::uint64_t now_ns);
   [[nodiscard]] wire::group_description described(const cluster::group_table::group_state& group,
                                                   unread_partitions unread,
                                                   std::uint64_t now_ns) const;
@@ -207,7 +207,7 @@ class group_log final : private journal_host {
   // Other clients of Kafka.
   [[nodiscard]] bool has_assigned_members(const std::string& group) const;
   void handle_classic(const reply_address& to, byte_view payload, const caller* who);
-  void tell_positions(const reply_address& to, byte_view payload);
+  void tell_positions(const control_request& request);
   void delete_positions(const reply_address& to, byte_view payload);
   [[nodiscard]] bool reads(const cluster::group_table::group_state& group, topic_id topic) const;
   void reply_code(const reply_address& to, cluster::error_code code);

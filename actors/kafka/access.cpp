@@ -1,10 +1,10 @@
-// Permissions and quotas by Kafka's tools. They are LANCE's own rules (acl_rules.hpp) and quotas
-// (quota_entities.hpp), which the cluster stores for all nodes.
+// Handles the requests of Kafka's tools for quotas (quota_entities.hpp) and for users with
+// passwords. The cluster stores both for all nodes.
 #include <algorithm>
 #include <map>
 #include <utility>
 
-#include "actors/kafka/acl_rules.hpp"
+#include "actors/kafka/access_requests.hpp"
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/quota_entities.hpp"
 #include "cluster/security/credentials.hpp"
@@ -15,8 +15,6 @@ namespace lance::actors::kafka {
 
 using namespace wire::kafka;
 using wire::command;
-
-namespace {
 
 error_code code_of_access(errc why) noexcept {
   switch (why) {
@@ -30,174 +28,13 @@ error_code code_of_access(errc why) noexcept {
   }
 }
 
-task<answered<wire::access_description>> describe(request_context& host) {
-  return ask_for(host, command::describe_access, {}, wire::decode_access_description);
+task<answered<wire::access_description>> describe_access(request_context& node,
+                                                         std::vector<std::byte> query) {
+  return ask_for(node, command::describe_access, std::move(query), wire::decode_access_description);
 }
 
-/// What the rules grant.
-task<answered<std::vector<acl_binding>>> list_bindings(request_context& host) {
-  const auto access = co_await describe(host);
-  if (!access)
-    co_return tl::unexpected{access.error()};
-  std::vector<cluster::access_rule> rules;
-  for (const auto& each : access->rules)
-    if (const auto rights = cluster::parse_rights(each.rights))
-      rules.push_back({each.identity, *rights, each.topics});
-  co_return bindings_of(rules);
-}
-
-task<answered<bool>> change(request_context& host, wire::access_change what) {
-  const auto done = co_await host.ask(command::change_access, bytes_of(wire::encode(what)));
-  if (!done)
-    co_return tl::unexpected{done.error()};
-  co_return true;
-}
-
-wire::rule_facts facts_of(const cluster::access_rule& rule) {
-  return {rule.identity, cluster::text_of_rights(rule.rights), rule.topics};
-}
-
-/// Of Kafka's messages, which have the same fields for one filter.
-acl_filter filter_of(const auto& request) {
-  return {request.resource_type_filter, request.resource_name_filter, request.pattern_type_filter,
-          request.principal_filter,     request.host_filter,          request.operation,
-          request.permission_type};
-}
-
-} // namespace
-
-task<describe_acls_response> handle_describe_acls(request_context& host,
-                                                  const describe_acls_request& request) {
-  describe_acls_response answer;
-  const auto bindings = co_await list_bindings(host);
-  if (!bindings) {
-    answer.error_code = number_of(code_of_access(bindings.error().code));
-    answer.error_message = host.keep(bindings.error().sentence);
-    co_return answer;
-  }
-  std::map<std::tuple<acl_resource, acl_pattern, std::string>, std::size_t> places;
-  for (const auto& each : *bindings) {
-    if (!matches(filter_of(request), each))
-      continue;
-    const auto [at, fresh] =
-        places.try_emplace({each.resource, each.pattern, each.name}, answer.resources.size());
-    if (fresh)
-      answer.resources.push_back({.resource_type = static_cast<std::int8_t>(each.resource),
-                                  .resource_name = host.keep(each.name),
-                                  .pattern_type = static_cast<std::int8_t>(each.pattern)});
-    answer.resources[at->second].acls.push_back(
-        {.principal = host.keep(each.principal),
-         .host = every_host,
-         .operation = static_cast<std::int8_t>(each.operation),
-         .permission_type = static_cast<std::int8_t>(acl_permission::allow)});
-  }
-  co_return answer;
-}
-
-task<create_acls_response> handle_create_acls(request_context& host,
-                                              const create_acls_request& request) {
-  create_acls_response answer;
-  answer.results.resize(request.creations.size());
-  const auto refuse = [&](std::size_t at, error_code why, std::string sentence) {
-    answer.results[at] = {number_of(why), host.keep(std::move(sentence))};
-  };
-  const auto known = co_await list_bindings(host);
-  if (!known) {
-    for (std::size_t at = 0; at < request.creations.size(); ++at)
-      refuse(at, code_of_access(known.error().code), known.error().sentence);
-    co_return answer;
-  }
-  // What is granted on one name becomes one rule.
-  struct addition {
-    cluster::access_rule rule;
-    std::vector<std::size_t> of;
-  };
-  std::vector<addition> additions;
-  for (std::size_t at = 0; at < request.creations.size(); ++at) {
-    const auto& each = request.creations[at];
-    std::string_view why;
-    const auto rule = rule_of({.resource = static_cast<acl_resource>(each.resource_type),
-                               .name = each.resource_name,
-                               .pattern = static_cast<acl_pattern>(each.resource_pattern_type),
-                               .principal = each.principal,
-                               .host = each.host,
-                               .operation = static_cast<acl_operation>(each.operation),
-                               .permission = static_cast<acl_permission>(each.permission_type)},
-                              why);
-    if (!rule) {
-      refuse(at, error_code::invalid_request, std::string{why});
-      continue;
-    }
-    std::uint8_t has = 0;
-    for (const auto& binding : *known)
-      if (binding.rule.identity == rule->identity && binding.rule.topics == rule->topics)
-        has = static_cast<std::uint8_t>(has | binding.rule.rights);
-    if ((rule->rights & ~has) == 0)
-      continue; // it is granted already
-    const auto same = std::ranges::find_if(additions, [&](const addition& one) {
-      return one.rule.identity == rule->identity && one.rule.topics == rule->topics;
-    });
-    if (same == additions.end()) {
-      additions.push_back({*rule, {at}});
-    } else {
-      same->rule.rights = static_cast<std::uint8_t>(same->rule.rights | rule->rights);
-      same->of.push_back(at);
-    }
-  }
-  for (const auto& each : additions) {
-    wire::access_change allowed = facts_of(each.rule);
-    const auto done = co_await change(host, std::move(allowed));
-    if (!done)
-      for (const auto at : each.of)
-        refuse(at, code_of_access(done.error().code), done.error().sentence);
-  }
-  co_return answer;
-}
-
-task<delete_acls_response> handle_delete_acls(request_context& host,
-                                              const delete_acls_request& request) {
-  delete_acls_response answer;
-  const auto known = co_await list_bindings(host);
-  for (const auto& filter : request.filters) {
-    auto& result = answer.filter_results.emplace_back();
-    if (!known) {
-      result.error_code = number_of(code_of_access(known.error().code));
-      result.error_message = host.keep(known.error().sentence);
-      continue;
-    }
-    std::map<std::pair<std::string, std::vector<std::string>>, std::uint8_t> gone;
-    for (const auto& each : *known)
-      if (matches(filter_of(filter), each)) {
-        auto& rights = gone[{each.rule.identity, each.rule.topics}];
-        rights = static_cast<std::uint8_t>(rights | each.rule.rights);
-      }
-    for (const auto& [of, rights] : gone) {
-      // Not within co_await: GCC 12 destroys such temporaries twice.
-      const cluster::access_rule rule{of.first, rights, of.second};
-      wire::access_change withdrawal = wire::withdrawn_rights{facts_of(rule)};
-      const auto done = co_await change(host, std::move(withdrawal));
-      // Another filter of the request may have removed the same right.
-      const bool removed = done || done.error().code == errc::unknown_member;
-      for (const auto& each : *known) {
-        if (!matches(filter_of(filter), each) || each.rule.identity != of.first ||
-            each.rule.topics != of.second)
-          continue;
-        auto& one = result.matching_acls.emplace_back();
-        one = {.resource_type = static_cast<std::int8_t>(each.resource),
-               .resource_name = host.keep(each.name),
-               .pattern_type = static_cast<std::int8_t>(each.pattern),
-               .principal = host.keep(each.principal),
-               .host = every_host,
-               .operation = static_cast<std::int8_t>(each.operation),
-               .permission_type = static_cast<std::int8_t>(acl_permission::allow)};
-        if (!removed) {
-          one.error_code = number_of(code_of_access(done.error().code));
-          one.error_message = host.keep(done.error().sentence);
-        }
-      }
-    }
-  }
-  co_return answer;
+task<command_answer> change_access(request_context& node, const wire::access_change& change) {
+  return node.ask(command::change_access, bytes_of(wire::encode(change)));
 }
 
 // -- quotas ----------------------------------------------------------------------------------
@@ -215,7 +52,7 @@ handle_describe_client_quotas(request_context& host,
     refuse(error_code::invalid_request, why);
     co_return answer;
   }
-  const auto access = co_await describe(host);
+  const auto access = co_await describe_access(host);
   if (!access) {
     refuse(code_of_access(access.error().code), host.keep(access.error().sentence));
     co_return answer;
@@ -237,7 +74,7 @@ handle_describe_client_quotas(request_context& host,
 task<alter_client_quotas_response>
 handle_alter_client_quotas(request_context& host, const alter_client_quotas_request& request) {
   alter_client_quotas_response answer;
-  const auto access = co_await describe(host);
+  const auto access = co_await describe_access(host);
   std::map<std::string, wire::quota_facts> stored;
   if (access)
     for (const auto& each : access->quotas)
@@ -262,7 +99,7 @@ handle_alter_client_quotas(request_context& host, const alter_client_quotas_requ
     if (request.validate_only || wanted == before)
       continue;
     wire::access_change quota = wanted;
-    if (const auto done = co_await change(host, std::move(quota)); !done) {
+    if (const auto done = co_await change_access(host, quota); !done) {
       result.error_code = number_of(code_of_access(done.error().code));
       result.error_message = host.keep(done.error().sentence);
     } else {
@@ -341,7 +178,7 @@ handle_alter_user_scram_credentials(request_context& host,
     if (each.error != error_code::none)
       continue;
     wire::access_change wanted = each.wanted;
-    const auto done = co_await change(host, std::move(wanted));
+    const auto done = co_await change_access(host, wanted);
     if (done) {
       result.error_message.reset();
       continue;
@@ -361,7 +198,7 @@ task<describe_user_scram_credentials_response>
 handle_describe_user_scram_credentials(request_context& host,
                                        const describe_user_scram_credentials_request& request) {
   describe_user_scram_credentials_response answer;
-  const auto access = co_await describe(host);
+  const auto access = co_await describe_access(host);
   if (!access) {
     answer.error_code = number_of(code_of_access(access.error().code));
     answer.error_message = host.keep(access.error().sentence);

@@ -9,13 +9,12 @@ namespace lance::actors::kafka {
 
 using cluster::access_rule;
 using cluster::right;
+using wire::acl_operation;
+using wire::acl_pattern;
+using wire::acl_resource;
 
 namespace {
 
-constexpr std::string_view user = "User:";
-constexpr std::string_view token = "token:";
-constexpr std::string_view certificate = "cert:";
-constexpr std::string_view kafkas_anonymous = "ANONYMOUS";
 constexpr std::string_view every_name = "*";
 constexpr std::string_view escaped_letters = "*,\\\"'";
 
@@ -84,71 +83,32 @@ std::pair<acl_pattern, std::string> name_of(std::string_view pattern) {
 
 } // namespace
 
-result<std::string> identity_of(std::string_view principal) {
-  if (!principal.starts_with(user))
-    return fail(errc::unsupported);
-  const auto name = principal.substr(user.size());
-  if (name == every_name)
-    return std::string{every_name};
-  if (name == kafkas_anonymous)
-    return std::string{cluster::anonymous_identity};
-  if (name.starts_with(token) || name.starts_with(certificate))
-    return std::string{name};
-  return std::string{token}.append(name);
-}
-
-std::string principal_of(std::string_view identity) {
-  std::string principal{user};
-  if (identity == cluster::anonymous_identity)
-    return principal.append(kafkas_anonymous);
-  if (identity.starts_with(token) && identity.substr(token.size()) != kafkas_anonymous)
-    identity.remove_prefix(token.size());
-  return principal.append(identity);
-}
-
-result<access_rule> rule_of(const acl_creation& wanted, std::string_view& why) {
-  const auto identity = identity_of(wanted.principal);
+std::optional<access_rule> rule_of(const wire::acl& wanted) {
+  const auto identity = cluster::identity_of(wanted.principal);
   const auto* const operation = std::ranges::find_if(operations, [&](const auto& each) {
     return each.resource == wanted.resource && each.operation == wanted.operation;
   });
-  const bool known = operation != operations.end();
+  if (wanted.permission != wire::acl_permission::allow || wanted.host != wire::acl_wildcard ||
+      !identity || operation == operations.end())
+    return std::nullopt;
   const bool of_cluster = wanted.resource == acl_resource::cluster;
-  if (wanted.permission != acl_permission::allow)
-    why = "LANCE has no deny rules: what no rule allows is denied";
-  else if (wanted.host != every_host)
-    why = "LANCE's access rules hold for all hosts: use *";
-  else if (!identity)
-    why = "the principal is User:NAME, where NAME is that of a token, or cert:NAME";
-  else if (wanted.pattern != acl_pattern::literal && wanted.pattern != acl_pattern::prefixed)
-    why = "the pattern type is LITERAL or PREFIXED";
-  else if (wanted.name.empty() || (of_cluster && wanted.name != cluster_resource))
-    why = "the resource has no such name";
-  else if (wanted.resource == acl_resource::group && !known)
-    why = "LANCE has one right for all that changes a group, which also holds for the topic of the "
-          "same name: use lnc acl allow IDENTITY admin GROUP --cluster";
-  else if (wanted.resource == acl_resource::topic && wanted.name == every_name &&
-           wanted.pattern == acl_pattern::literal && known &&
-           (operation->rights & bits(right::admin)) != 0)
-    why = "an identity that may change all topics administers the whole cluster: use lnc acl allow "
-          "IDENTITY admin '*' --cluster, or grant ALL on the cluster";
-  else if (!known)
-    why = "LANCE has no access rules for this operation, or kind of resource";
-  if (!why.empty())
-    return fail(errc::unsupported);
   const bool prefixed = wanted.pattern == acl_pattern::prefixed;
   const bool every = of_cluster || (wanted.name == every_name && !prefixed);
+  // The right admin on `*` would give the whole cluster to a client that is to get all topics.
+  if (every && !of_cluster && (operation->rights & bits(right::admin)) != 0)
+    return std::nullopt;
   auto pattern = every ? std::string{every_name} : escaped(wanted.name);
   if (prefixed && !of_cluster)
     pattern += '*';
   return access_rule{*identity, operation->rights, {std::move(pattern)}};
 }
 
-std::vector<acl_binding> bindings_of(const std::vector<access_rule>& rules) {
+std::vector<rule_binding> bindings_of(const std::vector<access_rule>& rules) {
   std::map<std::pair<std::string, std::string>, std::uint8_t> rights; // by identity and pattern
   for (const auto& rule : rules)
     for (const auto& pattern : rule.topics)
       add_rights(rights[{rule.identity, pattern}], rule.rights);
-  std::vector<acl_binding> bindings;
+  std::vector<rule_binding> bindings;
   for (const auto& [of, has] : rights) {
     const auto& [identity, pattern] = of;
     auto [type, name] = name_of(pattern);
@@ -157,35 +117,15 @@ std::vector<acl_binding> bindings_of(const std::vector<access_rule>& rules) {
       if (each.rights == 0 || (has & each.rights) != each.rights ||
           (of_cluster && pattern != every_name))
         continue;
-      bindings.push_back({.resource = each.resource,
-                          .name = of_cluster ? std::string{cluster_resource} : name,
-                          .pattern = type,
-                          .principal = principal_of(identity),
-                          .operation = each.operation,
-                          .rule = {identity, each.rights, {pattern}}});
+      wire::acl shown{.resource = each.resource,
+                      .pattern = type,
+                      .name = of_cluster ? std::string{wire::acl_cluster_name} : name,
+                      .principal = cluster::principal_of(identity),
+                      .operation = each.operation};
+      bindings.push_back({std::move(shown), {identity, each.rights, {pattern}}});
     }
   }
   return bindings;
-}
-
-bool matches(const acl_filter& filter, const acl_binding& binding) {
-  const auto fits = [](std::int8_t wanted, auto value) {
-    return wanted == 1 || wanted == static_cast<std::int8_t>(value);
-  };
-  const auto pattern = static_cast<acl_pattern>(filter.pattern);
-  const auto names = [&](std::string_view name) {
-    if (pattern != acl_pattern::match)
-      return binding.name == name;
-    return binding.pattern == acl_pattern::prefixed
-               ? name.starts_with(binding.name)
-               : binding.name == name || binding.name == every_name;
-  };
-  return fits(filter.resource, binding.resource) && fits(filter.operation, binding.operation) &&
-         fits(filter.permission, acl_permission::allow) &&
-         (pattern == acl_pattern::match || fits(filter.pattern, binding.pattern)) &&
-         (!filter.name || names(*filter.name)) &&
-         (!filter.principal || binding.principal == *filter.principal) &&
-         (!filter.host || *filter.host == every_host);
 }
 
 } // namespace lance::actors::kafka

@@ -35,22 +35,38 @@ std::optional<credentials> read_plain(byte_view bytes) noexcept {
 
 } // namespace
 
-// Nothing: the token is good, and has the name that the client gave.
-task<std::optional<std::string_view>> session::check(byte_view bytes) {
-  const auto shown = read_plain(bytes);
+session::login_step session::refuse_login(std::string_view user, std::string_view why) {
+  host_.note_failed_login(connection_, user, why);
+  return {.refusal = why};
+}
+
+task<> session::wait_until(std::uint64_t at_ns) {
+  if (connection_.now_ns() >= at_ns)
+    co_return;
+  host_.wake_at(connection_, at_ns);
+  waits_for_time_ = true;
+  while (connection_.now_ns() < at_ns)
+    co_await input_.event();
+  waits_for_time_ = false;
+}
+
+task<session::login_step> session::check_plain(byte_view message) {
+  const auto shown = read_plain(message);
   if (!shown)
-    co_return "the credentials are not those of the PLAIN mechanism";
-  const auto user = std::string{shown->user};
+    co_return refuse_login({}, "the credentials are not those of the PLAIN mechanism");
+  const auto identity = "token:" + std::string{shown->user};
+  connection_.client.claimed_user = shown->user.substr(0, wire::group_name_bytes_max);
   const auto reply = co_await ask(wire::command::authenticate, bytes_of(shown->token));
+  if (!reply && reply.error().code == errc::forward_failed)
+    co_return login_step{.retry = true};
   const auto judged = reply ? wire::decode_authenticate_reply(*reply) : fail(errc::invalid_request);
   if (!judged || !judged->accepted)
-    co_return "authentication failed: the password is a token of LANCE, the user its name";
+    co_return login_step{
+        .refusal = "authentication failed: the password is a token of LANCE, the user its name"};
   const auto& who = connection_.client.who;
-  const bool named = who == nullptr ||
-                     std::ranges::find(who->identities, "token:" + user) != who->identities.end();
-  if (!named)
-    co_return "authentication failed: the token has another name than the user";
-  co_return std::nullopt;
+  if (who != nullptr && std::ranges::find(who->identities, identity) == who->identities.end())
+    co_return refuse_login({}, "authentication failed: the token has another name than the user");
+  co_return login_step{};
 }
 
 // After a handshake of version 0 the client sends what the mechanism wants, and nothing around it.
@@ -74,40 +90,55 @@ task<> session::authenticate_raw() {
   send(std::move(frame));
 }
 
+// Clients give up after a failed login, and connect again after a closed connection. So a node
+// that does not know the cluster's users yet closes the connection.
 task<session::login_step> session::log_in(byte_view message) {
   login_step judged;
-  if (scram_)
-    judged = continue_scram(as_text(message));
+  if (!scram_)
+    judged = co_await check_plain(message);
+  else if (scram_->token.empty())
+    judged = challenge(as_text(message));
   else
-    judged.refusal = co_await check(message);
+    judged = co_await check_proof(as_text(message));
+  if (judged.retry)
+    co_await end("the cluster's tokens are being loaded; the client connects again");
+  if (judged.refusal)
+    co_await wait_until(connection_.request_ns() + failed_login_delay_ns);
   co_return judged;
 }
 
-session::login_step session::continue_scram(std::string_view message) {
-  if (scram_->token.empty())
-    return challenge(message);
-  const auto login = *std::exchange(scram_, std::nullopt);
-  auto exchange = login.exchange;
-  auto proof = exchange.finish(message);
+task<session::login_step> session::check_proof(std::string_view message) {
+  auto login = *std::exchange(scram_, std::nullopt);
+  auto& throttle = *host_.logins(); // The challenge has found the user, so authentication is on.
+  const auto& address = connection_.client.stranger.address;
+  // Another connection may fail while this one waits, and so prolong the wait.
+  while (throttle.next_attempt_ns(login.token, address) > connection_.now_ns())
+    co_await wait_until(throttle.next_attempt_ns(login.token, address));
+  auto proof = login.exchange.finish(message);
   const auto row = host_.token(login.token); // it may have been revoked or changed meanwhile
-  const bool good = proof && row && row->password(exchange.hash()) == login.password;
-  const auto refusal =
+  const bool good = proof && row && row->password(login.exchange.hash()) == login.password;
+  login_step judged;
+  judged.refusal =
       host_.log_in(connection_, login.token,
                    good ? cluster::token_verdict::known : cluster::token_verdict::unknown);
-  return refusal ? login_step{.refusal = refusal} : login_step{.answer = *std::move(proof)};
+  if (!good)
+    co_await wait_until(throttle.record_failure(login.token, address, connection_.now_ns()));
+  else if (!judged.refusal)
+    judged.answer = *std::move(proof);
+  co_return judged;
 }
 
 session::login_step session::challenge(std::string_view message) {
   const auto user = scram_->exchange.begin(message);
   if (!user || user->empty())
-    return {.refusal = "the message is not the first one of SCRAM"};
+    return refuse_login({}, "the message is not the first one of SCRAM");
   const auto row = host_.token(*user);
   if (!row)
     switch (row.error().code) {
     case errc::unsupported:
-      return {.refusal = "authentication is disabled on this server"};
+      return refuse_login(*user, "authentication is disabled on this server");
     case errc::forward_failed:
-      return {.refusal = "the cluster's tokens are being loaded; try again"};
+      return {.retry = true};
     case errc::not_authenticated:
       return {.refusal = host_.log_in(connection_, *user, cluster::token_verdict::expired)};
     default:
@@ -117,9 +148,8 @@ session::login_step session::challenge(std::string_view message) {
   if (!password && !row->passwords.empty())
     return {.refusal = host_.log_in(connection_, *user, cluster::token_verdict::unknown)};
   if (!password)
-    return {.refusal =
-                "this token is older than SCRAM in LANCE: revoke it and create it again (lnc "
-                "token), or use PLAIN over TLS"};
+    return refuse_login(*user, "this token is older than SCRAM in LANCE: revoke it and create it "
+                               "again (lnc token), or use PLAIN over TLS");
   scram_->token = *user;
   scram_->password = *password;
   return {.answer = scram_->exchange.challenge(*password), .over = false};
@@ -135,6 +165,8 @@ task<sasl_handshake_response> session::choose_mechanism(const sasl_handshake_req
   raw_authentication_ = false;
   if (std::ranges::find(answer.mechanisms, request.mechanism) == answer.mechanisms.end()) {
     answer.error_code = number_of(error_code::unsupported_sasl_mechanism);
+    host_.note_failed_login(connection_, {},
+                            "the mechanism is not SCRAM-SHA-256, SCRAM-SHA-512, or PLAIN over TLS");
     co_return answer;
   }
   if (request.mechanism != plain) {
@@ -155,7 +187,7 @@ task<sasl_authenticate_response> session::authenticate(const sasl_authenticate_r
   sasl_authenticate_response answer;
   if (!connection_.client.encrypted && !scram_) {
     answer.error_code = number_of(error_code::illegal_sasl_state);
-    answer.error_message = "PLAIN is served over TLS only";
+    answer.error_message = refuse_login({}, "PLAIN is served over TLS only").refusal;
     co_return answer;
   }
   auto judged = co_await log_in(request.auth_bytes);

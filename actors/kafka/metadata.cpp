@@ -304,8 +304,6 @@ task<find_coordinator_response> handle_find_coordinator(request_context& host,
   const auto find = [&](std::string_view key) -> found {
     if (request.key_type != of_group)
       return {.error = error_code::invalid_request, .why = "transactions are not supported yet"};
-    if (!host.may_describe(key))
-      return {.error = error_code::group_authorization_failed};
     const auto node = host.view();
     // Without logs of groups any node has them made when the first member comes.
     const auto leader = node.group_logs == 0 ? std::optional{node.self}

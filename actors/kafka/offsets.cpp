@@ -169,8 +169,7 @@ handle_offset_for_leader_epoch(request_context& host,
       auto& to = topic.partitions.emplace_back();
       to.partition = one.partition;
       const auto log = log_of(host, each.topic, one.partition);
-      const auto why = !host.may_describe(each.topic) ? error_code::topic_authorization_failed
-                       : !log                         ? code_of_missing(host.view().tables)
+      const auto why = !log ? code_of_missing(host.view().tables)
                        : is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log))
                            ? error_code::fenced_leader_epoch
                            : error_code::none;

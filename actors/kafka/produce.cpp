@@ -49,6 +49,7 @@ task<> session::produce() {
     const auto name =
         co_await input_.bytes(name_bytes < 0 ? 0 : static_cast<std::size_t>(name_bytes));
     calls_.add_topic(call, as_text(name));
+    const auto forbidden = topic_refusal(as_text(name));
     if (connection_.spend(name.size()))
       co_await input_.again();
     const auto partitions = co_await input_.length(flexible, sizeof(std::int32_t));
@@ -69,9 +70,10 @@ task<> session::produce() {
       const auto rules = topic ? known.topics.find(*topic)->rules : batch_rules{};
       out_ = {};
       out_.number = number;
-      auto fault = !known_acks ? error_code::invalid_required_acks
-                   : !log      ? code_of_missing(host_.view().tables)
-                               : error_code::none;
+      auto fault = !known_acks                     ? error_code::invalid_required_acks
+                   : forbidden != error_code::none ? forbidden
+                   : !log                          ? code_of_missing(host_.view().tables)
+                                                   : error_code::none;
       while (fault == error_code::none && !admit_batch(call, *log, bytes, rules, fault))
         co_await input_.again();
       if (fault != error_code::none) {

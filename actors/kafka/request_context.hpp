@@ -1,6 +1,6 @@
 // What the rare requests of Kafka's clients need of the node: they become LWP commands, asked as if
-// an LWP client had sent them. So permissions, the way to the leader, mixed versions and audit
-// lines are the same for both protocols.
+// an LWP client had sent them. So the way to the leader and mixed versions are the same for both
+// protocols. The rights of a request are checked before its handler runs (request_guard.hpp).
 #pragma once
 
 #include <cstdint>
@@ -38,7 +38,7 @@ class request_context {
   [[nodiscard]] virtual task<command_answer> ask(wire::command code,
                                                  std::vector<std::byte> payload) = 0;
   [[nodiscard]] virtual node_view view() = 0;
-  [[nodiscard]] virtual bool may_describe(std::string_view topic_or_group) = 0;
+  [[nodiscard]] virtual bool may_describe(std::string_view topic) = 0;
   [[nodiscard]] virtual const options& chosen() const noexcept = 0;
   /// A text that the response names, kept until it has been written.
   [[nodiscard]] virtual std::string_view keep(std::string text) = 0;

@@ -36,32 +36,34 @@ auto call_handler(request_context& node, const Request& request, std::int16_t ve
     return Handler(node, request, version);
 }
 
-template <class Request, auto Handler>
-task<encoded_response> decode_and_handle(request_context& node, const request_head& head,
-                                         byte_view body) {
-  const auto request = read_message<Request>(head, body);
-  if (!request)
-    co_return std::nullopt;
-  const auto response = co_await call_handler<Handler>(node, *request, head.version);
-  co_return encode_response(node, head, response);
+/// Rewrites what a version or the cluster's state makes a request mean.
+void normalize(request_context& /*node*/, const request_head& /*head*/, auto& /*request*/) {}
+
+void normalize(request_context& node, const request_head& head, metadata_request& request) {
+  if (head.version == 0 && request.topics && request.topics->empty())
+    request.topics.reset(); // Version 0 has no other way to ask for all topics.
+  if (!node.upgraded())
+    request.allow_auto_topic_creation = false;
 }
 
-task<encoded_response> decode_metadata(request_context& node, const request_head& head,
-                                       byte_view body) {
-  auto request = read_message<metadata_request>(head, body);
+template <class Request, auto Handler>
+task<encoded_response> decode_and_handle(request_context& node, request_guard& guard,
+                                         const request_head& head, byte_view body) {
+  auto request = read_message<Request>(head, body);
   if (!request)
     co_return std::nullopt;
-  if (head.version == 0 && request->topics && request->topics->empty())
-    request->topics.reset(); // Version 0 has no other way to ask for all topics.
-  if (!node.upgraded())
-    request->allow_auto_topic_creation = false;
-  const auto response = co_await call_handler<handle_metadata>(node, *request, head.version);
+  normalize(node, head, *request);
+  decltype(call_handler<Handler>(node, *request, head.version).await_resume()) refusals;
+  if (!guard.screen(*request, refusals))
+    co_return encode_response(node, head, refusals);
+  auto response = co_await call_handler<Handler>(node, *request, head.version);
+  guard.complete(*request, response, refusals);
   co_return encode_response(node, head, response);
 }
 
 // ApiVersions is answered in versions that are not served, too: the client then asks again.
-task<encoded_response> handle_api_versions(request_context& node, const request_head& head,
-                                           byte_view /*body*/) {
+task<encoded_response> handle_api_versions(request_context& node, request_guard& /*guard*/,
+                                           const request_head& head, byte_view /*body*/) {
   co_await node.wait_for_formats();
   if (!head.served)
     node.count_error(number_of(error_code::unsupported_version));
@@ -70,8 +72,15 @@ task<encoded_response> handle_api_versions(request_context& node, const request_
 
 // The group's coordinator encodes the response, which is decoded here only to count its errors.
 template <class Response>
-task<encoded_response> handle_at_coordinator(request_context& node, const request_head& head,
-                                             byte_view body) {
+task<encoded_response> handle_at_coordinator(request_context& node, request_guard& guard,
+                                             const request_head& head, byte_view body) {
+  std::string_view group; // Each of these requests begins with it.
+  reader{body, head.version, head.version >= Response::api.flexible}(group);
+  if (!guard.allows_group(group)) {
+    Response refusal;
+    refusal.error_code = number_of(error_code::group_authorization_failed);
+    co_return encode_response(node, head, refusal);
+  }
   auto frame = co_await pass_to_group(node, head, body);
   const std::size_t tags_bytes = head.version >= Response::api.flexible ? 1 : 0;
   const auto message =
@@ -82,73 +91,107 @@ task<encoded_response> handle_at_coordinator(request_context& node, const reques
 }
 
 template <class Request, auto Handler>
-constexpr request_row handler_row(std::string_view name) {
-  return {name, Request::api, decode_and_handle<Request, Handler>};
+constexpr request_row handler_row(std::string_view name, const request_rights& rights) {
+  return {name, Request::api, rights, decode_and_handle<Request, Handler>};
 }
 
 template <class Response>
-constexpr request_row coordinator_row(std::string_view name) {
-  return {name, Response::api, handle_at_coordinator<Response>};
+constexpr request_row coordinator_row(std::string_view name, const request_rights& rights) {
+  return {name, Response::api, rights, handle_at_coordinator<Response>};
 }
 
-// The versions of each row come from wire/kafka/offer.txt.
+namespace rights = cluster::rights;
+
+constexpr request_rights to_describe_configs{rights::describe_cluster_configs,
+                                             rights::describe_group_configs,
+                                             rights::describe_topic_configs};
+constexpr request_rights to_alter_configs{rights::alter_cluster_configs,
+                                          rights::alter_group_configs, rights::alter_topic_configs};
+
+// The versions of each row come from wire/kafka/offer.txt. The rights are those that Kafka asks
+// for. ListGroups needs none: it leaves out the groups that the client may not describe.
 constexpr std::array request_rows{
-    request_row{"Produce", produce_request::api},
-    request_row{"Fetch", fetch_request::api},
-    handler_row<list_offsets_request, handle_list_offsets>("ListOffsets"),
-    request_row{"Metadata", metadata_request::api, decode_metadata},
-    handler_row<offset_commit_request, handle_offset_commit>("OffsetCommit"),
-    handler_row<offset_fetch_request, handle_offset_fetch>("OffsetFetch"),
-    handler_row<find_coordinator_request, handle_find_coordinator>("FindCoordinator"),
-    coordinator_row<join_group_response>("JoinGroup"),
-    coordinator_row<heartbeat_response>("Heartbeat"),
-    coordinator_row<leave_group_response>("LeaveGroup"),
-    coordinator_row<sync_group_response>("SyncGroup"),
-    handler_row<describe_groups_request, handle_describe_groups>("DescribeGroups"),
-    handler_row<list_groups_request, handle_list_groups>("ListGroups"),
-    handler_row<sasl_handshake_request, handle_sasl_handshake>("SaslHandshake"),
-    request_row{"ApiVersions", api_versions_request::api, handle_api_versions},
-    handler_row<create_topics_request, handle_create_topics>("CreateTopics"),
-    handler_row<delete_topics_request, handle_delete_topics>("DeleteTopics"),
-    handler_row<delete_records_request, handle_delete_records>("DeleteRecords"),
-    handler_row<init_producer_id_request, handle_init_producer_id>("InitProducerId"),
+    request_row{"Produce", produce_request::api, {.topic = rights::write_topic}},
+    request_row{"Fetch", fetch_request::api, {.topic = rights::read_topic}},
+    handler_row<list_offsets_request, handle_list_offsets>("ListOffsets",
+                                                           {.topic = rights::describe_topic}),
+    handler_row<metadata_request, handle_metadata>("Metadata", {.topic = rights::describe_topic}),
+    handler_row<offset_commit_request, handle_offset_commit>(
+        "OffsetCommit", {.group = rights::read_group, .topic = rights::read_topic}),
+    handler_row<offset_fetch_request, handle_offset_fetch>(
+        "OffsetFetch", {.group = rights::describe_group, .topic = rights::describe_topic}),
+    handler_row<find_coordinator_request, handle_find_coordinator>(
+        "FindCoordinator", {.group = rights::describe_group}),
+    coordinator_row<join_group_response>("JoinGroup", {.group = rights::read_group}),
+    coordinator_row<heartbeat_response>("Heartbeat", {.group = rights::read_group}),
+    coordinator_row<leave_group_response>("LeaveGroup", {.group = rights::read_group}),
+    coordinator_row<sync_group_response>("SyncGroup", {.group = rights::read_group}),
+    handler_row<describe_groups_request, handle_describe_groups>("DescribeGroups",
+                                                                 {.group = rights::describe_group}),
+    handler_row<list_groups_request, handle_list_groups>("ListGroups", {}),
+    handler_row<sasl_handshake_request, handle_sasl_handshake>("SaslHandshake", {}),
+    request_row{"ApiVersions", api_versions_request::api, {}, handle_api_versions},
+    handler_row<create_topics_request, handle_create_topics>(
+        "CreateTopics",
+        {.topic = rights::create_topic, .instead_of_topic = rights::create_any_topic}),
+    handler_row<delete_topics_request, handle_delete_topics>(
+        "DeleteTopics",
+        {.topic = rights::delete_topic, .instead_of_topic = rights::delete_any_topic}),
+    handler_row<delete_records_request, handle_delete_records>("DeleteRecords",
+                                                               {.topic = rights::delete_topic}),
+    handler_row<init_producer_id_request, handle_init_producer_id>(
+        "InitProducerId", {.cluster = rights::idempotent_write}),
     handler_row<offset_for_leader_epoch_request, handle_offset_for_leader_epoch>(
-        "OffsetForLeaderEpoch"),
-    handler_row<describe_acls_request, handle_describe_acls>("DescribeAcls"),
-    handler_row<create_acls_request, handle_create_acls>("CreateAcls"),
-    handler_row<delete_acls_request, handle_delete_acls>("DeleteAcls"),
-    handler_row<describe_configs_request, handle_describe_configs>("DescribeConfigs"),
-    handler_row<alter_configs_request, handle_alter_configs>("AlterConfigs"),
+        "OffsetForLeaderEpoch",
+        {.topic = rights::describe_topic, .instead_of_topic = rights::cluster_action}),
+    handler_row<describe_acls_request, handle_describe_acls>("DescribeAcls",
+                                                             {.cluster = rights::describe_access}),
+    handler_row<create_acls_request, handle_create_acls>("CreateAcls",
+                                                         {.cluster = rights::alter_cluster}),
+    handler_row<delete_acls_request, handle_delete_acls>("DeleteAcls",
+                                                         {.cluster = rights::alter_cluster}),
+    handler_row<describe_configs_request, handle_describe_configs>("DescribeConfigs",
+                                                                   to_describe_configs),
+    handler_row<alter_configs_request, handle_alter_configs>("AlterConfigs", to_alter_configs),
     handler_row<alter_replica_log_dirs_request, handle_alter_replica_log_dirs>(
-        "AlterReplicaLogDirs"),
-    handler_row<describe_log_dirs_request, handle_describe_log_dirs>("DescribeLogDirs"),
-    handler_row<sasl_authenticate_request, handle_sasl_authenticate>("SaslAuthenticate"),
-    handler_row<create_partitions_request, handle_create_partitions>("CreatePartitions"),
-    handler_row<delete_groups_request, handle_delete_groups>("DeleteGroups"),
-    handler_row<elect_leaders_request, handle_elect_leaders>("ElectLeaders"),
+        "AlterReplicaLogDirs", {.cluster = rights::alter_cluster}),
+    handler_row<describe_log_dirs_request, handle_describe_log_dirs>(
+        "DescribeLogDirs", {.cluster = rights::describe_log_dirs}),
+    handler_row<sasl_authenticate_request, handle_sasl_authenticate>("SaslAuthenticate", {}),
+    handler_row<create_partitions_request, handle_create_partitions>(
+        "CreatePartitions", {.topic = rights::alter_topic}),
+    handler_row<delete_groups_request, handle_delete_groups>("DeleteGroups",
+                                                             {.group = rights::delete_group}),
+    handler_row<elect_leaders_request, handle_elect_leaders>("ElectLeaders",
+                                                             {.cluster = rights::alter_cluster}),
     handler_row<incremental_alter_configs_request, handle_incremental_alter_configs>(
-        "IncrementalAlterConfigs"),
+        "IncrementalAlterConfigs", to_alter_configs),
     handler_row<alter_partition_reassignments_request, handle_alter_partition_reassignments>(
-        "AlterPartitionReassignments"),
+        "AlterPartitionReassignments", {.cluster = rights::alter_cluster}),
     handler_row<list_partition_reassignments_request, handle_list_partition_reassignments>(
-        "ListPartitionReassignments"),
-    handler_row<offset_delete_request, handle_offset_delete>("OffsetDelete"),
+        "ListPartitionReassignments", {.cluster = rights::describe_cluster}),
+    handler_row<offset_delete_request, handle_offset_delete>(
+        "OffsetDelete", {.group = rights::delete_group, .topic = rights::read_topic}),
     handler_row<describe_client_quotas_request, handle_describe_client_quotas>(
-        "DescribeClientQuotas"),
-    handler_row<alter_client_quotas_request, handle_alter_client_quotas>("AlterClientQuotas"),
+        "DescribeClientQuotas", {.cluster = rights::describe_quotas}),
+    handler_row<alter_client_quotas_request, handle_alter_client_quotas>(
+        "AlterClientQuotas", {.cluster = rights::alter_cluster_configs}),
     handler_row<describe_user_scram_credentials_request, handle_describe_user_scram_credentials>(
-        "DescribeUserScramCredentials"),
+        "DescribeUserScramCredentials", {.cluster = rights::describe_access}),
     handler_row<alter_user_scram_credentials_request, handle_alter_user_scram_credentials>(
-        "AlterUserScramCredentials"),
-    handler_row<describe_quorum_request, handle_describe_quorum>("DescribeQuorum"),
-    handler_row<describe_cluster_request, handle_describe_cluster>("DescribeCluster"),
+        "AlterUserScramCredentials", {.cluster = rights::alter_cluster}),
+    handler_row<describe_quorum_request, handle_describe_quorum>(
+        "DescribeQuorum", {.cluster = rights::describe_cluster}),
+    handler_row<describe_cluster_request, handle_describe_cluster>("DescribeCluster", {}),
     handler_row<consumer_group_heartbeat_request, handle_consumer_group_heartbeat>(
-        "ConsumerGroupHeartbeat"),
+        "ConsumerGroupHeartbeat", {.group = rights::read_group, .topic = rights::describe_topic}),
     handler_row<consumer_group_describe_request, handle_consumer_group_describe>(
-        "ConsumerGroupDescribe"),
-    handler_row<list_config_resources_request, handle_list_config_resources>("ListConfigResources"),
+        "ConsumerGroupDescribe",
+        {.group = rights::describe_group, .topic = rights::describe_topic}),
+    handler_row<list_config_resources_request, handle_list_config_resources>(
+        "ListConfigResources", {.cluster = rights::describe_cluster_configs}),
     handler_row<describe_topic_partitions_request, handle_describe_topic_partitions>(
-        "DescribeTopicPartitions"),
+        "DescribeTopicPartitions", {.topic = rights::describe_topic}),
 };
 
 constexpr auto key_of_row = [](const request_row& row) { return row.api.key; };

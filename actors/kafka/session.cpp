@@ -170,6 +170,7 @@ task<> session::read_head() {
   const auto client = co_await input_.bytes(name_bytes);
   if (client_ != as_text(client) || connection_.client.quota_client.empty()) {
     client_ = as_text(client);
+    connection_.client.id = client_.substr(0, wire::group_name_bytes_max);
     connection_.client.quota_client = cluster::client_word(client_);
   }
   if (head_.version >= api_->flexible)
@@ -209,7 +210,7 @@ task<> session::serve() {
   if (head_.key == wire::kafka::fetch_request::api.key) {
     co_await fetch();
   } else {
-    auto response = co_await find_request(head_.key)->handler(*this, head_, body_);
+    auto response = co_await respond();
     if (!response)
       co_await end("the request does not have the layout of its version");
     count_answered(head_.key, connection_.request_ns());
@@ -356,6 +357,7 @@ task<> session::fetch() {
     fetch_session_.resolve(node.topics, node.nodes.cluster, node.tables);
     const bool fenced = !stands_alone() && fetch_session_.fence(node.leaders);
     const bool at_once = fenced || fetch_session_.must_not_wait();
+    refuse_forbidden_partitions();
     const auto wait_ms = static_cast<std::uint32_t>(
         std::clamp<std::int32_t>(at_once ? 0 : request->max_wait_ms, 0, wire::fetch_wait_ms_max));
     while (!fetched_) {

@@ -19,6 +19,7 @@
 #include "actors/kafka/produce_calls.hpp"
 #include "actors/kafka/protocols.hpp"
 #include "actors/kafka/request_context.hpp"
+#include "actors/kafka/request_guard.hpp"
 #include "actors/kafka/task.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "actors/net/connection.hpp"
@@ -39,7 +40,7 @@ struct lane_tools {
   std::mt19937_64 random{std::random_device{}()};
 };
 
-class session final : public client_protocol, private request_context {
+class session final : public client_protocol, private request_context, private client_access {
  public:
   session(connection& on, protocol_host& host, assembly_budget& budget,
           std::shared_ptr<lane_tools> tools);
@@ -68,7 +69,9 @@ class session final : public client_protocol, private request_context {
   // -- request_context
   task<command_answer> ask(wire::command code, std::vector<std::byte> payload) override;
   node_view view() override { return host_.view(); }
-  bool may_describe(std::string_view name) override { return host_.shows(connection_, name); }
+  bool may_describe(std::string_view topic) override {
+    return rights().has(cluster::rights::describe_topic, topic);
+  }
   const options& chosen() const noexcept override { return tools_->chosen; }
   std::string_view keep(std::string text) override { return texts_.emplace_back(std::move(text)); }
   bool stands_alone() const noexcept override;
@@ -82,6 +85,20 @@ class session final : public client_protocol, private request_context {
   choose_mechanism(const wire::kafka::sasl_handshake_request& request) override;
   task<wire::kafka::sasl_authenticate_response>
   authenticate(const wire::kafka::sasl_authenticate_request& request) override;
+
+  // -- client_access, and the rest of authorization.cpp
+  authorizer rights() override { return host_.rights_of(connection_); }
+  void audit_refusal(std::string_view request, const cluster::needed_right& right,
+                     std::string_view name, permission why) override {
+    host_.note_refusal(connection_, request, &right, name, why);
+  }
+  /// Runs the handler of the request in hand behind its guard. The result is empty if the request
+  /// cannot be decoded.
+  task<std::optional<std::vector<std::byte>>> respond();
+  /// Returns the error for a topic of Produce or Fetch that the client may not use, or `none`.
+  [[nodiscard]] error_code topic_refusal(std::string_view topic);
+  /// Makes the partitions of a fetch that cannot be read say nothing about forbidden topics.
+  void refuse_forbidden_partitions();
 
   task<> run();
   task<> read_head();
@@ -138,15 +155,19 @@ class session final : public client_protocol, private request_context {
   void refuse_fetch(error_code why);
 
   // authentication.cpp
-  task<std::optional<std::string_view>> check(byte_view credentials);
   /// What the client hears of a message of its mechanism.
   struct login_step {
     std::string answer{};
     std::optional<std::string_view> refusal{};
-    bool over = true; ///< else the client sends another one
+    bool over = true;   ///< else the client sends another one
+    bool retry = false; ///< The cluster's users are not known yet.
   };
+  task<login_step> check_plain(byte_view message);
+  task<login_step> check_proof(std::string_view message);
   task<login_step> log_in(byte_view message);
-  [[nodiscard]] login_step continue_scram(std::string_view message);
+  task<> wait_until(std::uint64_t at_ns);
+  /// Writes the refusal to the audit log.
+  [[nodiscard]] login_step refuse_login(std::string_view user, std::string_view why);
   [[nodiscard]] login_step challenge(std::string_view message);
 
   connection& connection_;

@@ -9,7 +9,8 @@ namespace lance::actors {
 struct caller {
   /// `token:<name>`, `cert:<subjectAltName>`; empty for a stranger.
   std::vector<std::string> identities;
-  bool node = false; ///< this process itself: it may do everything, within no quota
+  bool node = false;     ///< this process itself: it may do everything, within no quota
+  std::string address{}; ///< The client's numeric address is empty where it is not known.
 
   [[nodiscard]] bool known() const noexcept { return !identities.empty(); }
   /// For the log.

@@ -10,23 +10,27 @@ namespace lance::actors {
 
 namespace {
 
-using cluster::right;
 using wire::command;
+namespace rights = cluster::rights;
 
 namespace takes {
 
 constexpr demand nothing{.free = true};
 constexpr demand known{};
 constexpr demand of_nodes{.nodes = true};
-constexpr demand any{.any_right = true};
-constexpr demand consume{.right = right::consume};
-/// A position in the log that others go by is not the reader's own.
-constexpr demand consume_and_keep{.changes = true, .right = right::consume};
-constexpr demand take_part{.changes = true, .right = right::group};
-constexpr demand administer{.changes = true, .audited = true, .right = right::admin};
-constexpr demand create{.changes = true, .audited = true, .right = right::create};
-constexpr demand administer_all{
-    .changes = true, .audited = true, .right = right::admin, .every_topic = true};
+constexpr demand any{.right = rights::describe_topic};
+constexpr demand consume{.right = rights::read_topic};
+constexpr demand consume_and_keep{.right = rights::commit_in_topic};
+constexpr demand create{.audited = true, .right = rights::create_topic};
+constexpr demand administer{.audited = true, .right = rights::alter_topic};
+constexpr demand configure{.audited = true, .right = rights::alter_topic_configs};
+constexpr demand remove{.audited = true, .right = rights::delete_topic};
+constexpr demand see_group{.right = rights::describe_group};
+constexpr demand take_part{.right = rights::read_group};
+constexpr demand manage_group{.audited = true, .right = rights::manage_group};
+constexpr demand remove_group{.audited = true, .right = rights::delete_group};
+constexpr demand see_access{.audited = true, .right = rights::describe_access};
+constexpr demand administer_all{.audited = true, .right = rights::alter_cluster};
 
 } // namespace takes
 
@@ -47,11 +51,11 @@ constexpr std::array operation_table{
                   served_at::metadata},
     operation_row{command::create_topic_x, takes::create, served_by::meta_leader,
                   served_at::metadata},
-    operation_row{command::set_retention, takes::administer, served_by::meta_leader,
+    operation_row{command::set_retention, takes::configure, served_by::meta_leader,
                   served_at::metadata},
-    operation_row{command::set_topic, takes::administer, served_by::meta_leader,
+    operation_row{command::set_topic, takes::configure, served_by::meta_leader,
                   served_at::metadata},
-    operation_row{command::delete_topic, takes::administer, served_by::meta_leader,
+    operation_row{command::delete_topic, takes::remove, served_by::meta_leader,
                   served_at::metadata},
     operation_row{command::unfence_topic, takes::administer, served_by::receiver,
                   served_at::metadata},
@@ -61,9 +65,8 @@ constexpr std::array operation_table{
                   served_at::storage},
     operation_row{command::fetch_partitions, takes::consume, served_by::log_leader,
                   served_at::storage}, // each partition by its own
-    operation_row{command::offset_lookup, takes::consume, served_by::log_leader,
-                  served_at::storage},
-    operation_row{command::delete_records, takes::administer, served_by::log_leader,
+    operation_row{command::offset_lookup, takes::any, served_by::log_leader, served_at::storage},
+    operation_row{command::delete_records, takes::remove, served_by::log_leader,
                   served_at::storage},
     operation_row{command::subscribe, takes::consume, served_by::receiver, served_at::metadata},
     operation_row{command::unsubscribe, takes::consume, served_by::receiver, served_at::metadata},
@@ -81,22 +84,23 @@ constexpr std::array operation_table{
     operation_row{command::leave_group, takes::take_part, served_by::group_leader,
                   served_at::groups},
     operation_row{command::list_groups, takes::known, served_by::group_leader, served_at::groups},
-    operation_row{command::describe_group, takes::any, served_by::group_leader, served_at::groups},
-    operation_row{command::set_group_offsets, takes::administer, served_by::group_leader,
+    operation_row{command::describe_group, takes::see_group, served_by::group_leader,
                   served_at::groups},
-    operation_row{command::set_group_positions, takes::administer, served_by::group_leader,
+    operation_row{command::set_group_offsets, takes::manage_group, served_by::group_leader,
                   served_at::groups},
-    operation_row{command::get_group_positions, takes::any, served_by::group_leader,
+    operation_row{command::set_group_positions, takes::manage_group, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::get_group_positions, takes::see_group, served_by::group_leader,
                   served_at::groups},
     operation_row{command::classic_group, takes::take_part, served_by::group_leader,
                   served_at::groups},
     operation_row{command::commit_classic_group, takes::take_part, served_by::group_leader,
                   served_at::groups},
-    operation_row{command::delete_group, takes::administer, served_by::group_leader,
+    operation_row{command::delete_group, takes::remove_group, served_by::group_leader,
                   served_at::groups},
-    operation_row{command::remove_group_member, takes::administer, served_by::group_leader,
+    operation_row{command::remove_group_member, takes::manage_group, served_by::group_leader,
                   served_at::groups},
-    operation_row{command::delete_group_positions, takes::administer, served_by::group_leader,
+    operation_row{command::delete_group_positions, takes::remove_group, served_by::group_leader,
                   served_at::groups},
 
     operation_row{command::describe_cluster, takes::known, served_by::meta_leader,
@@ -111,7 +115,7 @@ constexpr std::array operation_table{
                   served_at::metadata},
     operation_row{command::move_replicas, takes::administer_all, served_by::meta_leader,
                   served_at::metadata},
-    operation_row{command::describe_access, takes::administer_all, served_by::meta_leader,
+    operation_row{command::describe_access, takes::see_access, served_by::meta_leader,
                   served_at::metadata},
     operation_row{command::change_access, takes::administer_all, served_by::meta_leader,
                   served_at::metadata},

@@ -9,7 +9,7 @@
 #include <optional>
 #include <span>
 
-#include "cluster/security/access.hpp"
+#include "cluster/security/rights.hpp"
 #include "wire/control.hpp"
 
 namespace lance::actors {
@@ -18,12 +18,10 @@ namespace lance::actors {
 struct demand {
   bool free = false;    ///< none, and no authentication
   bool nodes = false;   ///< no client has it: nodes ask each other
-  bool changes = false; ///< it writes or changes something: asked for under auth.write_only too
   bool audited = false; ///< it is rare and weighty: a line in the log
-  std::optional<cluster::right> right =
-      {};                   ///< on its topic or group; none: it is enough to be known
-  bool any_right = false;   ///< any right on its topic or group will do
-  bool every_topic = false; ///< the right is needed on all topics
+  /// Without a right it is enough to be authenticated. The gate asks for further rights where the
+  /// payload names more than one resource, as that of a tee does.
+  std::optional<cluster::needed_right> right = {};
 };
 
 /// Which node answers where several are one cluster.

@@ -29,6 +29,9 @@ std::string why_refused(errc why) {
 
 // Nodes of the previous version cannot read it.
 std::string needs_upgrade(const cluster::security_entry& entry) {
+  if (cluster::level_of(entry) == runtime::acl_level)
+    return "nodes of the previous version cannot read ACLs: finish the upgrade first (lnc cluster "
+           "upgrade --finish)";
   if (std::holds_alternative<cluster::access_closed>(entry))
     return "these are the last access rules, and nodes of the previous version would then allow "
            "everything: finish the upgrade first (lnc cluster upgrade --finish)";
@@ -78,6 +81,16 @@ void metadata_actor::tell_rights() {
 
 void metadata_actor::describe_access(const control_request& request) {
   wire::access_description all;
+  // The first versions ignored the payload, so only one that names ACLs counts.
+  if (as_text(request.payload).find("\"acls\"") != std::string_view::npos) {
+    const auto query = wire::decode_acl_query(request.payload);
+    if (!query)
+      return refuse(request.from, query.error().code,
+                    "invalid filter of ACLs: see DescribeAccess (58) in wire/protocol.md");
+    all.acls = contents_.rights.acls().find(query->filter, query->after, wire::acl_page_max);
+    all.more_acls = all.acls.size() == wire::acl_page_max;
+    return reply_json(request.from, wire::encode(all));
+  }
   if (request.who != nullptr && request.who->known())
     all.caller = request.who->identities.back(); // a token comes after the names of a certificate
   for (const auto& row : contents_.rights.tokens().rows()) {
@@ -89,8 +102,11 @@ void metadata_actor::describe_access(const control_request& request) {
   }
   for (const auto& rule : contents_.rights.rules().rules())
     all.rules.push_back({rule.identity, cluster::text_of_rights(rule.rights), rule.topics});
-  for (const auto& [identity, quota] : contents_.rights.quotas())
-    all.quotas.push_back({identity, quota.ingest, quota.fetch});
+  const visible_names visible{options_.access, request.who.get()};
+  if (visible.has_right(cluster::rights::describe_quotas) ||
+      visible.has_right(cluster::rights::alter_cluster_configs))
+    for (const auto& [identity, quota] : contents_.rights.quotas())
+      all.quotas.push_back({identity, quota.ingest, quota.fetch});
   reply_json(request.from, wire::encode(all));
 }
 
@@ -121,6 +137,10 @@ result<cluster::security_entry> metadata_actor::plan_access(const wire::access_c
             "quota of its own; for Kafka's clients also client:ID, or 'token:NAME client:ID'";
     return planned;
   }
+  if (const auto* added = std::get_if<wire::added_acls>(&asked))
+    return rights.plan_add_acls(added->acls, why);
+  if (const auto* removed = std::get_if<wire::removed_acls>(&asked))
+    return cluster::security::plan_remove_acls(removed->acls, why);
   if (const auto* revoked = std::get_if<wire::revoked_token>(&asked))
     return rights.plan_remove_token(revoked->name);
   if (const auto* denied = std::get_if<wire::denied_identity>(&asked))
@@ -166,8 +186,8 @@ void metadata_actor::change_access(const reply_address& to, const caller& who,
       loses_administration(*options_.access->current(), options_.access->with(next), who,
                            clock_.wall_ns() / s_in_ns))
     return refuse(to, errc::invalid_request,
-                  "this would remove your own admin rights: first give all rights on '*' to "
-                  "yourself, or to another identity that you can use");
+                  "this would remove your own admin rights: first give all rights on '*', or an "
+                  "ACL to alter the cluster, to yourself or to another identity that you can use");
   turns_.write(journal_, cluster::encode(*planned),
                [this, to](const journal_writer::outcome& what) {
                  if (!what.made)

@@ -343,8 +343,8 @@ void metadata_actor::handle(control_request& request) {
                : bad(errc::invalid_request, "the request must name a topic by \"name\" or \"id\"");
   }
   case command::get_cluster_status: {
-    const visible_names visible{options_.access, request.who.get()};
-    const auto& health = cluster_->judged(visible.has(every_topic_name));
+    const auto visible = visible_names::in_cluster_lists(options_.access, request.who.get());
+    const auto& health = cluster_->judged(visible.has_all_topics());
     auto now = status();
     now.findings = health.findings;
     if (const auto answer = health.stops.find(now.node); now.standalone)

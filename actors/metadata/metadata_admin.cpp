@@ -353,14 +353,14 @@ void metadata_actor::admin_part::recover_group_logs(const reply_address& to,
 void metadata_actor::admin_part::describe(const control_request& request,
                                           const wire::describe_cluster_request& asked) {
   const auto& to = request.from;
-  const visible_names visible{actor_.options_.access, request.who.get()};
+  const auto visible = visible_names::in_cluster_lists(actor_.options_.access, request.who.get());
   const auto& tables = actor_.contents_;
   wire::cluster_description all;
   all.name = runtime::plain_value(options_.cluster_name);
   all.uuid = to_text(nodes_.notes()->cluster);
   all.leader = journal_.leader();
   all.current_term = journal_.current_term();
-  const auto& health = health_.judged(visible.has(every_topic_name));
+  const auto& health = health_.judged(visible.has_all_topics());
   all.findings = health.findings;
   all.journal = health_.internal_row(meta_log, meta_name, 0);
   for (const auto& [id, node] : tables.places.nodes()) {

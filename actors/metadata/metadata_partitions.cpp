@@ -145,7 +145,7 @@ void metadata_actor::describe_all(const describe_partitions& wanted) {
 void metadata_actor::describe_storage(const control_request& request) {
   describe_all({[this, to = request.from,
                  who = request.who](const std::vector<partition_facts>& partitions) {
-    const visible_names visible{options_.access, who.get()};
+    const auto visible = visible_names::in_cluster_lists(options_.access, who.get());
     wire::node_storage told;
     told.data_dir = directory_.path();
     std::error_code none;
@@ -154,6 +154,8 @@ void metadata_actor::describe_storage(const control_request& request) {
       told.total_bytes = space.capacity;
       told.free_bytes = space.available;
     }
+    if (!visible.has_right(cluster::rights::describe_log_dirs))
+      told.data_dir.clear();
     for (const auto& each : partitions)
       if (visible.has(each.topic))
         told.partitions.push_back({each.topic, each.facts.partition, each.facts.bytes});

@@ -113,8 +113,7 @@ void metadata_actor::tee_part::create(const control_request& request,
 bool metadata_actor::tee_part::lends_token(const caller& who,
                                            const wire::tee_target& target) const {
   const auto book = actor_.options_.access->current();
-  if (!book->enabled || !book->rules ||
-      book->rules->allow(who.identities, cluster::right::admin, every_topic_name))
+  if (!book->rules || authorizer{*book, who}.has(cluster::rights::alter_cluster))
     return false;
   // One that cannot be read now goes out later.
   const auto token = tee_token(actor_.options_.tees.token_file, {target.host, target.port});
@@ -130,7 +129,7 @@ bool metadata_actor::tee_part::may_send_again(const caller& who, std::uint32_t i
     return true;
   const auto target = wire::parse_tee_target(row->to);
   return !target || target->kind != wire::tee_kind::topic ||
-         book->rules->allow(who.identities, cluster::right::produce, target->topic);
+         authorizer{*book, who}.has(cluster::rights::write_topic, target->topic);
 }
 
 void metadata_actor::tee_part::change(const control_request& request,
@@ -180,7 +179,7 @@ bool metadata_actor::tee_part::may_administer(const std::shared_ptr<const caller
     return true;
   const auto book = actor_.options_.access->current();
   return !book->enabled || !book->rules ||
-         (who != nullptr && book->rules->allow(who->identities, cluster::right::admin, topic));
+         (who != nullptr && authorizer{*book, *who}.has(cluster::rights::alter_topic, topic));
 }
 
 bool metadata_actor::tee_part::grow(const cluster::topic& now, std::uint32_t partitions) {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/auth/audit_log.hpp"
 #include "actors/messages/caller.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/net/long_reply.hpp"
@@ -58,7 +59,15 @@ class connection_host {
 /// What the network actor knows of the client at the other end; it alone changes this.
 struct client_notes {
   std::shared_ptr<const caller> who; ///< null: unknown
-  std::uint32_t payload_limit = 0;   ///< strangers send no long requests
+  caller stranger; ///< This is the client before it has authenticated: it has only its address.
+  std::shared_ptr<const caller> anonymous; ///< Other actors get this in place of a stranger.
+  std::uint64_t login_edition = 0;         ///< The token was shown under this edition of the book.
+  std::string id;                          ///< This is the `client.id` of a Kafka client.
+  std::string claimed_user;                ///< SASL PLAIN sends this name beside the token.
+  audit_budget audited;
+  /// Kafka's guard has checked the request in hand, so the gate passes the commands of its handler.
+  bool authorized = false;
+  std::uint32_t payload_limit = 0;  ///< strangers send no long requests
   wire::producer_identity producer; ///< the LWP batches from here on are its, numbered by their ids
   struct access {
     std::uint64_t edition = ~std::uint64_t{0}; ///< of the book that was asked

@@ -6,6 +6,7 @@
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/net/network_actor.hpp"
+#include "actors/net/socket_ends.hpp"
 #include "runtime/log.hpp"
 #include "wire/compress.hpp"
 
@@ -15,8 +16,16 @@ using runtime::counter;
 
 namespace {
 
-/// Lines of refused requests in one second; a stranger must not fill the log.
-constexpr unsigned audit_lines_max = 20;
+const caller& caller_of(const connection& which) noexcept {
+  return which.client.who != nullptr ? *which.client.who : which.client.stranger;
+}
+
+/// The gate checks these commands also after Kafka's guard. Their rights are the same in both
+/// protocols, and a handler may create or delete a topic that was not known to the guard.
+bool always_checked(const operation_row& what) noexcept {
+  return what.code == wire::command::delete_topic ||
+         what.asks.right == cluster::rights::create_topic;
+}
 
 /// Requests of administrators that wait for the cluster's access rules, and for how long.
 constexpr std::size_t unjudged_max = 64;
@@ -204,15 +213,20 @@ void network_actor::uncount_connection(connection& of) {
 
 bool network_actor::knows(connection& which) {
   return options_.access == nullptr || which.client.who != nullptr || book().anonymous ||
-         !book().enabled;
+         book().write_only || !book().enabled;
 }
 
-bool network_actor::shows(connection& which, std::string_view name) {
-  if (options_.access == nullptr)
-    return true;
-  const auto who = asker(which);
-  return who == nullptr ? !book().enabled
-                        : who->node || visible_names{options_.access, who.get()}.has(name);
+authorizer network_actor::rights_of(connection& which) {
+  static const access_book without_authentication;
+  // A new book may take identities from the connection, so it is fetched before the caller.
+  const auto& current = options_.access != nullptr ? book() : without_authentication;
+  return {current, caller_of(which)};
+}
+
+// The address is read at once: after a reset the socket no longer tells it.
+void network_actor::note_address(connection& of) {
+  if (options_.access != nullptr && book().enabled)
+    of.client.stranger.address = peer_end(of.client.descriptor).host;
 }
 
 const access_book& network_actor::book() {
@@ -232,7 +246,9 @@ void network_actor::forget_who_counts_no_more() {
   for (auto& each : connections_) {
     if (!each->open() || each->client.who == nullptr)
       continue;
-    const auto gone = [&](const auto& identity) { return !book_->counts(identity, now_s); };
+    const auto gone = [&](const auto& identity) {
+      return !book_->counts(identity, now_s, each->client.login_edition);
+    };
     const auto& identities = each->client.who->identities;
     if (std::none_of(identities.begin(), identities.end(), gone))
       continue;
@@ -247,11 +263,14 @@ void network_actor::forget_who_counts_no_more() {
   }
 }
 
-std::shared_ptr<const caller> network_actor::asker(const connection& from) {
-  static const auto anonymous =
-      std::make_shared<const caller>(caller{{std::string{cluster::anonymous_identity}}});
-  const bool unnamed = from.client.who == nullptr && options_.access != nullptr && book().anonymous;
-  return unnamed ? anonymous : from.client.who;
+std::shared_ptr<const caller> network_actor::asker(connection& from) {
+  if (options_.access == nullptr || !book().enabled || from.client.who != nullptr || !knows(from))
+    return from.client.who;
+  auto& anonymous = from.client.anonymous;
+  if (anonymous == nullptr)
+    anonymous = std::make_shared<const caller>(
+        caller{{std::string{cluster::anonymous_identity}}, false, from.client.stranger.address});
+  return anonymous;
 }
 
 std::uint32_t network_actor::payload_limit_of(const connection& which) {
@@ -268,9 +287,7 @@ std::optional<errc> network_actor::judge_ingest(connection& from, std::uint32_t 
   auto& last = from.client.last_access;
   if (last.edition == now.edition && last.topic == topic)
     return last.refusal;
-  static const caller stranger;
-  const auto& who = from.client.who != nullptr ? *from.client.who : stranger;
-  const auto judged = actors::judge_ingest(now, who, topic, names_);
+  const auto judged = actors::judge_ingest(now, caller_of(from), topic, names_);
   if (judged == permission::allowed) {
     last = {now.edition, topic, {}};
     return std::nullopt;
@@ -280,8 +297,20 @@ std::optional<errc> network_actor::judge_ingest(connection& from, std::uint32_t 
     return errc::forward_failed;
   if ((from.client.who != nullptr || now.anonymous) && not_heard_of(topic))
     return errc::forward_failed;
-  note_refusal(from, "ingest", names_.find(topic), judged);
+  note_refusal(from, "ingest", &cluster::rights::write_topic, names_.find(topic), judged);
   return judged == permission::not_authenticated ? errc::not_authenticated : errc::not_authorized;
+}
+
+permission network_actor::judge_fetch(connection& from, log_id log, bool reads) {
+  if (from.client.authorized || !book().enabled)
+    return permission::allowed;
+  const auto client = rights_of(from);
+  const auto topic = names_.find(log.value);
+  const auto judged =
+      client.check(reads ? cluster::rights::read_topic : cluster::rights::describe_topic, topic);
+  // An unknown topic gets the answer of a forbidden one, unless no topic is forbidden.
+  const bool hidden = topic.empty() && book_->rules && !book_->write_only && !caller_of(from).node;
+  return judged == permission::allowed && hidden ? client.refusal() : judged;
 }
 
 // Who made a topic may use it through every node, also through one that is about to hear of it: no
@@ -314,19 +343,19 @@ void network_actor::judge_kept() {
 }
 
 bool network_actor::admit(connection& from, const client_frame& frame, byte_view payload) {
-  static const caller stranger;
   const auto code = wire::command_of(frame.header);
-  const auto& who = from.client.who != nullptr ? *from.client.who : stranger;
-  std::string topic;
-  const auto judged = judge_request(book(), who, code, payload, names_, topic);
-  if (judged == permission::allowed) {
-    if (const auto* what = find_operation(code);
-        what != nullptr && what->asks.audited && book().enabled)
-      runtime::log(runtime::log_level::info, "audit",
-                   {{"identity", who.name()},
-                    {"command", wire::name_of(code)},
-                    {"topic", topic},
-                    {"outcome", "allowed"}});
+  const auto* what = find_operation(code);
+  const bool guarded = from.client.authorized && what != nullptr && !always_checked(*what);
+  if (guarded && !what->asks.audited)
+    return true;
+  const auto& current = book();
+  checked_right checked;
+  const auto judged = judge_request(current, caller_of(from), code, payload, names_, checked);
+  const auto* right = checked.right ? &*checked.right : nullptr;
+  if (guarded || judged == permission::allowed) {
+    if (what != nullptr && what->asks.audited && current.enabled)
+      audit_log::allowed({caller_of(from).name(), from.client.id, from.client.stranger.address,
+                          wire::name_of(code), right, checked.name, "allowed"});
     return true;
   }
   if (judged == permission::no_operation) {
@@ -339,14 +368,13 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
       from.refuse(errc::forward_failed, "the cluster's access rules are being loaded; try again");
     return false;
   }
-  if (const auto* what = find_operation(code); (from.client.who != nullptr || book().anonymous) &&
-                                               payload.size() >= 4 && what != nullptr &&
-                                               what->asks.right == cluster::right::consume)
+  if (knows(from) && payload.size() >= 4 && what != nullptr && what->asks.right &&
+      (what->asks.right->rule == cluster::by_rule::consume || code == wire::command::offset_lookup))
     if (const auto log = load_le<std::uint32_t>(payload.data()); not_heard_of(log)) {
       from.refuse(refusal_text(errc::forward_failed, log));
       return false;
     }
-  note_refusal(from, wire::name_of(code), topic, judged);
+  note_refusal(from, wire::name_of(code), right, checked.name, judged);
   if (judged == permission::not_authenticated)
     from.refuse(errc::not_authenticated, "Authentication required");
   else
@@ -354,24 +382,61 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
   return false;
 }
 
-void network_actor::note_refusal(connection& from, std::string_view command, std::string_view topic,
+void network_actor::note_refusal(connection& from, std::string_view command,
+                                 const cluster::needed_right* right, std::string_view name,
                                  permission why) {
   metrics_.add(counter::errors_auth);
   metrics_.add(why == permission::not_authenticated ? counter::auth_not_authenticated
                                                     : counter::auth_not_authorized);
-  const auto second = now_ns_ / s_in_ns;
-  if (second != audit_second_) {
-    audit_second_ = second;
-    audit_count_ = 0;
+  audit_.refused({caller_of(from).name(), from.client.id, from.client.stranger.address, command,
+                  right, name,
+                  why == permission::not_authenticated ? "not authenticated" : "not authorized"},
+                 from.client.audited, now_ns_);
+}
+
+// -- logins ----------------------------------------------------------------------------------
+
+void network_actor::note_failed_login(connection& from, std::string_view user,
+                                      std::string_view why) {
+  metrics_.add(counter::errors_auth);
+  ++from.client.failed_logins;
+  if (user.empty())
+    user = from.client.claimed_user;
+  audit_.refused({.identity = user.empty() ? caller{}.name() : "token:" + std::string{user},
+                  .client_id = from.client.id,
+                  .address = from.client.stranger.address,
+                  .command = wire::name_of(wire::command::authenticate),
+                  .outcome = "login failed: " + std::string{why}},
+                 from.client.audited, now_ns_);
+}
+
+login_throttle* network_actor::logins() {
+  return options_.access != nullptr && book().enabled ? &options_.access->logins() : nullptr;
+}
+
+void network_actor::wake_at(connection& which, std::uint64_t at_ns) {
+  delay_login(which, at_ns, {});
+}
+
+void network_actor::delay_login(connection& of, std::uint64_t until_ns, std::string_view refusal) {
+  delayed_logins_.push_back({of.address(0), until_ns, refusal});
+  if (login_timer_.deadline_ns == 0 || until_ns < login_timer_.deadline_ns)
+    home_lane().arm(login_timer_, until_ns);
+}
+
+void network_actor::end_login_delays(std::uint64_t now_ns) {
+  now_ns_ = now_ns;
+  for (const auto& each : std::exchange(delayed_logins_, {})) {
+    auto* const waiting = find(each.from);
+    if (waiting == nullptr)
+      continue;
+    if (each.until_ns > now_ns)
+      delay_login(*waiting, each.until_ns, each.refusal);
+    else if (each.refusal.empty())
+      activate(*waiting);
+    else
+      answer_login(*waiting, false, each.refusal);
   }
-  if (++audit_count_ > audit_lines_max)
-    return;
-  runtime::log(
-      runtime::log_level::warning, "audit",
-      {{"identity", from.client.who != nullptr ? from.client.who->name() : caller{}.name()},
-       {"command", command},
-       {"topic", topic},
-       {"outcome", why == permission::not_authenticated ? "not authenticated" : "not authorized"}});
 }
 
 void network_actor::authenticate(connection& from, byte_view token) {
@@ -392,10 +457,11 @@ void network_actor::authenticate(connection& from, byte_view token) {
     if (judged == cluster::token_verdict::unknown && !book().complete)
       return from.refuse(errc::forward_failed, "the cluster's tokens are being loaded; try again");
     const auto refusal = log_in(from, name, judged);
-    return answer_login(from, !refusal, refusal.value_or(texts::accepted));
+    if (!refusal)
+      return answer_login(from, true, texts::accepted);
+    return delay_login(from, now_ns_ + failed_login_delay_ns, *refusal);
   }
-  metrics_.add(counter::errors_auth);
-  ++from.client.failed_logins;
+  note_failed_login(from, {}, told);
   answer_login(from, false, told);
 }
 
@@ -421,22 +487,23 @@ std::optional<std::string_view> network_actor::log_in(connection& which,
     break;
   case cluster::token_verdict::known: {
     const auto before = which.client.who;
-    auto who = before != nullptr ? *before : caller{};
+    auto who = caller_of(which);
     std::erase_if(who.identities, [](const auto& each) { return each.starts_with("token:"); });
     who.identities.push_back("token:" + token_name);
     which.client.who = std::make_shared<const caller>(std::move(who));
     which.client.last_access = {};
     which.client.payload_limit = payload_limit_of(which);
-    if (count_connection(which))
+    if (count_connection(which)) {
+      which.client.login_edition = book_->edition;
       return std::nullopt;
+    }
     why = "THROTTLED: this identity has reached its maximum number of connections";
     which.client.who = before;
     which.client.payload_limit = payload_limit_of(which);
     break;
   }
   }
-  metrics_.add(counter::errors_auth);
-  ++which.client.failed_logins;
+  note_failed_login(which, token_name, why);
   return why;
 }
 
@@ -462,6 +529,7 @@ void network_actor::identify(secure_stream& by) {
   for (std::size_t i = 0; i < secure_.size(); ++i)
     if (secure_[i].get() == &by) {
       auto& on = *connections_[i];
+      who.address = on.client.stranger.address;
       on.client.who = std::make_shared<const caller>(std::move(who));
       on.client.payload_limit = payload_limit_of(on);
       if (!count_connection(on))

@@ -159,6 +159,7 @@ void network_actor::on_exit() {
   draining_for_ = nullptr;
   home_lane().forget(*this);
   home_lane().forget(quota_timer_);
+  home_lane().forget(login_timer_);
   home_lane().forget(fetch_timer_);
 }
 
@@ -305,6 +306,7 @@ bool network_actor::begin(connection& fresh, int socket, bool by_second) {
                 .has_value();
   if (begun) {
     fresh.client.descriptor = socket;
+    note_address(fresh);
     fresh.client.by_second = by_second;
     fresh.client.encrypted = options_.tls != nullptr;
     fresh.client.payload_limit = payload_limit_of(fresh);
@@ -595,8 +597,7 @@ bool network_actor::request(connection& from, const client_frame& frame) {
   const auto code = wire::command_of(frame.header);
   note_request(from, code);
   if (code == wire::command::fetch_partitions) { // each partition is judged alone
-    const bool stranger =
-        options_.access != nullptr && from.client.who == nullptr && !book().anonymous;
+    const bool stranger = !knows(from);
     return (stranger && !admit(from, frame, payload)) || fetch_partitions(from, payload);
   }
   if (options_.access != nullptr && !admit(from, frame, payload))

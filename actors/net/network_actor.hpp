@@ -126,7 +126,12 @@ class network_actor final : public runtime::resident_actor<>,
     return {options_.node, topics_, nodes_, leaders_, group_logs_, topics_.lease().status(now_ns_)};
   }
   [[nodiscard]] bool knows(connection& which) override;
-  [[nodiscard]] bool shows(connection& which, std::string_view name) override;
+  [[nodiscard]] authorizer rights_of(connection& which) override;
+  void note_refusal(connection& from, std::string_view command, const cluster::needed_right* right,
+                    std::string_view name, permission why) override;
+  void note_failed_login(connection& from, std::string_view user, std::string_view why) override;
+  [[nodiscard]] login_throttle* logins() override;
+  void wake_at(connection& which, std::uint64_t at_ns) override;
   [[nodiscard]] result<cluster::token_row> token(std::string_view name) override;
   [[nodiscard]] std::optional<std::string_view>
   log_in(connection& which, const std::string& token_name, cluster::token_verdict shown) override;
@@ -161,7 +166,7 @@ class network_actor final : public runtime::resident_actor<>,
   void take(forward_replies& replies);
   [[nodiscard]] bool judges_by_caller(wire::command code);
   /// Whose permissions count: the connection's identities, or those of anonymous clients.
-  [[nodiscard]] std::shared_ptr<const caller> asker(const connection& from);
+  [[nodiscard]] std::shared_ptr<const caller> asker(connection& from);
   /// The same, unless it is the node itself.
   [[nodiscard]] bool judged(const connection& from, wire::command code) {
     return (from.client.who == nullptr || !from.client.who->node) && judges_by_caller(code);
@@ -231,13 +236,16 @@ class network_actor final : public runtime::resident_actor<>,
   [[nodiscard]] std::optional<errc> judge_ingest(connection& from, std::uint32_t topic);
   void authenticate(connection& from, byte_view token);
   static void answer_login(connection& from, bool good, std::string_view told);
+  void delay_login(connection& of, std::uint64_t until_ns, std::string_view refusal);
+  void end_login_delays(std::uint64_t now_ns);
+  /// Checks the right to read a partition, or only to look up its offsets.
+  [[nodiscard]] permission judge_fetch(connection& from, log_id log, bool reads);
+  void note_address(connection& of);
   [[nodiscard]] bool admit(connection& from, const client_frame& frame, byte_view payload);
   [[nodiscard]] bool keep_unjudged(connection& from, const client_frame& frame, byte_view payload);
   void judge_kept();
   [[nodiscard]] bool not_heard_of(std::uint32_t topic) const;
   void identify(secure_stream& by);
-  void note_refusal(connection& from, std::string_view command, std::string_view topic,
-                    permission why);
   [[nodiscard]] const access_book& book();
   void forget_who_counts_no_more();
   [[nodiscard]] std::uint32_t payload_limit_of(const connection& which);
@@ -263,6 +271,17 @@ class network_actor final : public runtime::resident_actor<>,
     explicit quota_timer(network_actor& of) : owner(of) {}
     void expired(std::uint64_t now_ns) override { owner.release_held(now_ns); }
     network_actor& owner;
+  };
+
+  struct login_timer final : runtime::lane_timer {
+    explicit login_timer(network_actor& of) : owner(of) {}
+    void expired(std::uint64_t now_ns) override { owner.end_login_delays(now_ns); }
+    network_actor& owner;
+  };
+  struct delayed_login {
+    reply_address from;
+    std::uint64_t until_ns = 0;
+    std::string_view refusal; ///< If it is empty, the protocol answers itself.
   };
 
   /// Ends waits of fetches of many partitions.
@@ -318,8 +337,9 @@ class network_actor final : public runtime::resident_actor<>,
   event_limit quota_lines_;
   event_limit too_large_lines_;
   event_limit tls_lines_;
-  std::uint64_t audit_second_ = 0; // refusals are told up to a number in each second
-  unsigned audit_count_ = 0;
+  audit_log audit_;
+  login_timer login_timer_{*this};
+  std::vector<delayed_login> delayed_logins_;
   std::vector<secure_stream*> resuming_;
   std::vector<secure_stream*> resumed_; // memory for the turn
   std::vector<secure_stream*> thirsty_; // wait for a buffer

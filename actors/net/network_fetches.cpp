@@ -1,7 +1,6 @@
 // The part of network_actor that serves fetches of many partitions: judges each partition, and
 // makes LWP of what partition_fetches has collected.
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <unordered_map>
 #include <utility>
@@ -137,20 +136,16 @@ bool network_actor::may_go_on(connection& from) {
 std::string network_actor::refusal_to_fetch(connection& from, log_id log, std::uint32_t topic,
                                             bool reads) {
   if (options_.access != nullptr) {
-    static const caller stranger;
-    std::array<std::byte, sizeof log.value> id{};
-    store_le(id.data(), log.value);
-    std::string name;
-    const auto judged =
-        judge_request(book(), from.client.who != nullptr ? *from.client.who : stranger,
-                      wire::command::fetch_partitions, id, names_, name);
+    const auto judged = judge_fetch(from, log, reads);
     if (judged == permission::not_yet)
       return wire::error_text(errc::forward_failed,
                               "the cluster's access rules are being loaded; try again");
     if (judged != permission::allowed) {
-      if ((from.client.who != nullptr || book().anonymous) && not_heard_of(log.value))
+      if (knows(from) && not_heard_of(log.value))
         return refusal_text(errc::forward_failed, log.value);
-      note_refusal(from, wire::name_of(wire::command::fetch_partitions), name, judged);
+      note_refusal(from, wire::name_of(wire::command::fetch_partitions),
+                   reads ? &cluster::rights::read_topic : &cluster::rights::describe_topic,
+                   names_.find(log.value), judged);
       return refusal_text(judged == permission::not_authenticated ? errc::not_authenticated
                                                                   : errc::not_authorized,
                           log.value);

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/auth/authorizer.hpp"
 #include "actors/messages/group_messages.hpp"
 #include "actors/messages/leader_map.hpp"
 #include "actors/messages/messages.hpp"
@@ -94,8 +95,18 @@ class protocol_host {
   [[nodiscard]] virtual node_view view() const = 0;
   /// The client may do what everybody may who is known here.
   [[nodiscard]] virtual bool knows(connection& which) = 0;
-  /// The client may hear of the topic or group with this name.
-  [[nodiscard]] virtual bool shows(connection& which, std::string_view name) = 0;
+  /// The result is valid until the protocol returns or calls the host again.
+  [[nodiscard]] virtual authorizer rights_of(connection& which) = 0;
+  /// Counts a refusal and writes it to the audit log.
+  virtual void note_refusal(connection& from, std::string_view command,
+                            const cluster::needed_right* right, std::string_view name,
+                            permission why) = 0;
+  /// Writes a login that has failed to the audit log. log_in() does so itself.
+  virtual void note_failed_login(connection& from, std::string_view user, std::string_view why) = 0;
+  /// It is null while authentication is disabled.
+  [[nodiscard]] virtual login_throttle* logins() = 0;
+  /// Makes the connection work again at this time.
+  virtual void wake_at(connection& which, std::uint64_t at_ns) = 0;
   /// For a client that proves that it knows a token without showing it (SCRAM): the one with this
   /// name. Errors: unknown_member, not_authenticated (it has expired), forward_failed (the
   /// cluster's tokens are not known yet), unsupported (authentication is disabled).

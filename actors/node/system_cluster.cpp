@@ -220,7 +220,8 @@ result<> cluster_parts::start(const places& where, runtime::metrics_registry& me
   forwarder_ =
       runtime::lane_scheduler::of(*where.system)
           .spawn_on<forward_actor>(
-              where.lane, forward_options{where.networks, identity.id, where.max_frame_bytes},
+              where.lane,
+              forward_options{where.networks, identity.id, where.max_frame_bytes, &home_.formats()},
               std::ref(forward_memory_));
   return {};
 }

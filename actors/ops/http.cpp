@@ -117,13 +117,18 @@ std::string host_name_here() {
                                                           : std::string{};
 }
 
+struct http_peer {
+  std::string address;
+  bool on_this_machine = false;
+};
+
 struct http_connection {
   enum class phase : std::uint8_t { reading, answering, sending, parting };
 
   std::uint64_t number = 0; ///< never used again
   int socket = -1;
   phase now = phase::reading;
-  bool on_this_machine = false;
+  http_peer peer;
   bool asked_before = false;
   bool keeps = false;
   http_reader reader;
@@ -167,7 +172,7 @@ class http_server::port {
   using phase = http_connection::phase;
   struct job {
     std::uint64_t connection = 0;
-    bool on_this_machine = false;
+    http_peer peer;
     http_message asked;
     std::string answer;
   };
@@ -183,7 +188,7 @@ class http_server::port {
   void take_answers();
   void put_out_the_late(std::uint64_t now_ns);
   void answer_slow_ones();
-  [[nodiscard]] std::string answer(const http_message& asked, bool on_this_machine) const;
+  [[nodiscard]] std::string answer(const http_message& asked, const http_peer& peer) const;
   void wake() const noexcept;
 
   const listening_socket listener_;
@@ -244,7 +249,7 @@ void http_server::port::wake() const noexcept {
   [[maybe_unused]] const auto written = ::write(wake_event_, &one, sizeof one);
 }
 
-std::string http_server::port::answer(const http_message& asked, bool on_this_machine) const {
+std::string http_server::port::answer(const http_message& asked, const http_peer& peer) const {
   const http_request request{.method = asked.method,
                              .path = asked.path,
                              .authorization = asked.authorization,
@@ -253,7 +258,8 @@ std::string http_server::port::answer(const http_message& asked, bool on_this_ma
                              .origin = asked.origin,
                              .fetch_site = asked.fetch_site,
                              .machine = machine_,
-                             .on_this_machine = on_this_machine && !asked.forwarded};
+                             .on_this_machine = peer.on_this_machine && !asked.forwarded,
+                             .address = peer.address};
   const bool with_body = asked.method != "HEAD";
   try {
     return response_text(answer_(request), asked.keeps, with_body);
@@ -273,7 +279,7 @@ void http_server::port::answer_slow_ones() {
     auto one = std::move(asked_.front());
     asked_.pop_front();
     lock.unlock();
-    one.answer = answer(one.asked, one.on_this_machine);
+    one.answer = answer(one.asked, one.peer);
     lock.lock();
     answered_.push_back(std::move(one));
     wake();
@@ -379,9 +385,9 @@ void http_server::port::accept_some() {
     auto& fresh = connections_.emplace_back();
     fresh.number = ++numbers_;
     fresh.socket = socket;
-    fresh.on_this_machine =
-        is_this_machine(numeric_host(socket, &::getpeername), numeric_host(socket, &::getsockname),
-                        listener_.address);
+    fresh.peer.address = numeric_host(socket, &::getpeername);
+    fresh.peer.on_this_machine = is_this_machine(
+        fresh.peer.address, numeric_host(socket, &::getsockname), listener_.address);
     fresh.since_ns = http_now_ns();
     read_some(fresh); // as a rule the request is there already
     go_on(fresh);
@@ -440,12 +446,12 @@ void http_server::port::go_on(connection& with) {
       with.keeps = asked.keeps;
       with.asked_before = true;
       if (answered_at_once(asked.path)) {
-        reply(with, answer(asked, with.on_this_machine));
+        reply(with, answer(asked, with.peer));
         break;
       }
       with.now = phase::answering;
       const std::lock_guard lock{guard_};
-      asked_.push_back({with.number, with.on_this_machine, std::move(asked), {}});
+      asked_.push_back({with.number, with.peer, std::move(asked), {}});
       work_.notify_one();
       break;
     }

@@ -81,6 +81,7 @@ struct http_request {
   std::string_view fetch_site = {}; ///< the header Sec-Fetch-Site
   std::string_view machine = {};    ///< this one's name
   bool on_this_machine = false;     ///< it comes from there, and through no proxy
+  std::string_view address = {};    ///< This is the numeric address of the client, or of its proxy.
 };
 
 struct http_answer {

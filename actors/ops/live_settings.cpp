@@ -89,26 +89,34 @@ live_settings::judgement live_settings::judge(const http_request& request, http_
     why = "unknown token";
     return {401, counter::auth_unknown_token};
   }
-  const caller bearer{{"token:" + name}};
+  const caller bearer{{"token:" + name}, false, std::string{request.address}};
   who = bearer.name();
   if (verdict == cluster::token_verdict::expired) {
     why = "the token has expired";
     return {401, counter::auth_expired_token};
   }
-  if (what != http_deed::see_config && !book->complete) {
+  if (what == http_deed::see_config && !book->complete)
+    return {}; // An operator needs the configuration most when the node finds no cluster.
+  if (!book->complete) {
     why = "the cluster's access rules are being loaded; try again";
     return {503, counter::auth_not_authorized};
   }
-  // A rule for some topics does not match this name; one for all does.
-  const auto has = [&](cluster::right which) {
-    return book->rules->allow(bearer.identities, which, every_topic_name);
+  namespace rights = cluster::rights;
+  const authorizer client{*book, bearer};
+  // auth.write_only does not open what http.names_need_token protects.
+  const auto sees_all = [&](cluster::needed_right right) {
+    right.changes = true;
+    return client.has_on_all(right);
   };
-  if (what == http_deed::see_config || !book->rules || has(cluster::right::admin) ||
-      (names && (has(cluster::right::consume) || has(cluster::right::produce) ||
-                 has(cluster::right::group))))
+  const bool switches = what == http_deed::make_ready || what == http_deed::make_unready;
+  if (names      ? sees_all(rights::describe_topic) && sees_all(rights::describe_group)
+      : switches ? client.has(rights::alter_cluster)
+      : changes  ? client.has(rights::alter_cluster_configs)
+                 : client.has(rights::describe_cluster_configs))
     return {};
-  why = names ? "this takes a right on all topics (lnc acl)"
-              : "this takes the right of administration on all topics (lnc acl)";
+  why = names      ? "this takes a right on all topics (lnc acl)"
+        : !changes ? "this takes a rule, or the ACL DescribeConfigs on the cluster (lnc acl)"
+                   : "this takes the right of administration on all topics (lnc acl)";
   return {403, counter::auth_not_authorized};
 }
 
@@ -130,7 +138,8 @@ int live_settings::admit(const http_request& request, http_deed what, std::strin
                {{"identity", who},
                 {"command", name_of(what)},
                 {"topic", ""},
-                {"outcome", allowed ? "allowed" : why}});
+                {"outcome", allowed ? "allowed" : why},
+                {"address", request.address}});
   return judged.status;
 }
 

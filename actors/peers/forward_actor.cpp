@@ -175,6 +175,9 @@ void forward_actor::take(forward_requests& requests) {
     what.head.producer = each.producer;
     if (each.who != nullptr)
       what.head.identities = each.who->identities;
+    if (each.judged && each.who != nullptr &&
+        runtime::level_of(options_.formats) >= runtime::acl_level)
+      what.head.address = each.who->address;
     what.frame = std::move(each.frame);
     route(what);
   }
@@ -484,7 +487,8 @@ bool forward_actor::serve(arrival& what) {
     return true;
   }
   auto who = what.head.judged
-                 ? std::make_shared<const caller>(caller{std::move(what.head.identities)})
+                 ? std::make_shared<const caller>(caller{std::move(what.head.identities), false,
+                                                         what.head.address.value_or("")})
                  : nullptr;
   const auto code = wire::command_of(*header);
   send(about_groups(code) ? routes_.groups : routes_.metadata,

@@ -25,6 +25,7 @@
 #include "actors/net/batch_post.hpp"
 #include "actors/net/partition_fetches.hpp"
 #include "actors/peers/forward_ledger.hpp"
+#include "runtime/formats_in_use.hpp"
 #include "runtime/lane.hpp"
 #include "runtime/log.hpp"
 
@@ -34,6 +35,7 @@ struct forward_options {
   std::uint16_t number = 0; ///< behind the network actors'; in reply addresses
   node_id node;
   std::uint32_t max_frame_bytes = 16 * MiB;
+  const runtime::formats_in_use* formats = nullptr; ///< It outlives the actor.
 };
 
 /// Made before the actor system and destroyed after it.

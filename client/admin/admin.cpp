@@ -343,6 +343,21 @@ outcome<wire::access_description> admin::describe_access() {
              wire::decode_access_description);
 }
 
+outcome<std::vector<wire::acl>> admin::describe_acls(const wire::acl_filter& filter) {
+  std::vector<wire::acl> acls;
+  for (wire::acl_query query{filter};; query.after = acls.back()) {
+    const auto payload = wire::encode(query);
+    const auto page =
+        ask({wire::command::describe_access, as_bytes(payload), wire::command::topic_response},
+            wire::decode_access_description);
+    if (!page)
+      return tl::unexpected{page.error()};
+    acls.insert(acls.end(), page->acls.begin(), page->acls.end());
+    if (!page->more_acls || page->acls.empty())
+      return acls;
+  }
+}
+
 outcome<> admin::change_access(const wire::access_change& wanted) {
   const auto payload = wire::encode(wanted);
   auto reply = call({wire::command::change_access, as_bytes(payload), wire::command::topic_response,

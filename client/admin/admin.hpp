@@ -109,6 +109,8 @@ class admin {
 
   /// Tokens and rules that the servers keep, beside those in the files of each.
   [[nodiscard]] outcome<wire::access_description> describe_access();
+  /// Returns the stored ACLs that match. Servers before 0.4.0 have none.
+  [[nodiscard]] outcome<std::vector<wire::acl>> describe_acls(const wire::acl_filter& filter = {});
   /// Errors: invalid_request (also when it would lock the caller out), invalid_name, topic_exists
   /// (a token of this name), unknown_member, unsupported (nobody is asked who he is).
   [[nodiscard]] outcome<> change_access(const wire::access_change& wanted);

@@ -54,6 +54,8 @@ enum class entry_kind : std::uint8_t {
   token_with_keys_kept = 0x15, ///< from format level 3 on, as the next two
   quota_kept = 0x16,
   user_kept = 0x17,
+  acls_added = 0x18, ///< This kind and the next need format level 4.
+  acls_removed = 0x19,
   offset_committed = 0x20,
   offsets_dropped = 0x21,
   tee_kept = 0x30,

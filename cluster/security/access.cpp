@@ -231,6 +231,12 @@ bool access_rules::know_anonymous() const noexcept {
                      [](const auto& each) { return each.identity == anonymous_identity; });
 }
 
+bool access_rules::apply_to(std::span<const std::string> identities) const noexcept {
+  return std::ranges::any_of(identities, [&](const auto& each) {
+    return places_.contains(each) || (each != anonymous_identity && places_.contains("*"));
+  });
+}
+
 std::uint8_t access_rules::rights_of(std::span<const std::string> identities,
                                      std::string_view topic) const noexcept {
   std::uint8_t rights = 0;

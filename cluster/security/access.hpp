@@ -83,6 +83,9 @@ class access_rules {
   [[nodiscard]] bool allow_any(std::span<const std::string> identities,
                                std::string_view topic) const noexcept;
 
+  /// Tells whether there is any rule for one of these identities.
+  [[nodiscard]] bool apply_to(std::span<const std::string> identities) const noexcept;
+
   /// Whether a rule names anonymous clients.
   [[nodiscard]] bool know_anonymous() const noexcept;
 

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cluster/entries/entry_layout.hpp"
+#include "runtime/formats.hpp"
 
 namespace lance::cluster {
 
@@ -19,8 +20,8 @@ struct access_text {
     io.rest(self.rules);
   }
 };
-using stored_entry =
-    std::variant<token_kept, token_removed, access_text, access_closed, quota_kept>;
+using stored_entry = std::variant<token_kept, token_removed, access_text, access_closed, quota_kept,
+                                  acls_added, acls_removed>;
 
 stored_entry stored(const access_kept& entry) {
   access_rules rules;
@@ -59,6 +60,19 @@ bool consistent(const quota_kept& entry) {
   return quota_subject::parse(entry.identity).has_value();
 }
 
+std::string_view why_no_batch(const std::vector<wire::acl>& acls) {
+  for (const auto& each : acls)
+    if (const auto why = why_invalid(each); !why.empty())
+      return why;
+  return wire::in_batches(acls).size() == 1 ? "" : "one change has 1 to 4,000 bytes of ACLs";
+}
+bool consistent(const acls_added& entry) {
+  return why_no_batch(entry.acls).empty();
+}
+bool consistent(const acls_removed& entry) {
+  return why_no_batch(entry.acls).empty();
+}
+
 result<security_entry> entry_of(access_text entry) {
   std::size_t line = 0;
   std::string why;
@@ -89,6 +103,8 @@ result<security_entry> decode_security(byte_view bytes) {
 }
 
 std::uint32_t level_of(const security_entry& entry) noexcept {
+  if (std::holds_alternative<acls_added>(entry) || std::holds_alternative<acls_removed>(entry))
+    return runtime::acl_level;
   if (std::holds_alternative<quota_kept>(entry))
     return 3;
   if (const auto* token = std::get_if<token_kept>(&entry))
@@ -226,6 +242,24 @@ result<security_entry> security::plan_quota(const std::string& identity,
   return quota_kept{identity, quota};
 }
 
+result<security_entry> security::plan_add_acls(const std::vector<wire::acl>& acls,
+                                               std::string& why) const {
+  if (why = why_no_batch(acls); !why.empty())
+    return fail(errc::bad_format);
+  if (auto after = acls_; !after.add(acls)) {
+    why = "the maximum is 100,000 ACLs, and 8 MiB of them";
+    return fail(errc::throttled);
+  }
+  return acls_added{acls};
+}
+
+result<security_entry> security::plan_remove_acls(const std::vector<wire::acl>& acls,
+                                                  std::string& why) {
+  if (why = why_no_batch(acls); !why.empty())
+    return fail(errc::bad_format);
+  return acls_removed{acls};
+}
+
 // --- applying ----------------------------------------------------------------------------------
 
 result<> security::apply(const security_entry& entry) {
@@ -273,6 +307,17 @@ result<> security::change(const quota_kept& entry) {
   return {};
 }
 
+result<> security::change(const acls_added& entry) {
+  const auto added = acls_.add(entry.acls);
+  closed_ = closed_ || added.has_value();
+  return added;
+}
+
+result<> security::change(const acls_removed& entry) {
+  acls_.remove(entry.acls);
+  return {};
+}
+
 std::vector<std::vector<std::byte>> security::snapshot() const {
   std::vector<std::vector<std::byte>> entries;
   if (closed_)
@@ -286,6 +331,9 @@ std::vector<std::vector<std::byte>> security::snapshot() const {
     entries.push_back(encode(access_kept{each, rules_of(each)}));
   for (const auto& [identity, quota] : quotas_)
     entries.push_back(encode(quota_kept{identity, quota}));
+  const auto acls = acls_.find({});
+  for (const auto batch : wire::in_batches(acls))
+    entries.push_back(encode(acls_added{{batch.begin(), batch.end()}}));
   return entries;
 }
 
@@ -296,7 +344,7 @@ bool operator==(const security& a, const security& b) {
     std::ranges::sort(other, before);
     return one == other;
   };
-  return a.closed_ == b.closed_ && a.quotas_ == b.quotas_ &&
+  return a.closed_ == b.closed_ && a.quotas_ == b.quotas_ && a.acls_ == b.acls_ &&
          same(a.tokens_.rows(), b.tokens_.rows(),
               [](const auto& x, const auto& y) { return x.name < y.name; }) &&
          same(a.rules_.rules(), b.rules_.rules(), [](const auto& x, const auto& y) {

@@ -1,4 +1,4 @@
-// Tokens, access rules and quotas as a replicated table: entries of `__meta` go in, the tables that
+// Tokens, rules, ACLs and quotas as a replicated table: entries of `__meta` go in, the tables that
 // judge callers (credentials.hpp, access.hpp) come out. A cluster's nodes so judge alike, and a
 // token is revoked everywhere by one entry. Planned, made safe and applied as topics are
 // (metadata.hpp).
@@ -13,6 +13,7 @@
 
 #include "cluster/entries/entry.hpp"
 #include "cluster/security/access.hpp"
+#include "cluster/security/acl_table.hpp"
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/quota.hpp"
 
@@ -77,8 +78,24 @@ struct quota_kept {
   friend bool operator==(const quota_kept&, const quota_kept&) = default;
 };
 
-using security_entry =
-    std::variant<token_kept, token_removed, access_kept, access_closed, quota_kept>;
+/// The first ACL closes the cluster as the first rule does, and it stays closed after the last.
+struct acls_added {
+  std::vector<wire::acl> acls;
+  static constexpr auto kind = entry_kind::acls_added;
+  static void layout(auto& self, auto& io) {
+    io(self.acls, {.count_min = 1, .count_max = wire::acl_batch_max, .width = 1});
+  }
+  friend bool operator==(const acls_added&, const acls_added&) = default;
+};
+struct acls_removed {
+  std::vector<wire::acl> acls;
+  static constexpr auto kind = entry_kind::acls_removed;
+  static void layout(auto& self, auto& io) { acls_added::layout(self, io); }
+  friend bool operator==(const acls_removed&, const acls_removed&) = default;
+};
+
+using security_entry = std::variant<token_kept, token_removed, access_kept, access_closed,
+                                    quota_kept, acls_added, acls_removed>;
 
 /// The format level from which on nodes read this entry.
 [[nodiscard]] std::uint32_t level_of(const security_entry& entry) noexcept;
@@ -114,6 +131,13 @@ class security {
   [[nodiscard]] result<security_entry> plan_quota(const std::string& identity,
                                                   const identity_quota& quota) const;
 
+  /// Each of these takes one batch (wire::in_batches()). The errors are bad_format and throttled,
+  /// both with a sentence in `why`.
+  [[nodiscard]] result<security_entry> plan_add_acls(const std::vector<wire::acl>& acls,
+                                                     std::string& why) const;
+  [[nodiscard]] static result<security_entry> plan_remove_acls(const std::vector<wire::acl>& acls,
+                                                               std::string& why);
+
   /// Errors leave the tables unchanged: unknown_member, invalid_name, throttled, bad_format.
   result<> apply(const security_entry& entry);
   /// As metadata::snapshot().
@@ -121,6 +145,7 @@ class security {
 
   [[nodiscard]] const credentials& tokens() const noexcept { return tokens_; }
   [[nodiscard]] const access_rules& rules() const noexcept { return rules_; }
+  [[nodiscard]] const acl_table& acls() const noexcept { return acls_; }
   [[nodiscard]] const identity_quotas& quotas() const noexcept { return quotas_; }
 
   /// Nothing is allowed but what rules allow, also where there are none any more.
@@ -135,9 +160,12 @@ class security {
   result<> change(const access_kept& entry);
   result<> change(const access_closed& entry);
   result<> change(const quota_kept& entry);
+  result<> change(const acls_added& entry);
+  result<> change(const acls_removed& entry);
 
   credentials tokens_;
   access_rules rules_;
+  acl_table acls_;
   bool closed_ = false;
   identity_quotas quotas_;
 };

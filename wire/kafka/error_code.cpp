@@ -33,8 +33,7 @@ error_code code_of(errc code, subject about) noexcept {
     return error_code::message_too_large;
   case errc::offset_out_of_range:
     return error_code::offset_out_of_range;
-  case errc::not_authenticated:
-    return error_code::sasl_authentication_failed;
+  case errc::not_authenticated: // To Kafka's clients this is a refusal of User:ANONYMOUS.
   case errc::not_authorized:
     return not_authorized(about);
   case errc::throttled:

@@ -162,6 +162,12 @@ class backup_command {
                                               "'*' --cluster");
     else if (!knows_no_such(access.error()))
       return broker_trouble(access.error());
+    if (access) {
+      auto acls = admin_.describe_acls();
+      if (!acls)
+        return broker_trouble(acls.error());
+      state_.access.acls = *std::move(acls);
+    }
     const auto tees = admin_.list_tees();
     if (tees)
       state_.tees = tees->tees;

@@ -55,6 +55,8 @@ class member_writer {
       return json::array({value.offset.value, value.record.value});
     } else if constexpr (std::is_same_v<T, wire::topic_policy>) {
       return json_of<json>(value);
+    } else if constexpr (wire::worded<T>) {
+      return to_text(value);
     } else if constexpr (wire::laid_out<T>) {
       member_writer io;
       T::layout(value, io);
@@ -135,6 +137,9 @@ const char* flaw_of(const saved_topic& topic) {
 const char* flaw_of(const saved_position& position) {
   return position.record && position.record->value > wire::log_begin_max ? "record" : nullptr;
 }
+const char* flaw_of(const wire::acl& entry) {
+  return why_invalid(entry).empty() ? nullptr : "acl";
+}
 const char* flaw_of(const saved_group& group) {
   return wire::valid_group_name(group.name) ? nullptr : "group";
 }
@@ -177,6 +182,11 @@ class member_reader {
         return false;
       to = static_cast<T>(from.get<std::uint64_t>());
       return true;
+    } else if constexpr (wire::worded<T>) {
+      const auto word =
+          from.is_string() ? wire::parse_word<T>(from.get<std::string>()) : std::nullopt;
+      to = word.value_or(T{});
+      return word.has_value();
     } else if constexpr (requires { to.value; }) {
       return read(from, to.value);
     } else {
@@ -263,6 +273,8 @@ class state_reader {
       from.demand(from.read(*token, to_.access.tokens.emplace_back()), "token");
     } else if (const auto* rule = from.find("rule")) {
       from.demand(from.read(*rule, to_.access.rules.emplace_back()), "rule");
+    } else if (const auto* acl = from.find("acl")) {
+      from.demand(from.read(*acl, to_.access.acls.emplace_back()), "acl");
     } else if (const auto* quota = from.find("quota")) {
       from.demand(from.read(*quota, to_.access.quotas.emplace_back()), "quota");
     } else if (const auto* tee = from.find("tee")) {
@@ -315,6 +327,8 @@ std::string encode(const backup_state& state) {
           {{"name", token.name}, {"created", token.created_s}, {"expires", token.expires_s}}}});
   for (const auto& rule : state.access.rules)
     add_line(text, {{"rule", member_writer::value_of(rule)}});
+  for (const auto& acl : state.access.acls)
+    add_line(text, {{"acl", member_writer::value_of(acl)}});
   for (const auto& quota : state.access.quotas)
     add_line(text, {{"quota", member_writer::value_of(quota)}});
   for (const auto& tee : state.tees)

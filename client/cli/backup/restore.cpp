@@ -21,6 +21,7 @@
 #include "client/cli/input/interrupt.hpp"
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/units.hpp"
+#include "client/cli/output/acl_text.hpp"
 #include "client/cli/output/progress.hpp"
 #include "client/cli/output/shell_word.hpp"
 #include "client/cli/servers/fitting_policy.hpp"
@@ -599,11 +600,20 @@ class restore_command {
     const auto known = admin_.describe_access().value_or(wire::access_description{});
     auto rules = state_.access.rules;
     std::erase_if(rules, [&](const auto& rule) { return has(known.rules, rule); });
-    auto refused = set_rules(rules, known.rules.empty());
+    // The caller may be an administrator by an ACL or by a rule. So the ACLs are set before the
+    // rules, and those that were refused are tried again after them.
+    unset_acls_ = state_.access.acls;
+    if (auto done = add_acls(); !done)
+      return done;
+    auto refused = set_rules(rules, known.rules.empty() && acls_ == 0);
     if (refused && rules_ > 0)
       refused = set_rules(*refused, false);
     if (!refused)
       return tl::unexpected{refused.error()};
+    if (auto done = add_acls(); !done)
+      return done;
+    if (!unset_acls_.empty())
+      shared_.notice(show_count(unset_acls_.size(), "ACL") + " could not be set: " + acl_refusal_);
     if (!refused->empty()) {
       shared_.notice("the access rules were not set, because they would remove your own admin "
                      "rights: every authenticated client may do everything until you run the "
@@ -617,6 +627,30 @@ class restore_command {
           known.tokens.end())
         tokens_.push_back(token.name);
     return add_quotas(known);
+  }
+
+  // ACLs on the cluster go first, since they keep the caller an administrator. Then come the other
+  // denials, so that no client is allowed too much in between. A refusal leaves the rest unset.
+  tried<> add_acls() {
+    std::ranges::stable_sort(unset_acls_, {}, [](const wire::acl& each) {
+      const bool allows = each.permission == wire::acl_permission::allow;
+      return each.resource == wire::acl_resource::cluster ? int{!allows} : 2 + int{allows};
+    });
+    std::size_t set = 0;
+    for (const auto batch : wire::in_batches(unset_acls_)) {
+      const auto added = admin_.change_access(wire::added_acls{{batch.begin(), batch.end()}});
+      if (!added && added.error().code != errc::unsupported &&
+          added.error().code != errc::invalid_request)
+        return gives_up(exit_code_of(added.error()), "ACLs: " + to_text(added.error()));
+      if (!added) {
+        acl_refusal_ = to_text(added.error());
+        break;
+      }
+      set += batch.size();
+    }
+    acls_ += set;
+    unset_acls_.erase(unset_acls_.begin(), unset_acls_.begin() + static_cast<std::ptrdiff_t>(set));
+    return {};
   }
 
   tried<> add_quotas(const wire::access_description& known) {
@@ -663,6 +697,8 @@ class restore_command {
     for (const auto& rule : unset_rules_) // first: without rules a new token may do everything
       commands.push_back("lnc acl allow " + shell_word(rule.identity) + " " + rule.rights + " " +
                          shell_word(joined(rule.topics, ",")) + " --cluster");
+    for (const auto& acl : unset_acls_)
+      commands.push_back("lnc acl add " + acl_arguments(acl) + " --cluster");
     for (const auto& name : tokens_)
       commands.push_back("lnc token create " + shell_word(name) + " --cluster");
     for (const auto& quota : unset_quotas_)
@@ -728,6 +764,7 @@ class restore_command {
                               {"topics", plans_.size()},
                               {"groups", state_.groups.size()},
                               {"rules", options_.dry_run ? state_.access.rules.size() : rules_},
+                              {"acls", options_.dry_run ? state_.access.acls.size() : acls_},
                               {"records", records},
                               {"bytes", bytes},
                               {"sent_bytes", sent_bytes_.load()},
@@ -759,6 +796,9 @@ class restore_command {
   std::atomic<std::uint64_t> sent_bytes_{0};
   std::size_t rules_ = 0;
   std::vector<wire::rule_facts> unset_rules_;
+  std::size_t acls_ = 0;
+  std::vector<wire::acl> unset_acls_;
+  std::string acl_refusal_;
   std::vector<wire::quota_facts> unset_quotas_;
   std::vector<std::string> tokens_;
 };

@@ -12,12 +12,16 @@
 #include <nlohmann/json.hpp>
 
 #include "client/admin/admin.hpp"
+#include "client/cli/commands/acls.hpp"
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/plain_file.hpp"
 #include "client/cli/input/units.hpp"
+#include "client/cli/output/acl_text.hpp"
 #include "client/cli/output/losses.hpp"
 #include "cluster/security/access.hpp"
+#include "cluster/security/acl_table.hpp"
 #include "cluster/security/credentials.hpp"
+#include "cluster/security/rights.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/saved_text.hpp"
 #include "runtime/secret.hpp"
@@ -298,6 +302,8 @@ struct rule_words {
   std::string rights;
   std::vector<std::string> topics;
   std::string topic;
+  bool of_group = false;
+  std::string host;
 };
 
 // The rules that are asked about. None: told, and `end` says how.
@@ -382,7 +388,7 @@ exit_code list_rules(context& shared, const rule_words& words) {
     const json told{{"identity", rule.identity}, {"rights", rights}, {"topics", rule.topics}};
     shared.answer(told, in_words(rule));
   }
-  return exit_code::done;
+  return words.cluster ? list_acls(shared) : exit_code::done;
 }
 
 // The rules that go, so that they can be allowed again, and whether any that stays grants admin.
@@ -401,12 +407,38 @@ void tell_removed(const context& shared, const cluster::access_rules& table,
     shared.notice("no other rule here grants the permission admin");
 }
 
+// The denials of the identity stay: without them, a rule or an ACL for all might allow it more.
+exit_code remove_stored(context& shared, const std::string& identity, bool has_rules) {
+  auto acls = admin{shared.brief()}.describe_acls();
+  if (!acls)
+    return shared.give_up(acls.error());
+  std::erase_if(*acls, [&](const wire::acl& each) {
+    return cluster::identity_of(each.principal).value_or("") != identity;
+  });
+  if (std::erase_if(*acls,
+                    [](auto& each) { return each.permission == wire::acl_permission::deny; }))
+    shared.notice("the ACLs that deny something to " + identity + " stay: see lnc acl delete");
+  for (const auto batch : wire::in_batches(*acls)) {
+    for (const auto& each : batch)
+      warn_of_loss(shared, "the ACL " + acl_arguments(each));
+    const auto end = change_kept(shared, wire::removed_acls{{batch.begin(), batch.end()}});
+    if (end != exit_code::done)
+      return end;
+  }
+  return has_rules || acls->empty() ? change_kept(shared, wire::denied_identity{identity})
+                                    : exit_code::done;
+}
+
 exit_code remove_rules(context& shared, const rule_words& words) {
   if (words.cluster) {
     auto end = exit_code::done;
-    if (const auto table = rules_of(shared, words, end))
-      tell_removed(shared, *table, words.identity);
-    return change_kept(shared, wire::denied_identity{words.identity});
+    const auto table = rules_of(shared, words, end);
+    if (!table)
+      return end;
+    tell_removed(shared, *table, words.identity);
+    const auto theirs =
+        std::ranges::count(table->rules(), words.identity, &cluster::access_rule::identity);
+    return remove_stored(shared, words.identity, theirs > 0);
   }
   rule_file file{shared, words.file};
   if (!read_rules(file, true, false))
@@ -426,7 +458,31 @@ exit_code remove_rules(context& shared, const rule_words& words) {
       });
 }
 
-// What rules say about somebody.
+// Returns the ACLs that together stand for a right of the rules.
+std::vector<cluster::needed_right> acls_for(cluster::right wanted, const rule_words& words) {
+  namespace rights = cluster::rights;
+  switch (wanted) {
+  case cluster::right::produce:
+    return {rights::write_topic};
+  case cluster::right::consume:
+    return {rights::read_topic};
+  case cluster::right::group:
+    return {rights::read_group};
+  case cluster::right::create:
+    return {rights::create_topic};
+  case cluster::right::describe:
+    return {words.of_group ? rights::describe_group : rights::describe_topic};
+  case cluster::right::admin:
+    break;
+  }
+  if (words.of_group)
+    return {rights::manage_group, rights::delete_group};
+  if (words.topic == "*")
+    return {rights::alter_cluster, rights::alter_cluster_configs};
+  return {rights::alter_topic, rights::alter_topic_configs, rights::delete_topic};
+}
+
+// What rules and ACLs say about somebody.
 exit_code check_rules(context& shared, const rule_words& words) {
   const auto rights = cluster::parse_rights(words.rights);
   if (!rights)
@@ -437,13 +493,29 @@ exit_code check_rules(context& shared, const rule_words& words) {
   const auto table = rules_of(shared, words, end);
   if (!table)
     return end;
+  cluster::acl_table acls;
+  if (words.cluster) {
+    const auto stored = admin{shared.brief()}.describe_acls();
+    if (!stored)
+      return shared.give_up(stored.error());
+    (void)acls.add(*stored); // The server has the same bounds.
+  }
   const std::vector<std::string> who{words.identity};
   bool allowed = true;
-  for (const auto each : every_right)
-    if ((*rights & static_cast<std::uint8_t>(each)) != 0)
-      allowed =
-          allowed && (each == cluster::right::describe ? table->allow_any(who, words.topic)
-                                                       : table->allow(who, each, words.topic));
+  for (const auto each : every_right) {
+    if ((*rights & static_cast<std::uint8_t>(each)) == 0)
+      continue;
+    const bool by_rule = each == cluster::right::describe ? table->allow_any(who, words.topic)
+                                                          : table->allow(who, each, words.topic);
+    for (const auto& needed : acls_for(each, words)) {
+      const bool of_cluster = needed.resource == wire::acl_resource::cluster;
+      const auto verdict = acls.judge({who, words.host}, needed.operation, needed.resource,
+                                      of_cluster ? wire::acl_cluster_name : words.topic);
+      allowed = allowed && (verdict == cluster::acl_verdict::no_match
+                                ? by_rule
+                                : verdict == cluster::acl_verdict::allowed);
+    }
+  }
   shared.answer(json{{"allowed", allowed}}, allowed ? "allowed" : "denied");
   return allowed ? exit_code::done : exit_code::refused;
 }
@@ -516,15 +588,23 @@ void add_acl(CLI::App& app, context& shared) {
   more->add_option("topics", words->topics,
                    "names of topics or consumer groups; * matches any characters")
       ->required();
-  add_deed(*acl, shared, words, "list", "list the rules", list_rules);
-  identity(
-      add_deed(*acl, shared, words, "remove", "remove all rules of an identity", remove_rules));
+  add_deed(*acl, shared, words, "list", "list the rules, and the ACLs of the cluster", list_rules);
+  identity(add_deed(*acl, shared, words, "remove",
+                    "remove all rules of an identity, and the ACLs that allow it something",
+                    remove_rules));
   auto* check =
       add_deed(*acl, shared, words, "check",
                "check whether the rules allow a request; exit code 4 if denied", check_rules);
   identity(check);
   rights(check);
   check->add_option("topic", words->topic, "name of a topic or consumer group")->required();
+  check->add_flag("--group", words->of_group,
+                  "for describe and admin: the name is that of a consumer group");
+  check
+      ->add_option("--host", words->host,
+                   "address of the client; default: any address that an ACL denies")
+      ->type_name("ADDRESS");
+  add_acl_changes(*acl, shared);
 }
 
 } // namespace lance::client::cli

@@ -118,7 +118,7 @@ const std::map<command, needs> table{
     {command::change_tee, needs::admin},
     {command::delete_tee, needs::admin},
     {command::report_tee, needs::being_a_node},
-    {command::offset_lookup, needs::consume},
+    {command::offset_lookup, needs::any},
     {command::delete_records, needs::admin},
     {command::fetch_batches, needs::consume},
     {command::fetch_partitions, needs::consume},
@@ -171,7 +171,7 @@ access_book book_of(std::string_view rules) {
 struct fixture {
   fixture() { names.add(topic_id{7}, "orders"); }
   permission ask(const access_book& book, const caller& who, command code) {
-    std::string topic;
+    checked_right topic;
     return judge_request(book, who, code, payload_of(code), names, topic);
   }
   topic_names names;
@@ -251,7 +251,7 @@ TEST_CASE_METHOD(fixture, "the permission to create a topic does not allow chang
 TEST_CASE_METHOD(fixture, "the permission to describe a group is enough for Kafka's tools") {
   const auto book = book_of("token:a describe readers\n");
   const auto ask_for = [&](std::uint16_t kafkas_key) {
-    std::string topic;
+    checked_right topic;
     return judge_request(book, known, command::classic_group,
                          encode(wire::classic_group_request{"readers", kafkas_key}), names, topic);
   };
@@ -386,7 +386,7 @@ TEST_CASE_METHOD(fixture, "a topic's rules hold for all its partitions") {
   const log_id log{0x8000'0005};
   const auto book = book_of("token:a produce,consume orders\n");
   const auto payload = wire::encode(wire::fetch_request{log, {}, 1});
-  std::string topic;
+  checked_right topic;
   const auto read = [&] {
     return judge_request(book, known, command::fetch, payload, names, topic);
   };
@@ -395,7 +395,7 @@ TEST_CASE_METHOD(fixture, "a topic's rules hold for all its partitions") {
   names.add_log(log, topic_id{7});
   CHECK(judge_ingest(book, known, log.value, names) == permission::allowed);
   CHECK(read() == permission::allowed);
-  CHECK(topic == "orders");
+  CHECK(topic.name == "orders");
   CHECK(names.topic_of(log.value) == 7); // which is what quotas count by
   CHECK(names.topic_of(7) == 7);
   names.remove_log(log);
@@ -426,10 +426,10 @@ TEST_CASE_METHOD(fixture, "a cluster is changed by who administers all topics") 
           permission::not_authorized);
     CHECK(ask(book_of("token:a admin orders,o*,*s\n"), known, code) == permission::not_authorized);
     // What it names is not asked for: a payload that nobody can read is judged as well.
-    std::string topic;
+    checked_right topic;
     CHECK(judge_request(book_of("token:a admin orders\n"), known, code, {}, names, topic) ==
           permission::not_authorized);
-    CHECK(topic == "*");
+    CHECK(topic.name == "*");
     // A group may be called so.
     CHECK(ask(book_of("token:a admin \\*\n"), known, code) == permission::not_authorized);
   }
@@ -449,7 +449,7 @@ TEST_CASE_METHOD(fixture, "what nodes tell each other is taken from no client") 
 
 TEST_CASE_METHOD(fixture, "a tee to another topic takes the right to write there") {
   const auto ask_tee = [&](std::string_view rules) {
-    std::string topic;
+    checked_right topic;
     return judge_request(book_of(rules), known, command::create_tee,
                          bytes_of(R"({"topic":"orders","to":"audit"})"), names, topic);
   };
@@ -460,7 +460,7 @@ TEST_CASE_METHOD(fixture, "a tee to another topic takes the right to write there
 
 TEST_CASE_METHOD(fixture, "a tee takes the right to read what it copies") {
   const auto ask_about = [&](command code, std::string_view payload, std::string_view rules) {
-    std::string topic;
+    checked_right topic;
     return judge_request(book_of(rules), known, code, bytes_of(payload), names, topic);
   };
   constexpr std::string_view create = R"({"topic":"orders","to":"http://a.example/"})";
@@ -511,17 +511,16 @@ TEST_CASE_METHOD(fixture, "appending takes the right to produce, and writers are
 TEST_CASE_METHOD(fixture, "the topic a request is about is named, by name or by id") {
   access_book open;
   open.enabled = true;
-  std::string topic;
+  checked_right topic;
   for (const auto& [code, needed] : table)
     if (needed == needs::any || needed == needs::consume || needed == needs::admin) {
-      topic.clear();
       CHECK(judge_request(open, known, code, payload_of(code), names, topic) ==
             permission::allowed);
-      CHECK(topic == "orders");
+      CHECK(topic.name == "orders");
     }
   CHECK(judge_request(open, known, command::describe_topic, bytes_of(R"({"id":7})"), names,
                       topic) == permission::allowed);
-  CHECK(topic == "orders");
+  CHECK(topic.name == "orders");
   // What cannot be read is let through to be refused there; it can do nothing.
   const auto rules = book_of("token:b all *\n");
   CHECK(judge_request(rules, known, command::set_topic, bytes_of("{"), names, topic) ==

@@ -165,7 +165,31 @@ class connection_bench final : public connection_host, public protocol_host {
   }
   node_view view() const override { return {node_id{1}, topics, nodes, leaders, group_logs}; }
   bool knows(connection&) override { return known; }
-  bool shows(connection&, std::string_view name) override { return name != hidden; }
+  /// The client may do everything, except with the topic and the group that are called `hidden`.
+  authorizer rights_of(connection&) override {
+    std::vector<wire::acl> denials;
+    for (const auto resource : {wire::acl_resource::topic, wire::acl_resource::group})
+      denials.push_back({resource, wire::acl_pattern::literal, hidden, "User:*", "*",
+                         wire::acl_operation::all, wire::acl_permission::deny});
+    book.enabled = !hidden.empty();
+    if (book.enabled)
+      (void)book.acls.add(denials);
+    return {book, user};
+  }
+  void note_refusal(connection&, std::string_view command, const cluster::needed_right*,
+                    std::string_view name, permission) override {
+    audited.push_back(std::string{command} + " " + std::string{name});
+  }
+  void note_failed_login(connection&, std::string_view name, std::string_view) override {
+    audited.push_back("login " + std::string{name});
+  }
+  login_throttle* logins() override { return &throttle; }
+  /// The clock jumps, so that a story need not wait.
+  void wake_at(connection&, std::uint64_t at_ns) override { now = at_ns; }
+  access_book book;
+  caller user{{"token:bench"}};
+  std::vector<std::string> audited;
+  login_throttle throttle;
   result<cluster::token_row> token(std::string_view name) override {
     const auto* row = tokens.find(name);
     if (row == nullptr)

@@ -1,0 +1,137 @@
+#include "actors/auth/authorizer.hpp"
+
+#include <array>
+#include <span>
+
+namespace lance::actors {
+
+using cluster::acl_verdict;
+using cluster::by_rule;
+using cluster::needed_right;
+namespace rights = cluster::rights;
+
+namespace {
+
+/// No topic or group has this name, so only the rules for `*` match it.
+constexpr std::string_view name_for_all = "\n";
+
+std::span<const std::string> identities_of(const caller& who) noexcept {
+  static const std::array anonymous{std::string{cluster::anonymous_identity}};
+  return who.known() ? std::span<const std::string>{who.identities} : anonymous;
+}
+
+/// These are the operations that Kafka reports for topics, groups and the cluster.
+constexpr std::array reported_rights{
+    rights::read_topic,
+    rights::write_topic,
+    rights::create_topic,
+    rights::delete_topic,
+    rights::alter_topic,
+    rights::describe_topic,
+    rights::describe_topic_configs,
+    rights::alter_topic_configs,
+    rights::read_group,
+    rights::delete_group,
+    rights::describe_group,
+    rights::describe_group_configs,
+    rights::alter_group_configs,
+    needed_right{wire::acl_operation::create, wire::acl_resource::cluster, by_rule::create, true},
+    rights::alter_cluster,
+    rights::describe_cluster,
+    rights::cluster_action,
+    rights::describe_cluster_configs,
+    rights::alter_cluster_configs,
+    rights::idempotent_write,
+};
+
+} // namespace
+
+authorizer::authorizer(const access_book& book, const caller& who) noexcept
+    : book_(book), who_(who), client_{identities_of(who), who.address} {}
+
+bool authorizer::rules_grant(by_rule rule, std::string_view name) const noexcept {
+  const auto& rules = *book_.rules;
+  const auto allow = [&](cluster::right wanted) {
+    return rules.allow(client_.identities, wanted, name);
+  };
+  switch (rule) {
+  case by_rule::never:
+    break;
+  case by_rule::any_name:
+    return book_.acls.empty() || rules.apply_to(client_.identities);
+  case by_rule::describe:
+    return rules.allow_any(client_.identities, name);
+  case by_rule::produce:
+    return allow(cluster::right::produce);
+  case by_rule::consume:
+    return allow(cluster::right::consume);
+  case by_rule::group:
+    return allow(cluster::right::group);
+  case by_rule::create:
+    return allow(cluster::right::create);
+  case by_rule::admin:
+    return allow(cluster::right::admin);
+  }
+  return false;
+}
+
+permission authorizer::decide(const needed_right& right, std::string_view acl_name,
+                              std::string_view rule_name) const noexcept {
+  if (!book_.enabled || who_.node)
+    return permission::allowed;
+  if (!book_.complete) // A DENY may be among what is not known yet.
+    return permission::not_yet;
+  const auto verdict = book_.acls.judge(client_, right.operation, right.resource, acl_name);
+  if (verdict == acl_verdict::denied)
+    return refusal();
+  if (book_.write_only && !right.changes)
+    return permission::allowed;
+  if (!is_admitted())
+    return permission::not_authenticated;
+  return !book_.rules || verdict == acl_verdict::allowed || rules_grant(right.rule, rule_name)
+             ? permission::allowed
+             : refusal();
+}
+
+permission authorizer::check(const needed_right& right, std::string_view name) const noexcept {
+  return right.resource == wire::acl_resource::cluster
+             ? decide(right, wire::acl_cluster_name, name_for_all)
+             : decide(right, name, name);
+}
+
+permission authorizer::check_in_group(const needed_right& on_topic, std::string_view topic,
+                                      const needed_right& on_group,
+                                      std::string_view group) const noexcept {
+  if (has(on_topic, topic))
+    return permission::allowed;
+  return decide({on_topic.operation, on_topic.resource, on_group.rule, on_group.changes}, topic,
+                group);
+}
+
+bool authorizer::has_on_all(const needed_right& right) const noexcept {
+  if (!book_.enabled || who_.node)
+    return true;
+  // No ACL has an empty name, so only those for the wildcard match it.
+  return decide(right, {}, name_for_all) == permission::allowed &&
+         !book_.acls.denies_some(client_, right.operation, right.resource);
+}
+
+bool authorizer::may_be_producer() const noexcept {
+  if (has(rights::idempotent_write))
+    return true;
+  const auto& write = rights::write_topic;
+  return is_admitted() && book_.rules &&
+         (book_.rules->apply_to(client_.identities) ||
+          book_.acls.allows_some(client_, write.operation, write.resource));
+}
+
+std::int32_t authorizer::operations_on(wire::acl_resource resource,
+                                       std::string_view name) const noexcept {
+  std::int32_t bits = 0;
+  for (const auto& each : reported_rights)
+    if (each.resource == resource && has(each, name))
+      bits |= 1 << static_cast<int>(each.operation);
+  return bits;
+}
+
+} // namespace lance::actors

@@ -1,0 +1,197 @@
+// Checks the rights of one Kafka request before its handler runs, so that handlers check none and
+// no answer tells whether a forbidden topic or group exists. The guard removes forbidden entries
+// from the request, and adds their refusals to the handler's response. Which rights a request needs
+// is a column of request_table.cpp.
+//
+// A guard lives as long as its request, on the thread of the connection.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "actors/auth/authorizer.hpp"
+#include "actors/kafka/request_context.hpp"
+#include "runtime/check.hpp"
+#include "wire/kafka/messages.hpp"
+
+namespace lance::actors::kafka {
+
+/// A request needs `topic` for each topic that it names, and `group` for each group.
+struct request_rights {
+  std::optional<cluster::needed_right> cluster{};
+  std::optional<cluster::needed_right> group{};
+  std::optional<cluster::needed_right> topic{};
+  /// A client with this right on the cluster does not need `topic`.
+  std::optional<cluster::needed_right> instead_of_topic{};
+};
+
+/// The session implements this for its client.
+class client_access {
+ public:
+  [[nodiscard]] virtual authorizer rights() = 0;
+  virtual void audit_refusal(std::string_view request, const cluster::needed_right& right,
+                             std::string_view name, permission why) = 0;
+
+ protected:
+  ~client_access() = default;
+};
+
+class request_guard {
+ public:
+  /// All arguments outlive the guard.
+  request_guard(client_access& client, request_context& node, std::string_view request,
+                const request_rights& needed, std::int16_t version) noexcept
+      : client_(client), node_(node), request_(request), needed_(needed), version_(version) {}
+
+  /// Moves what is forbidden from `request` into `refusals`. If it returns false, the handler must
+  /// not run, and `refusals` is the response. This form is for requests about the whole cluster.
+  template <class Request, class Response>
+  [[nodiscard]] bool screen(Request& request, Response& refusals) {
+    LANCE_CHECK(!needed_.topic && !needed_.group, Request::api.key);
+    if (!needed_.cluster || allows(*needed_.cluster, {}))
+      return true;
+    refuse_all(request, refusals);
+    return false;
+  }
+  [[nodiscard]] bool screen(wire::kafka::metadata_request&, wire::kafka::metadata_response&);
+  [[nodiscard]] bool screen(wire::kafka::describe_topic_partitions_request&,
+                            wire::kafka::describe_topic_partitions_response&);
+  [[nodiscard]] bool screen(wire::kafka::list_offsets_request&,
+                            wire::kafka::list_offsets_response&);
+  [[nodiscard]] bool screen(wire::kafka::offset_for_leader_epoch_request&,
+                            wire::kafka::offset_for_leader_epoch_response&);
+  [[nodiscard]] bool screen(wire::kafka::create_topics_request&,
+                            wire::kafka::create_topics_response&);
+  [[nodiscard]] bool screen(wire::kafka::delete_topics_request&,
+                            wire::kafka::delete_topics_response&);
+  [[nodiscard]] bool screen(wire::kafka::create_partitions_request&,
+                            wire::kafka::create_partitions_response&);
+  [[nodiscard]] bool screen(wire::kafka::delete_records_request&,
+                            wire::kafka::delete_records_response&);
+  [[nodiscard]] bool screen(wire::kafka::describe_configs_request&,
+                            wire::kafka::describe_configs_response&);
+  [[nodiscard]] bool screen(wire::kafka::alter_configs_request&,
+                            wire::kafka::alter_configs_response&);
+  [[nodiscard]] bool screen(wire::kafka::incremental_alter_configs_request&,
+                            wire::kafka::incremental_alter_configs_response&);
+  [[nodiscard]] bool screen(wire::kafka::init_producer_id_request&,
+                            wire::kafka::init_producer_id_response&);
+  [[nodiscard]] bool screen(wire::kafka::find_coordinator_request&,
+                            wire::kafka::find_coordinator_response&);
+  [[nodiscard]] bool screen(wire::kafka::offset_commit_request&,
+                            wire::kafka::offset_commit_response&);
+  [[nodiscard]] bool screen(wire::kafka::offset_fetch_request&,
+                            wire::kafka::offset_fetch_response&);
+  [[nodiscard]] bool screen(wire::kafka::offset_delete_request&,
+                            wire::kafka::offset_delete_response&);
+  [[nodiscard]] bool screen(wire::kafka::describe_groups_request&,
+                            wire::kafka::describe_groups_response&);
+  [[nodiscard]] bool screen(wire::kafka::delete_groups_request&,
+                            wire::kafka::delete_groups_response&);
+  [[nodiscard]] bool screen(wire::kafka::consumer_group_heartbeat_request&,
+                            wire::kafka::consumer_group_heartbeat_response&);
+  [[nodiscard]] bool screen(wire::kafka::consumer_group_describe_request&,
+                            wire::kafka::consumer_group_describe_response&);
+
+  /// Checks the right of a request that names one group and no topic.
+  [[nodiscard]] bool allows_group(std::string_view group) { return allows(*needed_.group, group); }
+
+  /// Removes from the handler's response what the client may not see, fills in the authorized
+  /// operations, and adds the refusals that screen() has collected.
+  template <class Request, class Response>
+  void complete(const Request& request, Response& response, Response& refusals) {
+    filter(request, response);
+    if constexpr (requires { response.topics; })
+      merge(response.topics, refusals.topics);
+    if constexpr (requires { response.groups; })
+      merge(response.groups, refusals.groups);
+    if constexpr (requires { response.results; })
+      merge(response.results, refusals.results);
+    if constexpr (requires { response.responses; })
+      merge(response.responses, refusals.responses);
+    if constexpr (requires { response.coordinators; })
+      merge(response.coordinators, refusals.coordinators);
+  }
+
+ private:
+  static constexpr auto cluster_refused = number_of(error_code::cluster_authorization_failed);
+  static constexpr std::string_view refusal_message =
+      "permission denied: no ACL or access rule allows this request";
+
+  /// These write a refusal to the audit log.
+  [[nodiscard]] bool allows(const cluster::needed_right& right, std::string_view name);
+  [[nodiscard]] bool allows_topic(std::string_view topic);
+  [[nodiscard]] bool accept(permission verdict, const cluster::needed_right& right,
+                            std::string_view name);
+  template <class Resources, class Results>
+  [[nodiscard]] bool screen_configs(Resources& resources, Results& refusals);
+  template <class Topics>
+  void hide_offsets(Topics& topics, bool named);
+
+  /// Removes the entries for which `refuse` returns true, and notes the place of each refusal that
+  /// it adds to `refusals`. The result is false if that leaves no entry.
+  template <class Entries, class Refusals, class Refuse>
+  bool remove_refused(Entries& entries, const Refusals& refusals, Refuse refuse);
+
+  /// Puts each refusal where its entry stood in the request.
+  template <class Entries>
+  void merge(Entries& answered, Entries& refusals) const {
+    if (refusals.empty())
+      return;
+    Entries all;
+    auto next = answered.begin();
+    for (std::size_t at = 0; at < refusals.size(); ++at) {
+      for (; next != answered.end() && all.size() < places_[at]; ++next)
+        all.push_back(std::move(*next));
+      all.push_back(std::move(refusals[at]));
+    }
+    std::move(next, answered.end(), std::back_inserter(all));
+    answered = std::move(all);
+  }
+
+  template <class Request, class Response>
+  static void refuse_all(const Request& /*request*/, Response& response) {
+    if constexpr (requires { response.error_code; })
+      response.error_code = cluster_refused;
+    if constexpr (requires { response.error_message; })
+      response.error_message = refusal_message;
+  }
+  static void refuse_all(const wire::kafka::create_acls_request&,
+                         wire::kafka::create_acls_response&);
+  static void refuse_all(const wire::kafka::delete_acls_request&,
+                         wire::kafka::delete_acls_response&);
+  static void refuse_all(const wire::kafka::alter_client_quotas_request&,
+                         wire::kafka::alter_client_quotas_response&);
+  static void refuse_all(const wire::kafka::alter_user_scram_credentials_request&,
+                         wire::kafka::alter_user_scram_credentials_response&);
+  static void refuse_all(const wire::kafka::alter_replica_log_dirs_request&,
+                         wire::kafka::alter_replica_log_dirs_response&);
+  static void refuse_all(const wire::kafka::elect_leaders_request&,
+                         wire::kafka::elect_leaders_response&);
+
+  template <class Request, class Response>
+  void filter(const Request& /*request*/, Response& /*response*/) {}
+  void filter(const wire::kafka::metadata_request&, wire::kafka::metadata_response&);
+  void filter(const wire::kafka::describe_topic_partitions_request&,
+              wire::kafka::describe_topic_partitions_response&);
+  void filter(const wire::kafka::describe_cluster_request&,
+              wire::kafka::describe_cluster_response&);
+  void filter(const wire::kafka::create_topics_request&, wire::kafka::create_topics_response&);
+  void filter(const wire::kafka::offset_fetch_request&, wire::kafka::offset_fetch_response&);
+  void filter(const wire::kafka::describe_groups_request&, wire::kafka::describe_groups_response&);
+  void filter(const wire::kafka::consumer_group_describe_request&,
+              wire::kafka::consumer_group_describe_response&);
+
+  client_access& client_;
+  request_context& node_;
+  std::string_view request_;
+  const request_rights& needed_;
+  std::int16_t version_;
+  std::vector<std::size_t> places_;
+};
+
+} // namespace lance::actors::kafka

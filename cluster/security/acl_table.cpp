@@ -1,0 +1,258 @@
+#include "cluster/security/acl_table.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <tuple>
+
+#include "cluster/security/access.hpp"
+#include "runtime/ip_address.hpp"
+
+namespace lance::cluster {
+
+using wire::acl;
+using wire::acl_operation;
+using wire::acl_pattern;
+using wire::acl_permission;
+using wire::acl_resource;
+using wire::acl_wildcard;
+
+namespace {
+
+constexpr std::string_view user_principal = "User:";
+constexpr std::string_view token_identity = "token:";
+constexpr std::string_view certificate_identity = "cert:";
+constexpr std::string_view anonymous_user = "ANONYMOUS";
+
+/// Principals of other types than `User` share a key that is no identity.
+std::string list_key(const acl& entry) {
+  return identity_of(entry.principal).value_or(std::string{});
+}
+
+bool is_denial(const acl& entry) noexcept {
+  return entry.permission == acl_permission::deny;
+}
+
+bool covers_operation(const acl& entry, acl_operation wanted) noexcept {
+  const auto named = entry.operation;
+  if (named == acl_operation::all || named == wanted)
+    return true;
+  if (is_denial(entry))
+    return false;
+  if (wanted == acl_operation::describe)
+    return named == acl_operation::read || named == acl_operation::write ||
+           named == acl_operation::remove || named == acl_operation::alter;
+  return wanted == acl_operation::describe_configs && named == acl_operation::alter_configs;
+}
+
+bool covers_host(const acl& entry, std::string_view address) noexcept {
+  if (entry.host == acl_wildcard)
+    return true;
+  return address.empty() ? is_denial(entry) : runtime::address_matches(entry.host, address);
+}
+
+using resource_key = std::tuple<acl_resource, acl_pattern, std::string_view>;
+
+resource_key resource_key_of(const acl& entry) noexcept {
+  return {entry.resource, entry.pattern, entry.name};
+}
+
+/// Visits the prefixed ACLs whose names are prefixes of `name`. Each search skips all names that
+/// have less in common with `name` than the previous one, so the cost does not grow with the list.
+template <class Visit>
+void each_prefix_of(std::span<const acl> list, acl_resource resource, std::string_view name,
+                    Visit visit) {
+  auto end = list.end();
+  while (!name.empty()) {
+    end = std::ranges::upper_bound(list.begin(), end,
+                                   resource_key{resource, acl_pattern::prefixed, name}, {},
+                                   resource_key_of);
+    for (; end != list.begin(); --end) {
+      const auto& previous = *std::prev(end);
+      if (previous.resource != resource || previous.pattern != acl_pattern::prefixed)
+        return;
+      if (!name.starts_with(previous.name))
+        break;
+      visit(previous);
+    }
+    if (end == list.begin())
+      return;
+    const auto differs = std::ranges::mismatch(name, std::prev(end)->name).in1;
+    name = name.substr(0, static_cast<std::size_t>(differs - name.begin()));
+  }
+}
+
+} // namespace
+
+result<std::string> identity_of(std::string_view principal) {
+  if (!principal.starts_with(user_principal))
+    return fail(errc::unsupported);
+  const auto name = principal.substr(user_principal.size());
+  if (name == anonymous_user)
+    return std::string{anonymous_identity};
+  if (name == acl_wildcard || name.starts_with(token_identity) ||
+      name.starts_with(certificate_identity))
+    return std::string{name};
+  return std::string{token_identity}.append(name);
+}
+
+std::string principal_of(std::string_view identity) {
+  std::string principal{user_principal};
+  if (identity == anonymous_identity)
+    return principal.append(anonymous_user);
+  if (identity.starts_with(token_identity) &&
+      identity.substr(token_identity.size()) != anonymous_user)
+    identity.remove_prefix(token_identity.size());
+  return principal.append(identity);
+}
+
+// --- changes -----------------------------------------------------------------------------------
+
+bool acl_table::contains(const acl& entry) const {
+  const auto list = lists_.find(list_key(entry));
+  return list != lists_.end() && std::ranges::binary_search(*list->second, entry);
+}
+
+result<> acl_table::add(std::span<const acl> acls) {
+  std::map<std::string, std::set<acl>> fresh;
+  auto size = size_;
+  auto bytes = bytes_;
+  auto denials = denials_;
+  for (const auto& each : acls)
+    if (!contains(each) && fresh[list_key(each)].insert(each).second) {
+      ++size;
+      bytes += stored_bytes(each);
+      denials += is_denial(each) ? 1 : 0;
+    }
+  if (size > acls_max || bytes > acls_bytes_max)
+    return fail(errc::throttled);
+  std::tie(size_, bytes_, denials_) = std::tie(size, bytes, denials);
+  for (const auto& [key, added] : fresh) {
+    auto& list = lists_[key];
+    const auto before = list != nullptr ? std::span{*list} : std::span<const acl>{};
+    sorted_acls merged;
+    merged.reserve(before.size() + added.size());
+    std::ranges::merge(before, added, std::back_inserter(merged));
+    list = std::make_shared<const sorted_acls>(std::move(merged));
+  }
+  return {};
+}
+
+void acl_table::remove(std::span<const acl> acls) {
+  std::map<std::string, std::set<acl>> stored;
+  for (const auto& each : acls)
+    if (contains(each) && stored[list_key(each)].insert(each).second) {
+      --size_;
+      bytes_ -= stored_bytes(each);
+      denials_ -= is_denial(each) ? 1 : 0;
+    }
+  for (const auto& [key, removed] : stored) {
+    sorted_acls left;
+    std::ranges::set_difference(*lists_[key], removed, std::back_inserter(left));
+    if (left.empty())
+      lists_.erase(key);
+    else
+      lists_[key] = std::make_shared<const sorted_acls>(std::move(left));
+  }
+}
+
+// --- questions ---------------------------------------------------------------------------------
+
+// Calls visit(list, applies) for the lists that name the client. applies(acl, operation) tells
+// whether an ACL of that list is about this client and operation.
+template <class Visit>
+void acl_table::each_list(const acl_client& client, Visit visit) const {
+  const auto look_at = [&](std::string_view identity, bool only_denials) {
+    if (const auto list = lists_.find(identity); list != lists_.end())
+      visit(*list->second, [&](const acl& entry, acl_operation operation) {
+        return (!only_denials || is_denial(entry)) && covers_operation(entry, operation) &&
+               covers_host(entry, client.address);
+      });
+  };
+  look_at(acl_wildcard,
+          client.identities.empty() || client.identities.front() == anonymous_identity);
+  for (const auto& each : client.identities)
+    look_at(each, false);
+}
+
+// With the pattern `prefixed` the verdict is about all names that begin with `name`.
+acl_verdict acl_table::judge(const acl_client& client, acl_operation operation,
+                             acl_resource resource, std::string_view name,
+                             acl_pattern pattern) const noexcept {
+  auto verdict = acl_verdict::no_match;
+  each_list(client, [&](const sorted_acls& list, const auto& applies) {
+    const auto take = [&](const acl& entry) {
+      if (verdict != acl_verdict::denied && applies(entry, operation))
+        verdict = is_denial(entry) ? acl_verdict::denied : acl_verdict::allowed;
+    };
+    const auto take_literal = [&](std::string_view literal) {
+      const resource_key key{resource, acl_pattern::literal, literal};
+      std::ranges::for_each(std::ranges::equal_range(list, key, {}, resource_key_of), take);
+    };
+    take_literal(acl_wildcard);
+    if (pattern == acl_pattern::literal)
+      take_literal(name);
+    each_prefix_of(list, resource, name, take);
+  });
+  return verdict;
+}
+
+acl_verdict acl_table::judge(const acl_client& client, acl_operation operation,
+                             acl_resource resource, std::string_view name) const noexcept {
+  return judge(client, operation, resource, name, acl_pattern::literal);
+}
+
+bool acl_table::allows_some(const acl_client& client, acl_operation operation,
+                            acl_resource resource) const noexcept {
+  bool found = false;
+  each_list(client, [&](const sorted_acls& list, const auto& applies) {
+    found = found || std::ranges::any_of(list, [&](const acl& entry) {
+              return entry.resource == resource && !is_denial(entry) && applies(entry, operation) &&
+                     judge(client, operation, resource, entry.name, entry.pattern) ==
+                         acl_verdict::allowed;
+            });
+  });
+  return found;
+}
+
+bool acl_table::denies_some(const acl_client& client, acl_operation operation,
+                            acl_resource resource) const noexcept {
+  bool found = false;
+  each_list(client, [&](const sorted_acls& list, const auto& applies) {
+    found = found || std::ranges::any_of(list, [&](const acl& entry) {
+              return entry.resource == resource && is_denial(entry) && applies(entry, operation);
+            });
+  });
+  return found;
+}
+
+bool acl_table::allows_anonymous() const noexcept {
+  const auto list = lists_.find(anonymous_identity);
+  return list != lists_.end() && !std::ranges::all_of(*list->second, is_denial);
+}
+
+std::vector<acl> acl_table::find(const wire::acl_filter& filter, const std::optional<acl>& after,
+                                 std::size_t count) const {
+  std::vector<acl> found;
+  const auto first_key = after ? list_key(*after) : std::string{};
+  for (auto list = lists_.lower_bound(first_key); list != lists_.end(); ++list) {
+    const auto& acls = *list->second;
+    auto at =
+        after && list->first == first_key ? std::ranges::upper_bound(acls, *after) : acls.begin();
+    for (; at != acls.end(); ++at) {
+      if (found.size() == count)
+        return found;
+      if (matches(filter, *at))
+        found.push_back(*at);
+    }
+  }
+  return found;
+}
+
+bool operator==(const acl_table& a, const acl_table& b) {
+  return std::ranges::equal(a.lists_, b.lists_, [](const auto& one, const auto& other) {
+    return *one.second == *other.second;
+  });
+}
+
+} // namespace lance::cluster

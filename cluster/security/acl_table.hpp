@@ -1,0 +1,89 @@
+// The ACLs that a cluster stores, and what they say about a client. They are evaluated as by
+// Kafka's StandardAuthorizer: a DENY comes before every ALLOW; an ALLOW of Read, Write, Delete or
+// Alter includes Describe, and one of AlterConfigs includes DescribeConfigs.
+//
+// The table is a value. Its copies share the ACLs of each principal, so a copy is cheap. Any thread
+// may read a table that no thread changes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/result.hpp"
+#include "wire/acl.hpp"
+
+namespace lance::cluster {
+
+/// Every node holds all ACLs in memory: about 25 MB at these bounds.
+inline constexpr std::size_t acls_max = 100'000;
+inline constexpr std::size_t acls_bytes_max = 8 * 1024 * 1024;
+
+/// Returns the identity that a principal names: `User:shop` is `token:shop`, `User:cert:NAME` is
+/// `cert:NAME`. The error for other types than `User` is unsupported.
+[[nodiscard]] result<std::string> identity_of(std::string_view principal);
+[[nodiscard]] std::string principal_of(std::string_view identity);
+
+struct acl_client {
+  std::span<const std::string> identities;
+  /// If the address is empty it is not known: then each DENY of a host applies, and no ALLOW.
+  std::string_view address;
+};
+
+enum class acl_verdict : std::uint8_t { no_match, allowed, denied };
+
+class acl_table {
+ public:
+  /// Adds the ACLs that are not stored yet. The error is throttled, beyond acls_max or
+  /// acls_bytes_max, and it leaves the table unchanged.
+  result<> add(std::span<const wire::acl> acls);
+  /// Removes those of the ACLs that are stored.
+  void remove(std::span<const wire::acl> acls);
+
+  /// `User:*` stands for every client in a DENY, and for every authenticated client in an ALLOW.
+  [[nodiscard]] acl_verdict judge(const acl_client& client, wire::acl_operation operation,
+                                  wire::acl_resource resource,
+                                  std::string_view name) const noexcept;
+  /// Tells whether the client may do this with at least one resource of the type.
+  [[nodiscard]] bool allows_some(const acl_client& client, wire::acl_operation operation,
+                                 wire::acl_resource resource) const noexcept;
+  /// Tells whether a DENY keeps the client from doing this with at least one resource of the type.
+  [[nodiscard]] bool denies_some(const acl_client& client, wire::acl_operation operation,
+                                 wire::acl_resource resource) const noexcept;
+
+  /// Returns the first `count` ACLs that match and follow `after` in the table's order.
+  [[nodiscard]] std::vector<wire::acl> find(const wire::acl_filter& filter,
+                                            const std::optional<wire::acl>& after = {},
+                                            std::size_t count = acls_max) const;
+
+  [[nodiscard]] std::size_t size() const noexcept { return size_; }
+  [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
+  [[nodiscard]] bool has_denials() const noexcept { return denials_ > 0; }
+  /// Tells whether an ACL allows something to `User:ANONYMOUS`.
+  [[nodiscard]] bool allows_anonymous() const noexcept;
+
+  friend bool operator==(const acl_table& a, const acl_table& b);
+
+ private:
+  using sorted_acls = std::vector<wire::acl>;
+
+  template <class Visit>
+  void each_list(const acl_client& client, Visit visit) const;
+  [[nodiscard]] acl_verdict judge(const acl_client& client, wire::acl_operation operation,
+                                  wire::acl_resource resource, std::string_view name,
+                                  wire::acl_pattern pattern) const noexcept;
+  [[nodiscard]] bool contains(const wire::acl& entry) const;
+
+  /// The key is the identity that the principal names.
+  std::map<std::string, std::shared_ptr<const sorted_acls>, std::less<>> lists_;
+  std::size_t size_ = 0;
+  std::size_t bytes_ = 0;
+  std::size_t denials_ = 0;
+};
+
+} // namespace lance::cluster
