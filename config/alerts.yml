@@ -157,7 +157,7 @@ groups:
           summary: "{{ $labels.instance }} has no free buffers, queues or connections"
           runbook: >-
             Clients have to wait, but no data is lost. The dashboard of the node shows which of the three is used up:
-            add memory (io.buffer_bytes), CPUs, or connections (network.max_connections). Quotas limit a single client
+            add memory (io.buffer_bytes), CPUs, or connections (node.memory_bytes, network.max_connections). Quotas limit a single client
             that uses too much.
       - alert: LanceCertificateEnds
         expr: lance_tls_certificate_expiry_seconds != 0 and lance_tls_certificate_expiry_seconds < 14 * 86400

@@ -375,6 +375,9 @@ TEST_CASE("limit of memory") {
 
 TEST_CASE("data directory") {
   well("data_directory", "/var/lib/lance (xfs)");
+  expect(
+      "data_directory", [](facts& f) { f.disk.fast_commit_device = "/dev/sda1"; }, status::warn,
+      "with the feature fast_commit", "tune2fs -O ^fast_commit /dev/sda1");
   well("data_directory", "in use by a running server", [](facts& f) { f.disk.broker_runs = true; });
   well("data_directory", "does not exist yet and can be created",
        [](facts& f) { f.disk.looked_at = "/var/lib"; });

@@ -1,5 +1,7 @@
 #include "actors/doctor/proc_facts.hpp"
 
+#include <filesystem>
+
 #include <catch2/catch.hpp>
 
 #include "tests/doctor/made_tree.hpp"
@@ -33,6 +35,26 @@ TEST_CASE("what the kernel says of itself and grants this process") {
   CHECK(found.backlog_max == 4096);
   CHECK(found.huge_pages == "madvise");
   CHECK(found.clock_source == "tsc");
+}
+
+TEST_CASE("fast_commit is found in the superblock, or else in the kernel's counts") {
+  const made_tree tree;
+  const auto found = [&] { return read_fast_commit_device(tree.root(), "8:1"); };
+  CHECK(found().empty());
+  std::filesystem::create_directories(tree.root() + "/sys/dev/block");
+  std::filesystem::create_symlink("../../block/sda/sda1", tree.root() + "/sys/dev/block/8:1");
+  tree.file("/proc/fs/ext4/sda1/fc_info", "fc stats:\n0 commits\n31 ineligible\n0 numblks");
+  CHECK(found().empty());
+  tree.file("/proc/fs/ext4/sda1/fc_info", "fc stats:\n2 commits\n0 ineligible\n4 numblks");
+  CHECK(found() == "/dev/sda1");
+
+  std::string device(2048, '\0');
+  device.replace(1024 + 0x38, 2, "\x53\xef");
+  tree.file("/dev/sda1", device);
+  CHECK(found().empty());
+  device[1024 + 0x5d] = '\x04';
+  tree.file("/dev/sda1", device);
+  CHECK(found() == "/dev/sda1");
 }
 
 TEST_CASE("an empty tree and a mangled one leave everything unknown") {

@@ -17,6 +17,16 @@ TEST_CASE("free memory is what the machine has left", "[free_memory]") {
   CHECK(free_memory() > 0);
 }
 
+TEST_CASE("a limit of the configuration leaves what is not resident yet", "[free_memory]") {
+  made_tree tree;
+  tree.file("/proc/meminfo", "MemAvailable:    1048576 kB")
+      .file("/proc/self/status", "Name:\tlance\nVmRSS:\t  102400 kB");
+  CHECK(free_memory_within(0, tree.root()) == GiB);
+  CHECK(free_memory_within(8 * GiB, tree.root()) == GiB);
+  CHECK(free_memory_within(256 * MiB, tree.root()) == 156 * MiB);
+  CHECK(free_memory_within(64 * MiB, tree.root()) == 0);
+}
+
 TEST_CASE("or what the tightest control group has left, without its page cache", "[free_memory]") {
   made_tree tree;
   tree.file("/proc/meminfo", "MemAvailable:   24683520 kB");

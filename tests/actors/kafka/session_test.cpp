@@ -185,6 +185,147 @@ TEST_CASE("kafka session: what is wrong with a batch is said for its partition a
   CHECK(code(3) == error_code::not_leader_or_follower);
 }
 
+TEST_CASE("Produce: a batch that is forbidden, too large or over quota is not decompressed",
+          "[kafka][produce]") {
+  kafka_bench client;
+  client.it.topics.put(topic_id{test::connection_bench::forbidden_topic},
+                       {"secret", {log_id{test::connection_bench::forbidden_topic}}});
+  const auto batch = batch_of_records(2000, 0, codec::zstd);
+  const auto error_of = [&](std::string_view topic) {
+    client.send(produce_of(topic, {{0, batch}}), 8);
+    return error_code{
+        client.hear<produce_response>(8).responses.at(0).partition_responses.at(0).error_code};
+  };
+  CHECK(error_of("secret") == error_code::topic_authorization_failed);
+
+  client.it.client.client.payload_limit = static_cast<std::uint32_t>(batch.size() - 1);
+  CHECK(error_of("orders") == error_code::message_too_large);
+
+  client.it.client.client.payload_limit = static_cast<std::uint32_t>(batch.size());
+  client.it.quota_wait_ns = 20 * s_in_ns;
+  client.it.quota_holds = false;
+  CHECK(error_of("orders") == error_code::request_timed_out);
+  CHECK(client.it.batches_judged == 0);
+
+  client.it.quota_wait_ns = 0;
+  client.send(produce_of("orders", {{0, batch}}), 8);
+  CHECK(client.it.batches.size() == 1);
+  CHECK(client.it.produced_bytes == batch_of_records(2000).size() - batch.size());
+}
+
+TEST_CASE("Produce: batches with acks=0 wait for their quota without a receive buffer",
+          "[kafka][produce]") {
+  kafka_bench client;
+  const auto small = batch_of_records(3);
+  const auto large = batch_of_records(900);
+  client.it.quota_wait_ns = 20 * s_in_ns;
+  client.send(produce_of("orders", {{0, small}, {1, large}, {0, small}}, 0), 9);
+  CHECK(client.it.batches.empty());
+  CHECK(client.it.receive->lent() == 0);
+  CHECK_FALSE(client.it.socket.receiving);
+
+  SECTION("until the quota allows them") { client.it.quota_wait_ns = 0; }
+  SECTION("or are taken on credit when the node has no room to hold them") {
+    client.it.quota_holds = false;
+  }
+  client.it.active = true;
+  client.it.run();
+  REQUIRE(client.it.batches.size() == 3);
+  CHECK(client.it.batches[1].payload == large);
+  CHECK(client.it.batches[2].payload == small);
+  CHECK(client.it.produced_bytes == (client.it.quota_holds ? 0 : 2 * small.size() + large.size()));
+  CHECK(client.it.client.inputs().copied_bytes() == 0);
+  CHECK(client.it.socket.receiving);
+}
+
+TEST_CASE("Produce: when the lane's turn is over, one batch is decompressed in each turn",
+          "[kafka][produce]") {
+  kafka_bench client;
+  const auto batch = batch_of_records(3000, 0, codec::zstd);
+  client.it.turn_over = true;
+  REQUIRE(client.it.receive_bytes(
+      client.frame_of(produce_of("orders", {{0, batch}, {1, batch}, {0, batch}}), 9, 1)));
+  for (const int judged : {1, 2, 3}) {
+    CHECK(std::exchange(client.it.active, false));
+    client.it.work();
+    CHECK(client.it.batches_judged == judged);
+  }
+  CHECK(client.it.batches.size() == 3);
+}
+
+TEST_CASE("Produce: a long response is encoded over several turns, in each version",
+          "[kafka][produce]") {
+  for (std::int16_t version = produce_request::api.oldest; version <= produce_request::api.newest;
+       ++version) {
+    kafka_bench client;
+    client.it.turn_over = true;
+    auto request = produce_of("orders", std::vector<wanted_batch>(2000));
+    request.topic_data.push_back({.name = "without-partitions"});
+    request.topic_data.push_back(produce_of("unknown", {{5, {}}}).topic_data.front());
+    client.send(request, version);
+    const auto response = client.hear<produce_response>(version);
+    const auto whole = response_frame(
+        {.key = produce_request::api.key, .version = version, .correlation = 1}, response);
+    CHECK(std::ranges::equal(byte_view{whole}.subspan(length_bytes), client.heard));
+    REQUIRE(response.responses.size() == 3);
+    const auto& failed = response.responses[0].partition_responses;
+    CHECK(failed.size() == 2000);
+    CHECK(std::ranges::count_if(failed, [](const auto& each) {
+            return each.error_message.has_value();
+          }) == (version >= 8 ? produce_calls::messages_max : 0));
+    CHECK(response.responses[1].partition_responses.empty());
+    CHECK(response.responses[2].partition_responses.at(0).index == 5);
+    CHECK(client.it.client.held_bytes() <= pending_bytes_min);
+  }
+}
+
+TEST_CASE("Produce: a response lists a bounded number of records without a key",
+          "[kafka][produce]") {
+  kafka_bench client;
+  client.it.topics.put(orders, {"orders", {log_id{orders.value}, orders_1}, {.needs_keys = true}});
+  const auto few = batch_of_records(3);
+  const auto many = batch_of_records(20'000, 0, codec::zstd);
+  const auto frame =
+      client.frame_of(produce_of("orders", {{0, few}, {1, many}, {0, few}}), 9, 1);
+  for (byte_view rest{frame}; !rest.empty(); rest = rest.subspan(std::min(rest.size(), 8000UL)))
+    client.it.feed(rest.first(std::min(rest.size(), 8000UL)));
+  const auto told = client.hear<produce_response>(9).responses.at(0).partition_responses;
+  REQUIRE(told.size() == 3);
+  for (const auto& each : told)
+    CHECK(error_code{each.error_code} == error_code::invalid_record);
+  CHECK(told[0].record_errors.size() == 3);
+  REQUIRE(told[1].record_errors.size() == produce_calls::faulty_max - 3);
+  CHECK(told[1].record_errors[7].batch_index == 7);
+  CHECK(told[2].record_errors.empty());
+  CHECK(client.it.batches_judged == 3);
+}
+
+TEST_CASE("Produce: a client that reads no responses is not read", "[kafka][produce]") {
+  kafka_bench client;
+  client.it.memory_scarce = GENERATE(false, true);
+  client.it.stuck = true;
+  const auto frame = client.frame_of(produce_of("none", std::vector<wanted_batch>(5000)), 8, 1);
+  int sent = 0;
+  for (; sent < 50 && client.it.receive_bytes(frame); ++sent)
+    client.it.run();
+  CHECK(sent < 50);
+  CHECK(client.it.client.held_bytes() > 100 * KiB);
+  CHECK(client.it.client.held_bytes() < (client.it.memory_scarce ? 0 : pending_bytes_max) + 400 * KiB);
+
+  SECTION("until it does") {
+    client.it.stuck = false;
+    client.it.run();
+    for (; sent > 0; --sent)
+      CHECK(client.hear<produce_response>(8).responses.at(0).partition_responses.size() == 5000);
+  }
+  SECTION("and is closed soon while others need the memory") {
+    const auto soon = client.it.now + 3 * s_in_ns;
+    CHECK_FALSE(client.it.client.sweep(soon, 0, {}));
+    CHECK(client.it.client.sweep(soon, 0, {.memory = true}));
+    CHECK(client.it.client.held_bytes() == 0);
+  }
+}
+
 TEST_CASE("kafka session: without acknowledgements only a failure is heard", "[kafka]") {
   kafka_bench client;
   const auto batch = batch_of_records(1);

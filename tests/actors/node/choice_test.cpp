@@ -52,3 +52,34 @@ TEST_CASE("a ring is used where it does what lanes need", "[choice]") {
   values.io.backend = config::io_backend::pwritev;
   CHECK_FALSE(choose(values, machine, can).use_uring);
 }
+
+TEST_CASE("a node takes as many connections as its memory and descriptors allow", "[choice]") {
+  config::config values;
+  CHECK(connections_allowed(values, GiB, 65'536) == 4096);
+  CHECK(connections_allowed(values, 64 * GiB, 65'536) == 32'768);
+  CHECK(connections_allowed(values, 128 * MiB, 65'536) == 1024);
+  CHECK(connections_allowed(values, 64 * GiB, 1500) == 1024);
+  CHECK(connections_allowed(values, 64 * GiB, 1024) == 960);
+  CHECK(connections_allowed(values, 64 * GiB, 32) == 1);
+  CHECK(connections_allowed(values, 1024 * GiB, ~std::uint64_t{0}) == 1'000'000);
+  values.network.max_connections = 1024;
+  CHECK(connections_allowed(values, 64 * GiB, 65'536) == 1024);
+}
+
+TEST_CASE("node.memory_bytes lowers the limit, and buffers leave room for the shares", "[choice]") {
+  config::config values;
+  values.node.memory_bytes = GiB;
+  values.tls.cert = "node.pem";
+  runtime::machine machine;
+  for (int cpu = 0; cpu < 16; ++cpu)
+    machine.cpus.push_back({.id = cpu, .core = cpu});
+  machine.memory_limit_bytes = 64 * GiB;
+  const auto made = choose(values, machine, {});
+  CHECK(made.memory_limit_bytes() == GiB);
+  CHECK(made.max_connections == 4096);
+  CHECK(made.plan.shards.size() == 3);
+  CHECK(made.plan.memory.total < 176 * MiB);
+
+  machine.memory_limit_bytes = 512 * MiB;
+  CHECK(choose(values, machine, {}).memory_limit_bytes() == 512 * MiB);
+}

@@ -166,6 +166,56 @@ TEST_CASE("in older formats there is room for so many, until others were silent 
   CHECK(table.make_room({most + 1, 0, 1}, hour)); // else there is
 }
 
+TEST_CASE("the tables of a process are counted together, and shared rows once") {
+  const auto before = producer_table::bytes_of_all();
+  const auto rows = [&] {
+    return (producer_table::bytes_of_all() - before) / producer_table::row_bytes;
+  };
+  {
+    producer_table one;
+    producer_table other;
+    for (std::uint64_t i = 1; i <= 5'000; ++i)
+      (i % 5 == 0 ? other : one).appended({i, 0, 1}, batch_number{i}, 1);
+    const auto copy = one;
+    CHECK(rows() == 5'000);
+    one = {};
+    other = {};
+    CHECK(rows() == 4'000);
+    CHECK(producer_table::rows_to_search(2 * producer_table::bytes_of_all()) == 0);
+    CHECK(producer_table::rows_to_search(producer_table::bytes_of_all()) > 0);
+  }
+  CHECK(rows() == 0);
+}
+
+TEST_CASE("when memory is scarce, a small table forgets producers after an hour of silence") {
+  constexpr auto minute = 60 * s_in_ns;
+  constexpr auto of_leader = 9'000 * minute; // the clock of this node shows something else
+  const auto before = producer_table::bytes_of_all();
+  producer_table table;
+  for (std::uint64_t i = 1; i <= 300; ++i) // a hundred every 40 minutes
+    table.appended({i, 0, 1}, batch_number{i}, of_leader + (i - 1) / 100 * 40 * minute);
+  if (GENERATE(false, true))
+    table = decode_producers(encode_producers(log_id{1}, batch_number{301}, table))->table;
+  const auto size_at = [&](std::uint64_t minutes, std::size_t rows_left = 1'000) {
+    table.forget_silent(minutes * minute, rows_left);
+    return table.size();
+  };
+  CHECK(size_at(10) == 300); // it has only just been seen
+  CHECK(size_at(16, 0) == 300);
+  CHECK(size_at(16) == 200);
+  CHECK(size_at(29) == 200);
+  CHECK(size_at(35) == 100);
+  CHECK(size_at(69) == 100);
+  CHECK(judged(table, 300, 0, 1) == producer_verdict::duplicate);
+  // The elapsed time of a leader can stand still. A new batch begins the silence anew.
+  table.appended({300, 0, 2}, batch_number{301}, of_leader + 80 * minute);
+  CHECK(size_at(80) == 100);
+  CHECK(size_at(141) == 0);
+  CHECK(producer_table::bytes_of_all() == before);
+  table.appended({7, 0, 1}, batch_number{302}, of_leader + 300 * minute);
+  CHECK(judged(table, 7, 0, 1) == producer_verdict::duplicate);
+}
+
 TEST_CASE("a copy of a table stays as it was, whatever is done to the other") {
   wire::test::random_source random{"producer tables"};
   std::map<std::uint64_t, std::uint64_t> known;
