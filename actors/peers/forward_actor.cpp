@@ -466,9 +466,14 @@ void forward_actor::expired(std::uint64_t now_ns) {
 
 // -- as the leader ---------------------------------------------------------------------------
 
+// Small frames may take long to decompress. After turn_limit_ns the others wait for the next turn.
 void forward_actor::serve_waiting() {
-  while (!arrivals_.empty() && serve(arrivals_.front()))
+  if (std::exchange(turn_, home_lane().turns()) != home_lane().turns())
+    decompressed_ns_ = 0;
+  while (!arrivals_.empty() && decompressed_ns_ <= turn_limit_ns && serve(arrivals_.front()))
     arrivals_.pop_front();
+  if (!arrivals_.empty() && decompressed_ns_ > turn_limit_ns)
+    fed_.store(true, std::memory_order_relaxed);
 }
 
 // True when the frame is done with.
@@ -520,12 +525,15 @@ bool forward_actor::serve_batch(arrival& what, const wire::frame_header& header)
   }
   bool taken = true;
   result<> opened;
-  if (compressed)
+  if (compressed) {
+    const auto began_ns = home_lane().time().steady_ns();
     taken = batches_.add_compressed(batch, payload, options_.max_frame_bytes, now_ns_, opened);
-  else if (auto* to = batches_.room_for(batch.log, 1, false, now_ns_))
+    decompressed_ns_ += home_lane().time().steady_ns() - began_ns;
+  } else if (auto* to = batches_.room_for(batch.log, 1, false, now_ns_)) {
     to->add(batch, payload, std::move(what.frame)); // its bytes stay where they are
-  else
+  } else {
     taken = false;
+  }
   if (taken && opened)
     return true;
   (void)served(batch.from.ticket);

@@ -174,6 +174,8 @@ class forward_actor final : public runtime::resident_actor<>,
   std::vector<forward_reply> own_answers_;
   event_limit lines_;
   std::atomic<bool> fed_{false};
+  std::uint64_t turn_ = 0;            // of the lane
+  std::uint64_t decompressed_ns_ = 0; // spent on decompression in that turn
 };
 
 } // namespace lance::actors

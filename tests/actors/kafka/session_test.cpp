@@ -224,7 +224,9 @@ TEST_CASE("Produce: batches with acks=0 wait for their quota without a receive b
   CHECK(client.it.receive->lent() == 0);
   CHECK_FALSE(client.it.socket.receiving);
 
-  SECTION("until the quota allows them") { client.it.quota_wait_ns = 0; }
+  SECTION("until the quota allows them") {
+    client.it.quota_wait_ns = 0;
+  }
   SECTION("or are taken on credit when the node has no room to hold them") {
     client.it.quota_holds = false;
   }
@@ -285,8 +287,7 @@ TEST_CASE("Produce: a response lists a bounded number of records without a key",
   client.it.topics.put(orders, {"orders", {log_id{orders.value}, orders_1}, {.needs_keys = true}});
   const auto few = batch_of_records(3);
   const auto many = batch_of_records(20'000, 0, codec::zstd);
-  const auto frame =
-      client.frame_of(produce_of("orders", {{0, few}, {1, many}, {0, few}}), 9, 1);
+  const auto frame = client.frame_of(produce_of("orders", {{0, few}, {1, many}, {0, few}}), 9, 1);
   for (byte_view rest{frame}; !rest.empty(); rest = rest.subspan(std::min(rest.size(), 8000UL)))
     client.it.feed(rest.first(std::min(rest.size(), 8000UL)));
   const auto told = client.hear<produce_response>(9).responses.at(0).partition_responses;
@@ -310,7 +311,8 @@ TEST_CASE("Produce: a client that reads no responses is not read", "[kafka][prod
     client.it.run();
   CHECK(sent < 50);
   CHECK(client.it.client.held_bytes() > 100 * KiB);
-  CHECK(client.it.client.held_bytes() < (client.it.memory_scarce ? 0 : pending_bytes_max) + 400 * KiB);
+  CHECK(client.it.client.held_bytes() <
+        (client.it.memory_scarce ? 0 : pending_bytes_max) + 400 * KiB);
 
   SECTION("until it does") {
     client.it.stuck = false;
