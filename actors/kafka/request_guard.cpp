@@ -81,7 +81,7 @@ bool request_guard::screen(metadata_request& request, metadata_response& refusal
     return true;
   std::set<std::string, std::less<>> forbidden; // A repeated name is answered once.
   remove_refused(*request.topics, refusals.topics, [&](const auto& each) {
-    const bool by_id = each.name.value_or("").empty() && each.topic_id != uuid{};
+    const bool by_id = !each.name || each.topic_id != uuid{};
     const auto name =
         by_id ? name_of_topic_id(node_, each.topic_id) : std::string{each.name.value_or("")};
     if (forbidden.contains(name))

@@ -115,13 +115,14 @@ class Reference(Broker):
     numbers = (1,)
 
     def __init__(self, jars, secure=False, way=lambda address: address, session_ms=45_000,
-                 partitions=1):
+                 partitions=1, more_settings=""):
         self._root = harness.temp_dir()
         self._jars = jars
         self._process = None
         self._ports = clusters.free_ports(3)
         port, inner, controller = self._ports
         self.servers = way(f"127.0.0.1:{port}")
+        self.inner_address = ("127.0.0.1", inner)
         self.environment = {}
         more = ""
         if secure:
@@ -158,7 +159,7 @@ share.coordinator.state.topic.replication.factor=1
 share.coordinator.state.topic.min.isr=1
 group.initial.rebalance.delay.ms=0
 num.partitions={partitions}
-{more}""")
+{more}{more_settings}""")
         self._run("kafka.tools.StorageTool", "format", "-t", "AAAAAAAAAAAAAAAAAAAAAQ", "-c",
                   self._config)
 

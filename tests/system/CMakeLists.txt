@@ -95,6 +95,8 @@ lance_system_test("tests of the published Rust client" SCRIPT rust_client_test.p
 set_tests_properties("system: tests of the published Rust client" PROPERTIES TIMEOUT 1800)
 lance_system_test("Kafka's clients" SCRIPT kafka_clients_test.py)
 lance_system_test("Kafka's clients with authentication" SCRIPT kafka_access_test.py)
+lance_system_test("Kafka's requests by right" SCRIPT kafka_rights_test.py)
+lance_system_test("ACLs, logins and the audit log" SCRIPT acl_test.py)
 lance_system_test("Kafka's leader epochs" SCRIPT kafka_epochs_test.py QUICK)
 lance_system_test("the manual" SCRIPT manual_test.py)
 lance_system_test("cluster" SCRIPT cluster_test.py ARGS Together Alone)

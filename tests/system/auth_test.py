@@ -130,7 +130,7 @@ class Matrix(Auth):
             "create_topic_x": (b'{"name":"new-c"}', {"keeper"}, "done"),
             "describe_topic": (b'{"name":"orders"}', some, "done"),
             "set_topic": (b'{"name":"orders","max_bytes":0}', {"keeper"}, "done"),
-            "offset_lookup": (u32 + bytes(12), {"consumer"}, "done"),
+            "offset_lookup": (u32 + bytes(12), some, "done"),
             "delete_records": (u32 + b"\x02" + bytes(11), {"keeper"}, "done"),
             "fetch_batches": (lwp.fetch_batches_payload(topic, 0, 100), {"consumer"}, "done"),
             "fetch_partitions": (lwp.fetch_partitions_payload([(topic, 0)]), {"consumer"}, "done"),

@@ -167,8 +167,8 @@ class Access(harness.Test):
         told(admin.create_acls(wanted))
         told(admin.create_acls(wanted))  # once more changes nothing
         rules = self.lnc("acl", "list", "--cluster")
-        self.assertIn("token:shop  produce,create,describe  ord*", rules)
-        self.assertEqual(rules.count("token:shop"), 1)
+        self.assertIn("User:shop write topic ord --prefixed", rules)
+        self.assertEqual(rules.count("User:shop"), 3)
         self.assertTrue(harness.wait_until(
             lambda: self.send("orders", user="shop", secret=shop) is None, SECONDS))
         self.assertIsNone(self.send("orders-new", user="shop", secret=shop))  # makes the topic
@@ -176,13 +176,11 @@ class Access(harness.Test):
         every = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, "User:shop", None,
                                  AclOperation.ANY, AclPermissionType.ANY)
         found = {each.operation for each in admin.describe_acls(every).result(SECONDS)}
-        self.assertLessEqual({each.operation for each in wanted}, found)
-        with self.assertRaisesRegex(Exception, "deny"):
-            told(admin.create_acls([binding(AclBinding, AclOperation.READ, allow=False)]))
+        self.assertEqual({each.operation for each in wanted}, found)
 
         (gone,) = told(admin.delete_acls([binding(AclBindingFilter, AclOperation.WRITE)]))
         self.assertEqual([each.operation for each in gone], [AclOperation.WRITE])
-        self.assertIn("token:shop  create,describe  ord*", self.lnc("acl", "list", "--cluster"))
+        self.assertEqual(self.lnc("acl", "list", "--cluster").count("User:shop"), 2)
         self.assertTrue(harness.wait_until(
             lambda: self.send("orders", user="shop", secret=shop) is not None, SECONDS))
 
