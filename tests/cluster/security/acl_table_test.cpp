@@ -58,9 +58,9 @@ TEST_CASE("acl_table: the search for prefixes finds what a scan of all ACLs find
       auto expected = acl_verdict::no_match;
       for (const auto& each : acls)
         if (matches({acl_resource::topic, acl_pattern::match, name}, each))
-          expected = std::max(expected, each.permission == acl_permission::deny
-                                            ? acl_verdict::denied
-                                            : acl_verdict::allowed);
+          expected =
+              std::max(expected, each.permission == acl_permission::deny ? acl_verdict::denied
+                                                                         : acl_verdict::allowed);
       REQUIRE(reads(table, name) == expected);
     }
   }
@@ -118,8 +118,8 @@ TEST_CASE("acl_table: beyond its bytes nothing is added") {
 }
 
 TEST_CASE("security: ACLs have their documented bytes, and a snapshot holds them") {
-  const acls_added added{{topic_acl("ord", acl_operation::write, acl_permission::deny,
-                                    acl_pattern::prefixed)}};
+  const acls_added added{
+      {topic_acl("ord", acl_operation::write, acl_permission::deny, acl_pattern::prefixed)}};
   using namespace std::string_view_literals;
   CHECK(as_text(encode(added)) ==
         "\x01\x18\x01\x02\x04\x03\x00ord\x09\x00User:shop\x01*\x04\x02"sv);
