@@ -98,6 +98,7 @@ lance_system_test("Kafka's clients with authentication" SCRIPT kafka_access_test
 lance_system_test("Kafka's requests by right" SCRIPT kafka_rights_test.py)
 lance_system_test("ACLs, logins and the audit log" SCRIPT acl_test.py)
 lance_system_test("Kafka's leader epochs" SCRIPT kafka_epochs_test.py QUICK)
+lance_system_test("the state that Kafka's clients see" SCRIPT kafka_state_test.py)
 lance_system_test("the manual" SCRIPT manual_test.py)
 lance_system_test("cluster" SCRIPT cluster_test.py ARGS Together Alone)
 lance_system_test("cluster, at once" SCRIPT cluster_test.py ARGS AtOnce Protected)

@@ -120,30 +120,29 @@ class Epochs(harness.Test):
         self.lnc("topic", "delete", TOPIC, "--yes")
         self.eventually((-1, -1), raw.leader, at, TOPIC)
 
-    def test_nodes_that_tell_no_epoch(self):
-        """One without a replica, and all behind one address."""
+    def test_nodes_without_a_replica_and_behind_one_address(self):
+        """A node without a replica tells the leader's epoch. Behind one address no node does."""
         ports = dict(enumerate(clusters.free_ports(3), start=1))
         self.begin(clusters.Cluster(3, more=clusters.PATIENT, each=lambda number: {"env": {
             "LANCE_KAFKA_BIND": f"127.0.0.1:{ports[number]}",
             "LANCE_KAFKA_ALONE": f"127.0.0.1:{ports[number]}"}}), "--replicas", "1")
         self.write()
-        told = {node.number: raw.leader(node.client_address, TOPIC) for node in self.cluster}
-        (leader,) = {number for number, _ in told.values()}
-        first = told.pop(leader)[1]
-        self.assertEqual([epoch for _, epoch in told.values()], [-1, -1])
+        leader, first = self.leader(after=0)
+        others = [node.number for node in self.cluster if node.number != leader]
 
         self.cluster.kill([leader])
-        for number in told:
-            self.eventually((-1, -1), raw.leader, self.cluster[number].client_address, TOPIC)
+        for number in others:
+            self.eventually((-1, first), raw.leader, self.cluster[number].client_address, TOPIC)
         self.cluster.start([leader])
         own = self.cluster[leader].client_address
         self.assertTrue(harness.wait_until(lambda: raw.leader(own, TOPIC)[1] > first, SECONDS))
         self.assertEqual(raw.fetch(own, TOPIC, 0, first)[0], FENCED)
         alone = ("127.0.0.1", ports[leader])
         self.assertEqual(raw.leader(alone, TOPIC), (leader, -1))
-        for at in (alone, *(self.cluster[number].client_address for number in told)):
+        for at in (alone, *(self.cluster[number].client_address for number in others)):
             self.eventually((0, 0, [(0, first), (1, first)]), raw.fetch, at, TOPIC, 0, first)
-            self.assertEqual(raw.end_of_epoch(at, TOPIC, first, first), (0, 2, first))
+            self.eventually((0, 2, first) if at == alone else (FENCED, -1, -1),
+                            raw.end_of_epoch, at, TOPIC, first, first)
             self.eventually(0, raw.commit, at, "shop", TOPIC, 2, first)
             self.assertEqual(raw.committed(at, "shop", TOPIC), (2, first))
 
