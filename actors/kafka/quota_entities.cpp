@@ -4,7 +4,7 @@
 #include <cmath>
 #include <set>
 
-#include "actors/kafka/acl_rules.hpp"
+#include "cluster/security/acl_table.hpp"
 #include "cluster/security/quota.hpp"
 
 namespace lance::actors::kafka {
@@ -29,7 +29,7 @@ quota_entity entity_of(std::string_view subject) {
   if (parts->identity == cluster::every_identity)
     entity[user_entity] = std::nullopt;
   else if (!parts->identity.empty())
-    entity[user_entity] = principal_of(parts->identity).substr(principal_prefix.size());
+    entity[user_entity] = cluster::principal_of(parts->identity).substr(principal_prefix.size());
   if (parts->by_client)
     entity[client_entity] = parts->client_id;
   return entity;
@@ -69,8 +69,9 @@ tl::expected<std::string, std::string_view> subject_of(const quota_change& chang
   cluster::quota_subject subject;
   for (const auto& [type, name] : change.entity) {
     if (type == user_entity && subject.identity.empty()) {
-      subject.identity = name ? identity_of(std::string{principal_prefix}.append(*name)).value()
-                              : std::string{cluster::every_identity};
+      subject.identity =
+          name ? cluster::identity_of(std::string{principal_prefix}.append(*name)).value()
+               : std::string{cluster::every_identity};
     } else if (type == client_entity && !subject.by_client) {
       subject.by_client = true;
       subject.client_id = name;

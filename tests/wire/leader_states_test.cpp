@@ -24,7 +24,8 @@ TEST_CASE("the states of leaders have their golden bytes") {
 
 TEST_CASE("the longest states of leaders fit into a frame, and longer ones are rejected") {
   leader_states states;
-  states.logs.assign(led_logs_max, {log_id{7}, term{1}, std::vector<node_id>(in_sync_replicas_max)});
+  states.logs.assign(led_logs_max,
+                     {log_id{7}, term{1}, std::vector<node_id>(in_sync_replicas_max)});
   auto bytes = encode(states);
   CHECK(judge_peer_header(encode_peer_header(peer_kind::leaders, bytes, 0), true));
   CHECK_FALSE(judge_peer_header(encode_peer_header(peer_kind::leaders, bytes, 1), true));

@@ -40,8 +40,8 @@ TEST_CASE("descriptions of groups wait for a confirmation, heartbeats and commit
   };
   CHECK(waits(wire::command::get_group_positions));
   CHECK(waits(wire::command::describe_group));
-  CHECK(waits(wire::command::classic_group, 15)); // DescribeGroups
-  CHECK(waits(wire::command::classic_group, 69)); // ConsumerGroupDescribe
+  CHECK(waits(wire::command::classic_group, 15));       // DescribeGroups
+  CHECK(waits(wire::command::classic_group, 69));       // ConsumerGroupDescribe
   CHECK_FALSE(waits(wire::command::classic_group, 12)); // Heartbeat
   CHECK_FALSE(waits(wire::command::commit_classic_group));
 }
