@@ -350,3 +350,43 @@ TEST_CASE("clients of Kafka ask again while the coordinator's disk is full") {
   here.node.disk_full = false;
   (void)here.enter();
 }
+
+TEST_CASE("a member that has left needs a new id to join again") {
+  replicated_log disk;
+  kafka_clients here{disk};
+  const auto member = here.enter();
+  here.leave(member);
+  for (const auto& id : {member.id, std::string{"made-up"}})
+    CHECK(response_from<join_group_response>(*here.find(here.join(id)), 5).error_code ==
+          static_cast<std::int16_t>(error_code::unknown_member_id));
+  CHECK(here.enter().id != member.id);
+}
+
+TEST_CASE("what the members of all classic groups say is bounded together") {
+  replicated_log disk;
+  kafka_clients here{disk};
+  const auto member = here.enter();
+  const std::string metadata(1 * MiB, 'x');
+  const auto is_refused = [&](const std::string& group) {
+    const auto* answer =
+        here.find(here.post(handed_on(join_group_request{.group_id = group,
+                                                         .session_timeout_ms = 6'000,
+                                                         .protocol_type = "other",
+                                                         .protocols = {{"p", as_bytes(metadata)}}},
+                                      1, group)));
+    return answer != nullptr && response_from<join_group_response>(*answer, 1).error_code ==
+                                    static_cast<std::int16_t>(error_code::group_max_size_reached);
+  };
+  int taken = 0;
+  while (taken < 100 && !is_refused("g" + std::to_string(taken)))
+    ++taken;
+  CHECK(taken == 27); // two copies each, in seven eighths of 64 MiB
+  here.pass(4'000);   // their rows are in the table now
+  CHECK(is_refused("more"));
+  CHECK(here.node.memory.used() <= here.node.memory.limit());
+  CHECK(here.beat(member) == 0);
+  CHECK(here.commit(member, 5) == 0);
+  here.pass(8'000); // their sessions end
+  CHECK(here.node.memory.used() < 1 * MiB);
+  CHECK_FALSE(is_refused("more"));
+}

@@ -1,5 +1,6 @@
 // Members that speak Kafka's consumer protocol, alone and beside members of LWP.
 #include <algorithm>
+#include <deque>
 #include <set>
 
 #include <catch2/catch.hpp>
@@ -61,13 +62,14 @@ struct consumer {
   std::int32_t epoch = 0;
   partitions reads{};
   bool said = false;
+  std::optional<std::string_view> pattern{};
 
   heard send(consumer_group_heartbeat_request what) {
     what.group_id = "readers";
     what.member_id = id;
     what.member_epoch = epoch;
     what.instance_id = instance;
-    auto answer = heard_from(node.ask(command::classic_group, handed_on(what, 0)));
+    auto answer = heard_from(node.ask(command::classic_group, handed_on(what, pattern ? 1 : 0)));
     if (answer.error != error_code::none)
       return answer;
     epoch = answer.epoch;
@@ -81,6 +83,7 @@ struct consumer {
     consumer_group_heartbeat_request what;
     what.rebalance_timeout_ms = 60'000;
     what.subscribed_topic_names = topics;
+    what.subscribed_topic_regex = pattern;
     what.server_assignor = assignor;
     what.topic_partitions.emplace();
     epoch = 0;
@@ -98,14 +101,22 @@ struct consumer {
     return send(what);
   }
   error_code commit(topic_partition at, std::uint64_t record) {
+    return commit_all({at}, record).front();
+  }
+  /// Returns one code for all partitions, or one for each.
+  std::vector<error_code> commit_all(const partitions& all, std::uint64_t record) {
     wire::commit_classic_group_request what;
     what.group = "readers";
     what.member = id;
     what.generation = static_cast<std::uint32_t>(epoch);
-    what.offsets.push_back({{at.topic, at.partition}, byte_offset{record}, record_number{record}});
+    for (const auto& at : all)
+      what.offsets.push_back({{at.topic, at.partition}, byte_offset{record}, record_number{record}});
     const auto answer = node.ask(command::commit_classic_group, encode(what));
     REQUIRE(answer.code == command::group_reply);
-    return static_cast<error_code>(*wire::decode_kafka_code(answer.payload));
+    std::vector<error_code> codes;
+    for (byte_view rest{answer.payload}; !rest.empty(); rest = rest.subspan(2))
+      codes.push_back(static_cast<error_code>(*wire::decode_kafka_code(rest.first(2))));
+    return codes;
   }
 };
 
@@ -117,6 +128,25 @@ void lead(group_node& node) {
   node.settle();
   node.core.take_charge(node.now);
   node.settle();
+}
+
+topic_partition add_topic(group_node& node, const std::string& name, std::uint32_t count = 1) {
+  const topic_id id{static_cast<std::uint32_t>(node.topics.names().size() + 1'000)};
+  node.topics.put(id, {name, std::vector(count, log_id{id.value})});
+  node.core.look_at_topics(node.now);
+  node.settle();
+  return {id, 0};
+}
+
+void pass_ms(group_node& node, std::uint64_t ms) {
+  node.now += ms * ms_in_ns;
+  node.core.tick(node.now);
+  node.settle();
+}
+
+wire::group_description description_at(group_node& node) {
+  return *wire::decode_group_description(
+      node.ask(command::describe_group, wire::encode_group_name("readers")).payload);
 }
 
 /// A consumer group with a coordinator, and two that may join it.
@@ -319,4 +349,234 @@ TEST_CASE_METHOD(led_group, "offsets of a topic are deleted when no member reads
   const auto left =
       node.ask(command::get_group_positions, encode(wire::get_group_positions_request{"readers"}));
   CHECK(wire::decode_group_positions(left.payload)->offsets.empty());
+}
+
+TEST_CASE_METHOD(led_group, "consumer protocol: a commit may name a partition that was given up") {
+  (void)a.join();
+  const auto first_epoch = a.epoch;
+  (void)b.join();
+  for (auto* each : {&a, &a, &b})
+    (void)each->beat();
+  REQUIRE(b.reads.size() == 1);
+  CHECK(a.commit_all(both, 5) == std::vector{error_code::none});
+  for (const auto& each : description_at(node).partitions)
+    CHECK(each.committed_record == record_number{5});
+  CHECK(a.commit(add_topic(node, "other"), 1) == error_code::none);
+
+  const auto epoch = std::exchange(a.epoch, first_epoch); // before it knew of the rebalance
+  CHECK(a.commit(*a.reads.begin(), 6) == error_code::none);
+  CHECK(a.commit(*b.reads.begin(), 6) == error_code::stale_member_epoch);
+  a.epoch = epoch + 9;
+  CHECK(a.commit(*a.reads.begin(), 7) == error_code::stale_member_epoch);
+}
+
+TEST_CASE("consumer protocol: the partition of LWP's member does not fail the rest of a commit") {
+  const auto level = GENERATE(runtime::kafka_level, runtime::group_extensions_level);
+  replicated_log disk;
+  group_node node{disk, level};
+  lead(node);
+  REQUIRE(node.join("lwp").assigned.size() == 2);
+  const auto own = add_topic(node, "own");
+  consumer a{node, "a", {"own"}};
+  (void)a.join();
+  const auto codes = a.commit_all({first_partition, own}, 5);
+  if (level == runtime::kafka_level) // older nodes read one code
+    CHECK(codes == std::vector{error_code::unknown_member_id});
+  else
+    CHECK(codes == std::vector{error_code::unknown_member_id, error_code::none});
+  for (const auto& each : description_at(node).partitions)
+    CHECK(each.committed.has_value() == (each.topic == "own"));
+}
+
+TEST_CASE("a group tells the protocol of its last commit") {
+  const auto level = GENERATE(runtime::kafka_level, runtime::group_extensions_level);
+  const bool stored = level == runtime::group_extensions_level;
+  replicated_log disk;
+  group_node node{disk, level};
+  lead(node);
+  consumer assigns_itself{node, "", {}, {}, -1};
+  REQUIRE(assigns_itself.commit(first_partition, 5) == error_code::none);
+  CHECK(description_at(node).committer == "kafka");
+  const wire::set_group_offsets_request reset{"readers", {{first_partition, byte_offset{1}}}};
+  REQUIRE(group_node::code(node.ask(command::set_group_positions, encode_positions(reset))) ==
+          errc{});
+  CHECK(description_at(node).committer == "kafka"); // an operator is no client of the group
+
+  group_node next{disk, level};
+  lead(next);
+  CHECK(description_at(next).committer == (stored ? "kafka" : ""));
+  REQUIRE(next.commit(next.join("lwp"), 9) == errc{});
+  CHECK(description_at(next).committer == (stored ? "lwp" : ""));
+}
+
+TEST_CASE_METHOD(led_group, "a negative offset is read back, and is none for LWP's members") {
+  consumer assigns_itself{node, "", {}, {}, -1};
+  const auto earliest = static_cast<std::uint64_t>(-2);
+  REQUIRE(assigns_itself.commit(first_partition, earliest) == error_code::none);
+  const auto read =
+      node.ask(command::get_group_positions, encode(wire::get_group_positions_request{"readers"}));
+  CHECK(wire::decode_group_positions(read.payload)->offsets.at(0).record->value == earliest);
+  CHECK_FALSE(description_at(node).partitions.at(0).committed);
+  CHECK_FALSE(node.join("lwp").assigned.at(0).committed);
+}
+
+TEST_CASE_METHOD(led_group, "consumer protocol: a pattern follows topics that come and go") {
+  const auto eu = add_topic(node, "shop.eu");
+  (void)add_topic(node, "my.shop.eu"); // the whole name has to match
+  a.topics = {};
+  a.pattern = "shop\\..*";
+  CHECK(a.join().assigned == partitions{eu});
+  const auto us = add_topic(node, "shop.us");
+  (void)a.beat();
+  CHECK(a.reads == partitions{eu, us});
+  node.topics.remove(eu.topic);
+  node.topics.set_next(topic_id{2'000});
+  node.core.look_at_topics(node.now);
+  node.settle();
+  (void)a.beat();
+  CHECK(a.reads == partitions{us});
+
+  consumer_group_heartbeat_request change;
+  change.subscribed_topic_names = std::vector<std::string_view>{"orders"}; // beside the pattern
+  (void)a.send(change);
+  CHECK(a.reads == partitions{first_partition, second_partition, us});
+  change = {};
+  change.subscribed_topic_regex = "(";
+  CHECK(a.send(change).error == error_code::invalid_regular_expression);
+  change.subscribed_topic_regex = "";
+  (void)a.send(change);
+  CHECK(a.reads == both);
+}
+
+TEST_CASE_METHOD(led_group, "consumer protocol: another coordinator asks for the pattern") {
+  a.topics = {};
+  a.pattern = "ord.*";
+  REQUIRE(a.join().assigned == both);
+  node.core.give_up_charge();
+  group_node next{disk};
+  lead(next);
+  consumer again{next, "a", {}, {}, a.epoch, both, true, a.pattern};
+  CHECK(again.beat().error == error_code::coordinator_load_in_progress);
+  CHECK(again.beat().error == error_code::coordinator_not_available); // librdkafka only retried
+  consumer_group_heartbeat_request everything;
+  everything.rebalance_timeout_ms = 60'000;
+  everything.subscribed_topic_regex = a.pattern;
+  CHECK(again.send(everything).error == error_code::none);
+  CHECK(again.epoch == a.epoch); // no rebalance
+  const auto more = add_topic(next, "ordinals");
+  (void)again.beat();
+  CHECK(again.reads == partitions{first_partition, second_partition, more});
+}
+
+TEST_CASE("consumer protocol: more than 255 topics of a member need format level 4") {
+  const auto level = GENERATE(runtime::kafka_level, runtime::group_extensions_level);
+  replicated_log disk;
+  group_node node{disk, level};
+  std::deque<std::string> names;
+  consumer a{node, "a", {}};
+  for (int i = 0; i < 300; ++i) {
+    a.topics.push_back(names.emplace_back("t" + std::to_string(i)));
+    (void)add_topic(node, names.back());
+  }
+  lead(node);
+  const auto joined = a.join();
+  if (level == runtime::kafka_level) {
+    CHECK(joined.error == error_code::invalid_request);
+    CHECK_THAT(joined.message, Catch::Contains("lnc cluster upgrade --finish"));
+    return;
+  }
+  CHECK(a.reads.size() == 300);
+  group_node next{disk};
+  lead(next);
+  CHECK(description_at(next).partitions.size() == 300);
+}
+
+TEST_CASE("consumer protocol: members that join in a burst share entries") {
+  constexpr std::size_t count = 200;
+  replicated_log disk;
+  group_node node{disk};
+  (void)add_topic(node, "wide", count);
+  lead(node);
+  std::deque<consumer> members;
+  for (std::size_t i = 0; i < count; ++i) {
+    members.push_back({node, "m" + std::to_string(i), {"wide"}});
+    REQUIRE(members.back().join().error == error_code::none);
+    node.now += 1 * ms_in_ns;
+    if (i % 100 == 99)
+      pass_ms(node, 0);
+  }
+  for (int round = 0; round < 4; ++round) {
+    for (auto& each : members)
+      REQUIRE(each.beat().error == error_code::none);
+    pass_ms(node, 100);
+  }
+  partitions all;
+  for (const auto& each : members) {
+    CHECK(each.reads.size() == 1);
+    all.insert(each.reads.begin(), each.reads.end());
+  }
+  CHECK(all.size() == count);
+  CHECK(disk.entries.size() < 45); // the first 32 members have one each
+}
+
+TEST_CASE("consumer protocol: the memory for groups refuses newcomers, and names its bound") {
+  replicated_log disk;
+  group_node node{disk, runtime::newest_formats, 64 * KiB};
+  lead(node);
+  (void)add_topic(node, "wide", 1'000);
+  consumer a{node, "a"};
+  REQUIRE(a.join().assigned == both);
+
+  consumer greedy{node, "greedy", {"wide"}};
+  std::deque<std::string> names;
+  SECTION("partitions") {}
+  SECTION("names of topics that do not exist") {
+    greedy.topics.clear();
+    for (int i = 0; i < 1'000; ++i)
+      greedy.topics.push_back(names.emplace_back(std::to_string(i) + std::string(200, 'x')));
+  }
+  const auto refused = greedy.join();
+  CHECK(refused.error == error_code::group_max_size_reached);
+  CHECK_THAT(refused.message, Catch::Contains("64 KiB") && Catch::Contains("node.memory_bytes"));
+  CHECK(a.commit(first_partition, 1) == error_code::none);
+  auto of_lwp = group_node::request_of("lwp", 1);
+  of_lwp.topics = {"wide"};
+  CHECK(group_node::code(node.ask(command::join_group, encode(of_lwp))) == errc::throttled);
+}
+
+TEST_CASE("without memory for new offsets the known partitions of a commit are stored") {
+  replicated_log disk;
+  group_node node{disk, runtime::newest_formats, 64 * KiB};
+  lead(node);
+  const auto wide = add_topic(node, "wide", 1'000);
+  consumer assigns_itself{node, "", {}, {}, -1};
+  auto next = wide;
+  while (next.partition < 1'000 && assigns_itself.commit(next, 1) == error_code::none)
+    ++next.partition;
+  CHECK(next.partition > 300);
+  CHECK(node.memory.used() <= node.memory.limit());
+  CHECK(assigns_itself.commit_all({wide, next}, 2) ==
+        std::vector{error_code::none, error_code::policy_violation});
+
+  group_node follower{disk, runtime::newest_formats, 1 * KiB}; // it counts, and cannot refuse
+  follower.settle();
+  CHECK(follower.memory.used() > 48 * KiB);
+
+  REQUIRE(group_node::code(node.ask(command::delete_group, wire::encode_group_name("readers"))) ==
+          errc{});
+  pass_ms(node, 1'000);
+  CHECK(node.memory.used() == 0);
+}
+
+TEST_CASE_METHOD(led_group, "consumer protocol: tools remove a static member with LeaveGroup") {
+  a.instance = "shop-1";
+  (void)a.join();
+  (void)b.join();
+  const wire::kafka::leave_group_request leave{
+      .group_id = "readers", .members = {{"", "unknown", {}}, {"", "shop-1", {}}}};
+  const auto answer = node.ask(command::classic_group, handed_on(leave, 3));
+  const auto left = response_from<wire::kafka::leave_group_response>(answer, 3).members;
+  CHECK(left.at(0).error_code == static_cast<std::int16_t>(error_code::unknown_member_id));
+  CHECK(left.at(1).error_code == 0);
+  CHECK(b.beat().assigned == both);
 }

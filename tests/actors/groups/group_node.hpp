@@ -21,16 +21,18 @@ struct replicated_log {
 };
 
 struct group_node final : group_log_host {
-  explicit group_node(replicated_log& shared, std::uint32_t level = runtime::newest_formats)
-      : disk(shared), formats(level) {
+  explicit group_node(replicated_log& shared, std::uint32_t level = runtime::newest_formats,
+                      std::uint64_t memory_bytes = 64 * MiB)
+      : disk(shared), formats(level), memory(memory_bytes) {
     topics.put(topic_id{1}, {"orders", {log_id{1}, log_id{0x8000'0000}}});
     topics.set_next(topic_id{2});
   }
 
   replicated_log& disk;
   runtime::formats_in_use formats;
+  runtime::memory_share memory;
   topic_directory topics;
-  group_log core{group_log_at(0), {node_id{1}, 10'000, 3'000, &formats}, *this, topics};
+  group_log core{group_log_at(0), {node_id{1}, 10'000, 3'000, &formats, nullptr, &memory}, *this, topics};
   std::vector<std::pair<std::uint64_t, std::vector<std::byte>>> written;
   struct answer {
     std::uint64_t ticket;

@@ -386,3 +386,32 @@ TEST_CASE("classic group: whatever comes in whatever order, each request is answ
       REQUIRE(story.log[at].generation >= story.log[at - 1].generation);
   }
 }
+
+TEST_CASE("classic group: a static member restarts with other metadata, and the same topics") {
+  using namespace std::string_literals;
+  const auto topics = "\0\1\0\0\0\2\0\1s\0\1t"s;
+  classic_story story;
+  const auto a = story.join("a", {}, "one", topics + "generation 7, owns p0");
+  story.join("b", {}, "two", topics + "generation 7, owns p1");
+  story.pass(3'000);
+  const auto leader = story.answer(a).member;
+  story.sync(leader, 1, {{leader, "p0"}});
+  story.run();
+
+  SECTION("it keeps its assignment") {
+    const auto restarted = story.answer(story.join("b", {}, "two", "\0\1\0\0\0\2\0\1t\0\1s"s));
+    CHECK(restarted.generation == 1);
+    CHECK(story.group.heartbeat(leader, "one", 1, story.now_ns) == error_code::none);
+  }
+  SECTION("other topics need another assignment") {
+    CHECK(story.waits(story.join("b", {}, "two", "\0\1\0\0\0\1\0\1s"s)));
+  }
+  SECTION("so does another assignor") {
+    classic_join request{.ticket = 1'000, .new_id = "b-new", .protocol_type = "consumer"};
+    request.member = {.instance = "two",
+                      .session_timeout_ms = 10'000,
+                      .protocols = {{"sticky", topics}}};
+    story.group.join(request, story.now_ns);
+    CHECK(story.waits(1'000));
+  }
+}

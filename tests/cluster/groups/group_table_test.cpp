@@ -343,3 +343,40 @@ TEST_CASE("whatever decodes as a group entry encodes to the same bytes") {
       REQUIRE(encode(*entry) == bytes);
   }
 }
+
+TEST_CASE("the entries of format level 4 have golden bytes, and stand in snapshots") {
+  const group_entry by_kafka = committer_changed{"g", committer_kind::kafka};
+  CHECK(encode(by_kafka) == wire::test::from_hex("014c016702"));
+  CHECK_FALSE(decode_group(wire::test::from_hex("014c016703")));
+
+  group_row row{.name = "g", .revision = 1, .next_member = member_number{2}};
+  row.members.push_back({.number = member_number{1}, .name = "m"});
+  auto golden = wire::test::from_hex("014d0167"
+                                     "0100000000000000" // revision
+                                     "0000000000000000" // generation
+                                     "0200000000000000" // next member
+                                     "02000000"         // strategy, reset, cause, its member
+                                     "0100000000000000" // members, places
+                                     "0100000000000000" // number
+                                     "0000000000000000" // process
+                                     "0000000000016d"   // static, session timeout, name
+                                     "00010000");       // 256 topics
+  for (std::uint32_t topic = 0; topic < 256; ++topic) {
+    row.members[0].topics.emplace_back(topic);
+    golden.insert(golden.end(), {static_cast<std::byte>(topic), {}, {}, {}});
+  }
+  CHECK(encode(group_changed{row}) == golden);
+  CHECK(encode(group_kept{row})[1] == std::byte{0x4e});
+
+  group_table table;
+  REQUIRE(table.apply(*decode_group(golden)));
+  REQUIRE(table.apply(by_kafka));
+  group_table other;
+  for (const auto& bytes : table.snapshot())
+    REQUIRE(other.apply(*decode_group(bytes)));
+  CHECK(other == table);
+  CHECK(other.memory_bytes() == table.memory_bytes());
+
+  row.members[0].topics.pop_back(); // older nodes read this row
+  CHECK(encode(group_changed{row})[1] == std::byte{0x40});
+}

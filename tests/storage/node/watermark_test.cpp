@@ -150,3 +150,15 @@ TEST_CASE("watermark: a disk without a size is not full", "[watermark]") {
   watermark_world here;
   CHECK(here.see({0, 0}).level == disk_level::ok);
 }
+
+TEST_CASE("watermark: consumer groups have room on a full disk, but not the last", "[watermark]") {
+  watermark_world world;
+  CHECK(world.level_at(0.99) == disk_level::stop_writes);
+  CHECK(world.machine.groups_have_room());
+  (void)world.see({total, watermark::group_room_bytes - 1});
+  CHECK_FALSE(world.machine.groups_have_room());
+  (void)world.see({total, 1 * MiB});
+  REQUIRE_FALSE(world.held);
+  (void)world.see({total, 65 * MiB}); // the space of the ballast is not theirs
+  CHECK_FALSE(world.machine.groups_have_room());
+}
