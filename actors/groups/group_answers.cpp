@@ -45,6 +45,8 @@ wire::group_member_info info_of(const cluster::classic_row& row,
   told.host = member.host;
   if (row.protocol_type == consumer_protocol_type && !member.protocols.empty())
     told.topics = subscribed_topics(member.protocols.front().metadata);
+  // The member may have sent any bytes, and readers refuse a description with a name that is none.
+  std::erase_if(told.topics, [](const auto& name) { return !wire::valid_group_name(name); });
   if (told.topics.size() > wire::group_topics_max) // readers take no more
     told.topics.resize(wire::group_topics_max);
   return told;

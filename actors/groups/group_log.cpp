@@ -311,9 +311,9 @@ void group_log::look_at_early() {
 void group_log::forget_deleted_topics() {
   std::set<topic_id> gone;
   for (const auto& [name, group] : table_.groups())
-    for (const auto& [at, offset] : group.offsets)
-      if (topics_.deleted(at.topic) && !forgetting_.contains(at.topic))
-        gone.insert(at.topic);
+    for (const auto topic : committed_topics(group))
+      if (topics_.deleted(topic) && !forgetting_.contains(topic))
+        gone.insert(topic);
   for (const auto topic : gone) {
     forgetting_.insert(topic);
     journal_.append(encode(group_entry{cluster::topic_forgotten{topic}}),

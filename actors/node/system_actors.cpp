@@ -210,7 +210,6 @@ void node_actors::spawn_groups(const config::config& values) {
   options.linger_ns = values.io.linger_us * us_in_ns;
   options.direct = values.io.o_direct;
   options.access = &with_.access;
-  options.settings.access = &with_.access;
   options.settings.memory = &with_.memory.shares.groups;
   options.reads = &group_reads_;
   options.lags = lag_watch_.get();

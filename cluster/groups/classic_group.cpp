@@ -151,6 +151,8 @@ error_code classic_group::judge_commit(std::string_view member,
 
 std::size_t classic_group::memory_bytes() const noexcept {
   auto bytes = memory_of(row_);
+  for (const auto& event : recent_)
+    bytes += sizeof event + event.member.size();
   for (const auto& each : held_)
     if (const auto* join = std::get_if<classic_join>(&each))
       bytes += memory_of(join->member);

@@ -112,11 +112,13 @@ class Commits(Clients):
     def test_a_client_id_stays_text_in_lnc(self):
         self.commit("g", "t", 0)
         odd = "x\x1b[2J\x9b\nmembers      0"
+        long_topic = struct.pack(">h", 0) + raw.listed([raw.text("x" * 300)]) + struct.pack(">i", -1)
         raw.ask(self.address, 11, 1,
-                raw.text("g") + struct.pack(">ii", 60_000, 60_000) + raw.text("") + raw.text(odd) +
-                raw.listed([raw.text(odd) + struct.pack(">i", 0)]), odd)
+                raw.text("g") + struct.pack(">ii", 60_000, 60_000) + raw.text("") +
+                raw.text("consumer") +
+                raw.listed([raw.text(odd) + struct.pack(">i", len(long_topic)) + long_topic]), odd)
         shown = self.lnc("group", "describe", "g").text
-        self.assertEqual(shown.count(r"x\x1b[2J\xc2\x9b\x0amembers"), 3, shown)
+        self.assertEqual(shown.count(r"x\x1b[2J\xc2\x9b\x0amembers"), 2, shown)
         for words in (("describe", "g"), ("list",)):
             text = self.lnc("--json", "group", *words).text
             self.assertTrue(text.isascii())

@@ -110,7 +110,8 @@ class topic_setter {
       shared_.notice("topic '" + topic.name + "': " + retention_text(topic.policy));
     topic.deletes.reset(); // told
     if (shared_.json)
-      return shared_.io.out.put(wire::encode_topic(topic, wire::topic_form::extended) + "\n");
+      return shared_.io.out.put(
+          printable_json(wire::encode_topic(topic, wire::topic_form::extended)) + "\n");
     const auto replicas = wanted_.policy.replicas.value_or(0);
     const auto text = ", " + std::to_string(replicas) + (replicas == 1 ? " replica" : " replicas");
     shared_.io.out.put("changed " + one_line(topic) + (replicas == 0 ? "" : text + how_many) +

@@ -110,7 +110,8 @@ struct consumer {
     what.member = id;
     what.generation = static_cast<std::uint32_t>(epoch);
     for (const auto& at : all)
-      what.offsets.push_back({{at.topic, at.partition}, byte_offset{record}, record_number{record}});
+      what.offsets.push_back(
+          {{at.topic, at.partition}, byte_offset{record}, record_number{record}});
     const auto answer = node.ask(command::commit_classic_group, encode(what));
     REQUIRE(answer.code == command::group_reply);
     std::vector<error_code> codes;

@@ -32,7 +32,8 @@ struct group_node final : group_log_host {
   runtime::formats_in_use formats;
   runtime::memory_share memory;
   topic_directory topics;
-  group_log core{group_log_at(0), {node_id{1}, 10'000, 3'000, &formats, nullptr, &memory}, *this, topics};
+  group_log core{
+      group_log_at(0), {node_id{1}, 10'000, 3'000, &formats, nullptr, &memory}, *this, topics};
   std::vector<std::pair<std::uint64_t, std::vector<std::byte>>> written;
   struct answer {
     std::uint64_t ticket;

@@ -408,9 +408,8 @@ TEST_CASE("classic group: a static member restarts with other metadata, and the 
   }
   SECTION("so does another assignor") {
     classic_join request{.ticket = 1'000, .new_id = "b-new", .protocol_type = "consumer"};
-    request.member = {.instance = "two",
-                      .session_timeout_ms = 10'000,
-                      .protocols = {{"sticky", topics}}};
+    request.member = {
+        .instance = "two", .session_timeout_ms = 10'000, .protocols = {{"sticky", topics}}};
     story.group.join(request, story.now_ns);
     CHECK(story.waits(1'000));
   }

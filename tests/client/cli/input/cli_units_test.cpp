@@ -92,7 +92,8 @@ TEST_CASE("counts of things") {
 
 TEST_CASE("text from clients cannot command a terminal") {
   CHECK(printable_in_line("a\x1b[2J\nb\x7f") == R"(a\x1b[2J\x0ab\x7f)");
-  CHECK(printable("gr\xc3\xbc\xc3\x9f \xf0\x9f\x99\x82\n") == "gr\xc3\xbc\xc3\x9f \xf0\x9f\x99\x82\n");
+  CHECK(printable("gr\xc3\xbc\xc3\x9f \xf0\x9f\x99\x82\n") ==
+        "gr\xc3\xbc\xc3\x9f \xf0\x9f\x99\x82\n");
   CHECK(printable("\xc2\x9b \x9b \xe2\x80\xa8 \xe2") == R"(\xc2\x9b \x9b \xe2\x80\xa8 \xe2)");
   CHECK(printable_json("\"\xc2\x9b\x7f\xc2\xa7\"") == "\"\\u009b\\u007f\xc2\xa7\"");
 }
