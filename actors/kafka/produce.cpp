@@ -172,8 +172,12 @@ std::optional<wire::kafka::refusal> session::validate_batch(std::size_t bytes, l
   }
   const auto append_time =
       apply_timestamp_rules(rules.timestamps, tools_->chosen.formats, input_.pieces(), *judged);
-  if (!append_time)
+  if (!append_time) {
+    for (const auto at : records_out_of_time(rules.timestamps, *judged, produce_calls::faulty_max))
+      if (!calls_.add_faulty(calls_.of(out_.number), at))
+        break;
     return append_time.error();
+  }
   if (*append_time >= 0)
     produce_calls::at(calls_.of(out_.number), out_.number).append_time_ms = *append_time;
   auto& header = out_.header;

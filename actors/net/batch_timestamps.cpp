@@ -29,6 +29,18 @@ wire::kafka::judged<std::int64_t> apply_timestamp_rules(wire::timestamp_rules ru
   return -1;
 }
 
+std::vector<std::int32_t> records_out_of_time(const wire::timestamp_rules& rules,
+                                              const record_batch_judge::judged_batch& batch,
+                                              std::size_t count_max) {
+  std::vector<std::int32_t> positions;
+  wire::kafka::record_reader reader{batch.head, batch.records};
+  for (std::int32_t at = 0; const auto record = reader.next(); ++at)
+    if (positions.size() < count_max &&
+        !wire::kafka::check_timestamps(rules, record->timestamp, record->timestamp, batch.now_ms))
+      positions.push_back(at);
+  return positions;
+}
+
 bool accepts_copied_timestamps(const topic_directory& topics, log_id log,
                                const record_batch_judge::judged_batch& batch) {
   const auto accepts = [&](const wire::timestamp_rules& rules) {

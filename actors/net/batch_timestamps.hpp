@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <span>
+#include <vector>
 
 #include "actors/messages/topic_directory.hpp"
 #include "actors/net/record_batch_judge.hpp"
@@ -17,6 +18,12 @@ namespace lance::actors {
 [[nodiscard]] wire::kafka::judged<std::int64_t>
 apply_timestamp_rules(wire::timestamp_rules rules, const runtime::formats_in_use* formats,
                       std::span<const byte_view> pieces, record_batch_judge::judged_batch& batch);
+
+/// Returns the positions of the first records whose timestamps the rules refuse. Clients report
+/// these records to the application as the cause.
+[[nodiscard]] std::vector<std::int32_t>
+records_out_of_time(const wire::timestamp_rules& rules,
+                    const record_batch_judge::judged_batch& batch, std::size_t count_max);
 
 /// Returns whether a record batch that came by LWP may go into the log. Restores and tees copy such
 /// batches, so the times stay as they are, and only the limit for times ahead holds.

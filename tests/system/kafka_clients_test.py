@@ -211,7 +211,8 @@ class OneNode(harness.Test):
         change("cleanup.policy", "compact", AlterConfigOpType.APPEND)
         change("cleanup.policy", "delete", AlterConfigOpType.SUBTRACT)
         (told,) = self.lnc("--json", "topic", "describe", topic).json_lines()
-        self.assertEqual(told["settings"], {"cleanup.policy": "compact"})
+        self.assertEqual(told["settings"], {"cleanup.policy": "compact",
+                                            "retention.bytes": "1000000", "retention.ms": "3600000"})
         self.assertEqual(told["retention"], {"max_age_secs": 0, "max_bytes": 0})
         with self.assertRaisesRegex(AssertionError, "validate record"):
             self.write_by_kafka(topic, [{"partition": 0, "value": "no key"}])
@@ -221,7 +222,7 @@ class OneNode(harness.Test):
             self.write_by_kafka(topic, [{"partition": 0, "value": "v" * 1000}])
         change("retention.bytes", None, AlterConfigOpType.DELETE)
         self.assertEqual(limits(), {"max_age_secs": 3600, "max_bytes": 0})
-        for words, *wrong in (("not supported", "message.timestamp.type", "LogAppendTime"),
+        for words, *wrong in (("not supported", "remote.storage.enable", "true"),
                               ("no setting", "retention.hours", "1"),
                               ("only settings of topics", "log.retention.ms", "1",
                                AlterConfigOpType.SET, ConfigResource.Type.BROKER)):
@@ -229,7 +230,7 @@ class OneNode(harness.Test):
                 change(*wrong)
         self.assertEqual(limits(), {"max_age_secs": 3600, "max_bytes": 0})
 
-    def test_replicas_are_assigned_where_there_is_no_choice(self):
+    def test_replicas_are_assigned_to_nodes_that_exist(self):
         from confluent_kafka import KafkaException
         from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 
@@ -246,7 +247,7 @@ class OneNode(harness.Test):
         for deed, wanted in (
                 (admin.create_topics, NewTopic(topic + "-2", 2, replica_assignment=[other] * 2)),
                 (admin.create_partitions, NewPartitions(topic, 4, replica_assignment=[other]))):
-            with self.assertRaisesRegex(KafkaException, "places replicas itself"):
+            with self.assertRaisesRegex(KafkaException, "has no node 99"):
                 ask(deed, wanted)
         (told,) = self.lnc("--json", "topic", "describe", topic).json_lines()
         self.assertEqual(len(told["partitions"]), 3)

@@ -6,62 +6,159 @@
 
 namespace lance::actors::kafka {
 
-TEST_CASE("kafka settings: retention becomes the topic's, in whole seconds", "[kafka]") {
-  wire::topic_policy policy;
-  REQUIRE(take_setting("retention.ms", "1500", policy));
-  CHECK(policy.max_age_secs == 2U);
-  REQUIRE(take_setting("retention.ms", "-1", policy));
-  CHECK(policy.max_age_secs == 0U);
-  REQUIRE(take_setting("retention.bytes", "1000", policy));
-  CHECK(policy.max_bytes == 1000U);
-  const auto all = settings_of(policy);
-  const auto value = [&](std::string_view name) {
-    return std::ranges::find(all, name, &setting::name)->value;
-  };
-  CHECK(value("retention.ms") == "-1");
-  CHECK(value("retention.bytes") == "1000");
-  CHECK(value("cleanup.policy") == "delete");
-  const auto source = [&](std::string_view name) {
-    return std::ranges::find(all, name, &setting::name)->source;
-  };
-  CHECK(source("retention.bytes") == setting_source::topic);
-  REQUIRE(take_setting("retention.bytes", "-1", policy));
-  const auto without = settings_of(policy);
-  CHECK(std::ranges::find(without, "retention.bytes", &setting::name)->source ==
-        setting_source::default_value);
+namespace {
+
+using wire::kafka::error_code;
+
+constexpr std::uint64_t seven_days_s = 604'800;
+constexpr std::string_view throttled_leaders = "leader.replication.throttled.replicas";
+
+// Keeps a policy as the topic table does, and changes it as a request with one setting does.
+struct configured_topic {
+  error_code change(std::string_view name, std::optional<std::string_view> value,
+                    config_operation operation = config_operation::set) {
+    settings_change request{policy.settings, retention_s, formats};
+    const auto members =
+        request.apply(operation, name, value).and_then([&] { return request.finish(); });
+    if (!members)
+      return members.error().code;
+    if (members->max_age_secs) {
+      policy.max_age_secs = members->max_age_secs;
+      wire::set(policy.settings, "retention.ms", {});
+    }
+    if (members->max_bytes) {
+      policy.max_bytes = members->max_bytes;
+      wire::set(policy.settings, "retention.bytes", {});
+    }
+    wire::merge(policy.settings, members->settings);
+    return error_code::none;
+  }
+  [[nodiscard]] std::pair<std::string, setting_source> read(std::string_view name) const {
+    const auto all = settings_of(policy, retention_s);
+    const auto found = std::ranges::find(all, name, &setting::name);
+    REQUIRE(found != all.end());
+    return {found->value, found->source};
+  }
+
+  std::uint32_t formats = 4;
+  std::uint64_t retention_s = seven_days_s;
+  wire::topic_policy policy{.max_age_secs = retention_s};
+};
+
+std::pair<std::string, setting_source> set_on_topic(std::string_view value) {
+  return {std::string{value}, setting_source::topic};
 }
 
-TEST_CASE("kafka settings: others are stored, and shown as the topic's", "[kafka]") {
-  wire::topic_policy policy;
-  REQUIRE(take_setting("segment.bytes", "1000", policy));
-  REQUIRE(take_setting("cleanup.policy", "compact", policy));
-  REQUIRE(take_setting("flush.ms", std::nullopt, policy));
-  CHECK(policy.settings == wire::topic_settings{{"cleanup.policy", "compact"},
-                                                {"flush.ms", ""},
-                                                {"segment.bytes", "1000"}});
-  const auto all = settings_of(policy);
-  const auto of = [&](std::string_view name) {
-    return *std::ranges::find(all, name, &setting::name);
-  };
-  CHECK(of("cleanup.policy").value == "compact");
-  CHECK(of("cleanup.policy").source == setting_source::topic);
-  CHECK(of("segment.bytes").value == "1000");
-  CHECK(of("flush.ms").source == setting_source::default_value);
+} // namespace
+
+TEST_CASE("kafka settings: a default that is set reads back as the topic's", "[kafka]") {
+  for (const auto& each : wire::known_settings()) {
+    if (each.internal)
+      continue;
+    CAPTURE(each.name);
+    configured_topic topic;
+    const auto before = topic.read(each.name);
+    CHECK(before == std::pair{std::string{each.default_value}, setting_source::default_value});
+    REQUIRE(topic.change(each.name, each.default_value) == error_code::none);
+    CHECK(topic.read(each.name) == set_on_topic(each.default_value));
+    REQUIRE(topic.change(each.name, std::nullopt, config_operation::remove) == error_code::none);
+    CHECK(topic.read(each.name) == before);
+  }
 }
 
-TEST_CASE("kafka settings: the longest time is one that clients can read", "[kafka]") {
-  wire::topic_policy policy;
-  REQUIRE(take_setting("retention.ms", "9223372036854775807", policy));
-  const auto all = settings_of(policy);
-  CHECK(std::ranges::find(all, "retention.ms", &setting::name)->value == "9223372036854775807");
+TEST_CASE("kafka settings: retention takes whole seconds, and reads back as set", "[kafka]") {
+  configured_topic topic;
+  for (const auto& [value, seconds] : {std::pair<const char*, std::uint64_t>{"1500", 2},
+                                       {"0", 1},
+                                       {"-1", 0},
+                                       {"9223372036854775807", 9'223'372'036'854'776}}) {
+    REQUIRE(topic.change("retention.ms", value) == error_code::none);
+    CHECK(topic.policy.max_age_secs == seconds);
+    CHECK(topic.read("retention.ms") == set_on_topic(value));
+  }
+  for (const auto& [value, bytes] :
+       {std::pair<const char*, std::uint64_t>{"1000", 1000}, {"0", 1}, {"-2", 0}}) {
+    REQUIRE(topic.change("retention.bytes", value) == error_code::none);
+    CHECK(topic.policy.max_bytes == bytes);
+    CHECK(topic.read("retention.bytes") == set_on_topic(value));
+  }
 }
 
-TEST_CASE("kafka settings: what cannot be kept is refused", "[kafka]") {
-  wire::topic_policy policy;
-  CHECK_FALSE(take_setting("message.timestamp.type", "LogAppendTime", policy));
-  CHECK_FALSE(take_setting("retention.ms", "soon", policy));
-  CHECK_FALSE(take_setting("no.such.setting", "1", policy));
-  CHECK(policy == wire::topic_policy{});
+TEST_CASE("kafka settings: a retention from the node's file is the broker's", "[kafka]") {
+  configured_topic topic{.retention_s = 60};
+  CHECK(topic.read("retention.ms") == std::pair{std::string{"60000"}, setting_source::broker});
+  topic.policy.max_age_secs = 90; // This is what lnc topic set --max-age does.
+  CHECK(topic.read("retention.ms") == set_on_topic("90000"));
+}
+
+TEST_CASE("kafka settings: other spellings read back as Kafka shows them", "[kafka]") {
+  configured_topic topic;
+  for (const auto& [name, given, shown] :
+       {std::array{"preallocate", "False", "false"},
+        {"retention.ms", " +5000 ", "5000"},
+        {"compression.type", " lz4", "lz4"},
+        {"cleanup.policy", "compact, delete,compact", "compact,delete"},
+        {"cleanup.policy", " ", ""}}) {
+    REQUIRE(topic.change(name, given) == error_code::none);
+    CHECK(topic.read(name) == set_on_topic(shown));
+  }
+  CHECK_FALSE(wire::has_retention(topic.policy.settings));
+}
+
+TEST_CASE("kafka settings: what Kafka refuses gets its code, and changes nothing", "[kafka]") {
+  configured_topic topic;
+  REQUIRE(topic.change("max.compaction.lag.ms", "10") == error_code::none);
+  const auto before = topic.policy;
+  for (const auto& [name, value] : {std::pair{"no.such.setting", "1"},
+                                    {"retention.ms", "soon"},
+                                    {"retention.ms", "-2"},
+                                    {"retention.ms", ""},
+                                    {"segment.bytes", "4294967296"},
+                                    {"min.insync.replicas", "0"},
+                                    {"min.cleanable.dirty.ratio", "7"},
+                                    {"min.cleanable.dirty.ratio", "nan"},
+                                    {"min.compaction.lag.ms", "11"},
+                                    {"cleanup.policy", "none"},
+                                    {"cleanup.policy", "[]"},
+                                    {"message.format.version", "3.0\x1b[2J"},
+                                    {"leader.replication.throttled.replicas", "all"},
+                                    {"remote.storage.enable", "TRUE"}}) {
+    CAPTURE(name, value);
+    CHECK(topic.change(name, value) == error_code::invalid_config);
+  }
+  CHECK(topic.change("segment.ms", "1", config_operation::append) == error_code::invalid_config);
+  CHECK(topic.change("segment.ms", std::nullopt) == error_code::invalid_request);
+  CHECK(topic.change("segment.ms", "1", config_operation{4}) == error_code::invalid_request);
+  CHECK(topic.policy == before);
+}
+
+TEST_CASE("kafka settings: lists change in parts, up to a length", "[kafka]") {
+  configured_topic topic;
+  REQUIRE(topic.change("cleanup.policy", "compact,delete", config_operation::append) ==
+          error_code::none);
+  CHECK(topic.read("cleanup.policy") == set_on_topic("delete,compact"));
+  REQUIRE(topic.change("cleanup.policy", "delete", config_operation::subtract) == error_code::none);
+  CHECK(topic.read("cleanup.policy") == set_on_topic("compact"));
+
+  std::string replicas = "0:0";
+  for (int at = 1; at < 3 * 1024; ++at)
+    replicas += "," + std::to_string(at / 3) + ":" + std::to_string(at % 3);
+  REQUIRE(topic.change(throttled_leaders, replicas, config_operation::append) == error_code::none);
+  CHECK(topic.read(throttled_leaders) == set_on_topic(replicas));
+  // Only the length refuses this list, whose items the topic has already.
+  CHECK(topic.change(throttled_leaders, replicas + "," + replicas, config_operation::append) ==
+        error_code::invalid_config);
+}
+
+TEST_CASE("kafka settings: before the upgrade is finished, level 3 is written", "[kafka]") {
+  configured_topic topic{.formats = 3};
+  CHECK(topic.change("retention.ms", "1500") == error_code::none);
+  CHECK(topic.change(throttled_leaders, "") == error_code::none);
+  CHECK(topic.change("compression.type", "lz4") == error_code::none);
+  CHECK(topic.change("cleanup.policy", "") == error_code::policy_violation);
+  CHECK(topic.change("message.timestamp.type", "LogAppendTime") == error_code::policy_violation);
+  CHECK(topic.policy ==
+        wire::topic_policy{.max_age_secs = 2, .settings = {{"compression.type", "lz4"}}});
 }
 
 } // namespace lance::actors::kafka

@@ -91,6 +91,37 @@ TEST_CASE("a topic keeps its settings, through changes and snapshots") {
   CHECK(rebuilt(table) == table);
 }
 
+TEST_CASE("a retention setting ends when the policy's retention changes") {
+  metadata table;
+  const wire::topic_policy policy{.max_age_secs = 2,
+                                  .max_bytes = 0,
+                                  .settings = {{"retention.bytes", "-1"}, {"retention.ms", "1500"}}};
+  const auto id = perform(table, table.plan_create({.name = "t", .policy = policy}, now_s)).row.id;
+  const auto changed = perform(table, table.plan_set_policy(id, {.max_age_secs = 60}));
+  CHECK(changed.row.policy.settings == wire::topic_settings{{"retention.bytes", "-1"}});
+}
+
+TEST_CASE("golden bytes of settings with a long value") {
+  const wire::topic_settings settings{{"a", std::string(256, 'v')}};
+  const policy_changed change{topic_id{5}, {.settings = settings}};
+  auto expected = raw({1, 0x55, 5, 0, 0, 0});
+  expected.resize(33); // No member of the policy changes.
+  std::ranges::copy(raw({1, 1, 'a', 0, 1}), std::back_inserter(expected));
+  expected.insert(expected.end(), 256, std::byte{'v'});
+  CHECK(encode(change) == expected);
+  CHECK(decode_metadata(expected) == metadata_entry{change});
+
+  topic row{.id = topic_id{5}, .name = std::string(wire::topic_name_bytes_max, 'n'), .policy = {}};
+  row.policy.partitions = wire::topic_partitions_max;
+  row.begins.assign(wire::topic_partitions_max, {byte_offset{1}, record_number{1}});
+  const std::string longest(wire::long_setting_bytes_max, 'v');
+  row.policy.settings = {{"a", longest}, {"b", longest}};
+  CHECK(encode(topic_created{row})[1] == std::byte{0x53});
+  CHECK(encode(topic_kept{row})[1] == std::byte{0x54});
+  CHECK(decode_metadata(encode(topic_created{row})) == metadata_entry{topic_created{row}});
+  CHECK(decode_metadata(encode(topic_kept{row})) == metadata_entry{topic_kept{row}});
+}
+
 TEST_CASE("the logs of a new topic may continue others") {
   metadata table{{}, {.partitions_max = 4}};
   const std::vector<wire::log_begin> begins{{}, {byte_offset{4096}, record_number{100}}, {}};
@@ -120,10 +151,10 @@ TEST_CASE("planning changes nothing") {
 
 TEST_CASE("names follow the rule of the wire, and those of internal logs are not for clients") {
   metadata table;
-  for (const auto name : {"", "0", "a/b", "a b", ".", "..", "ä", "__meta", "__groups", "__"})
+  for (const auto name : {"", "0", "a/b", "a b", ".", "..", "ä", "__meta", "__groups", "__consumer_offsets"})
     CHECK(code_of(table.plan_create({.name = name}, now_s)) == errc::invalid_name);
   CHECK(code_of(table.plan_create({.name = std::string(256, 'n')}, now_s)) == errc::invalid_name);
-  for (const auto name : {"_x", "00", "-", "default", "db.public.orders", "orders.idx"})
+  for (const auto name : {"_x", "__", "__debezium-heartbeat.shop", "00", "-", "default", "db.public.orders", "orders.idx"})
     create(table, name);
   create(table, std::string(255, 'n'));
   CHECK(code_of(table.plan_create({.name = "00"}, now_s)) == errc::topic_exists);

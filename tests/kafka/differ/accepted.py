@@ -7,9 +7,6 @@ ACCEPTED = [
     ("", r"error_code NONE \| UNKNOWN_LEADER_EPOCH", "documented: a client that names an unknown epoch is served"),
     ("OffsetForLeaderEpoch positions: a later epoch$", r"\| -1$", "documented: the client keeps its position"),
     ("OffsetFetch commits: after: with a later epoch", r"committed_leader_epoch -1 ", "documented: an epoch that does not fit the log is not committed"),
-    ("Produce produce: .* the topic allows", "INVALID_TIMESTAMP", "documented: these settings have no effect, and the limit is an hour ahead"),
-    ("CreateTopics topics: name with __", r"INVALID_TOPIC \| NONE", "documented: names with __ are reserved"),
-    ("=LogAppendTime|max.message.bytes=(20971520|2147483647)", r"INVALID_CONFIG \| NONE", "documented as refused; a batch has 16 MiB at most"),
     ("settings: (validate: )?(broker|group|loggers)$", r"INVALID_REQUEST \| NONE", "nodes have their settings in their files, groups have none; the client is told"),
     ("access: no authorizer", r"NONE \| SECURITY_DISABLED", "there are no rules to show or delete"),
     ("ScramCredentials access", r"(SECURITY_DISABLED|RESOURCE_NOT_FOUND) \| ", "users need a node with authentication; the client is told"),
@@ -18,7 +15,6 @@ ACCEPTED = [
     ("^Produce", r"log_start_offset -1 \| \d", "clients read it only beside UNKNOWN_PRODUCER_ID, which LANCE does not send"),
     ("Produce idempotence: .*again", r"log_append_time_ms -1 \| \d", "Kafka repeats the batch's own time; -1 makes the client use the same"),
     ("Produce idempotence: sixth last", r"DUPLICATE_SEQUENCE_NUMBER \| OUT_OF_ORDER", "no client has six batches under way, and the batch is stored"),
-    ("Produce produce: a day ahead$", "record_errors", "the code refuses the whole batch either way"),
     ("InitProducerId idempotence: with its id", "producer_(id|epoch) ", "clients take id and epoch from the answer"),
     ("Fetch produce: newest time", "max_timestamp", "consumers read the records' own times; ListOffsets by time agrees"),
     ("Fetch fetch: two partitions", r"/records ", "LANCE rotates the partition that comes first; each gets its turn"),
@@ -42,22 +38,20 @@ ACCEPTED = [
     ("ConsumerGroupHeartbeat consumer: a later epoch", "NOT_COORDINATOR", "only a member that has heard a newer coordinator has one"),
     ("OffsetFetch consumer: (a later epoch|unknown member)", "error_code", "no member has such an epoch; reading offsets changes nothing"),
     ("CreateTopics topics: validate", r"topic_id no id", "nothing was made"),
-    ("DeleteTopics topics: (plain|by id)", "topic_id no id|^responses/(id of )?e ", "clients look answers up by what they sent"),
-    ("DescribeConfigs settings: (synonyms|all names|after cleanup.policy=compact, delete)", r"synonyms|there \| -|/value", "only shown; the list comes back as it was written"),
+    ("DescribeConfigs settings: (synonyms|all names)", r"synonyms|there \| -|/value", "only shown"),
     ("DescribeQuorum connect: of another topic", "leader_id|nodes", "not read beside an error"),
     ("^Sasl(Handshake) connect", "ILLEGAL_SASL_STATE", "the login fails one step later, with a sentence"),
     # mistakes, refused by both with different codes
-    ("bad name|empty records|retention.ms=None|neither name nor id|AlterReplicaLogDirs replicas: unknown topic", r"error_code (?!NONE)\w+ \| (?!NONE)", "both refuse"),
+    ("bad name|empty records|neither name nor id|AlterReplicaLogDirs replicas: unknown topic", r"error_code (?!NONE)\w+ \| (?!NONE)", "both refuse"),
     ("AlterPartitionReassignments", r"UNSUPPORTED_VERSION \| INVALID_REPLICA", "both refuse; a single node moves nothing"),
     # mistakes that LANCE lets pass, with the result that was meant
-    ("(Metadata|DescribeTopicPartitions|Produce|ListOffsets|CreateTopics|CreatePartitions|DeleteTopics|IncrementalAlterConfigs|DeleteGroups) .*: one \\w+ twice", "",
+    ("(Metadata|DescribeTopicPartitions|Produce|ListOffsets|CreatePartitions|DeleteTopics|DeleteGroups) .*: one \\w+ twice", "",
      "each entry is served by itself"),
     ("no partitions$|OffsetFetch commits: no groups|OffsetDelete commits: unknown group, no topics", "", "nothing to do either way"),
-    ("odd software name|base offset 7|id without epoch|protocol null|no rebalance timeout|no member id|placed and counted|null setting|null value|empty list of places"
-     "|name and id|cursor in no such topic|another broker", "", "Kafka refuses it, LANCE does what it says; no client sends it"),
+    ("odd software name|base offset 7|id without epoch|protocol null|no rebalance timeout|no member id|null setting|null value|empty list of places"
+     "|name and id|cursor in no such topic", "", "Kafka refuses it, LANCE does what it says; no client sends it"),
     ("name of 250|a_b beside a.b", r"NONE \| INVALID_TOPIC", "Kafka's limits come from its file and metric names"),
-    ("validate (segment.bytes|min.insync.replicas|min.cleanable.dirty.ratio)=", r"NONE \| INVALID_CONFIG", "documented: these settings have no effect"),
-    ("validate (retention.ms= 5000 |retention.bytes=-2|unclean.leader.election.enable=TRUE)|remove an unknown setting|group name: 300 bytes", r"INVALID_\w+ \| NONE",
+    ("group name: 300 bytes", r"INVALID_\w+ \| NONE",
      "rare spellings, refused with a sentence"),
 ]
 # fmt: on
