@@ -6,6 +6,7 @@ import glob
 import itertools
 import json
 import os
+import re
 import subprocess
 import sys
 import time
@@ -16,6 +17,8 @@ import brokers
 import clusters
 import harness
 import tools
+import topic_requests
+from every_setting import EVERY_SETTING
 
 HERE = os.path.join(tools.HERE, "frameworks")
 LOG = "org.apache.logging.log4j:log4j-slf4j-impl:2.25.5"
@@ -196,7 +199,12 @@ class Connect(Framework):
 
 
 class Mirror(Framework):
-    """MirrorMaker 2 copies a topic and the offsets of its group from Kafka."""
+    """MirrorMaker 2 with the manual's file copies topics, their settings, records and the offsets
+    of a group from Kafka."""
+
+    # The topic with the first name has every setting at once.
+    CONFIGURED = {"orders.all": EVERY_SETTING, "orders.plain": {},
+                  "orders.for-ever": {"cleanup.policy": "", "retention.ms": "604800000"}}
 
     def __init__(self, broker):
         super().__init__(broker)
@@ -205,19 +213,57 @@ class Mirror(Framework):
     def close(self):
         self.kafka.kill()
 
+    @staticmethod
+    def manual_file():
+        with open(os.path.join(harness.source_dir(), "docs", "kafka.md"), encoding="utf-8") as page:
+            return re.search(r"^clusters=.*?(?=^```)", page.read(), re.MULTILINE | re.DOTALL)[0]
+
+    @staticmethod
+    def address_of(broker):
+        host, port = broker.servers.split(",")[0].rsplit(":", 1)
+        return host, int(port)
+
+    def create_configured(self):
+        topics = [topic_requests.new_topic(name, 2, settings=settings)
+                  for name, settings in self.CONFIGURED.items()]
+        answer = topic_requests.create_topics(self.address_of(self.kafka), topics)
+        assert not any(code for _, code, _ in answer), answer
+        ((_, known),) = topic_requests.describe_configs(self.address_of(self.kafka), ["orders.all"])
+        assert not known or set(known) == set(EVERY_SETTING), set(known) ^ set(EVERY_SETTING)
+
+    def compare_configured(self):
+        excluded = re.search(r"exclude=(.*)", re.sub(r"\\\n *", "", self.manual_file()))[1]
+
+        # MirrorMaker also copies what is set for all brokers, as min.insync.replicas is in Kafka 4.
+        copied = (topic_requests.TOPIC_SOURCE, topic_requests.CLUSTER_SOURCE)
+
+        def set_on(broker, left_out):
+            results = topic_requests.describe_configs(self.address_of(broker), list(self.CONFIGURED))
+            return [error or {name: value for name, (value, source) in settings.items()
+                              if source in copied and not re.fullmatch(left_out, name)}
+                    for error, settings in results]
+
+        wanted = set_on(self.kafka, excluded.replace(",", "|"))
+        self.until(f"settings are {wanted}", lambda: set_on(self.broker, "") == wanted)
+        for name in self.CONFIGURED:
+            (topic,) = self.broker.lnc("--json", "topic", "describe", name).json_lines()
+            assert (len(topic["partitions"]), topic["replicas"]) == (2, min(self.broker.replicas, 3))
+
     def begin(self):
+        if self.process is None:
+            self.create_configured()
         place = jars("mirror", f"org.apache.kafka:connect-mirror:{MIRROR}",
                      f"org.apache.kafka:connect-json:{MIRROR}", LOG)
         with open(self.path("mirror.properties"), "w", encoding="ascii") as file:
             file.write("\n".join([
-                "clusters=old,new", f"old.bootstrap.servers={self.kafka.servers}",
-                f"new.bootstrap.servers={self.broker.servers}", "old->new.enabled=true",
-                "old->new.topics=moved.*", "old->new.sync.group.offsets.enabled=true",
-                f"replication.policy.class={MIRROR_CLASSES}.IdentityReplicationPolicy",
-                # As many replicas as each cluster gives by default.
+                self.manual_file(), f"kafka.bootstrap.servers={self.kafka.servers}",
+                f"lance.bootstrap.servers={self.broker.servers}",
+                # MirrorMaker's own topics lie on both clusters, and Kafka has one node here.
                 *(f"{kind}.replication.factor=-1" for kind in (
                     "offset-syncs.topic", "checkpoints.topic", "heartbeats.topic", "offset.storage",
-                    "config.storage", "status.storage")), "replication.factor=-1",
+                    "config.storage", "status.storage")),
+                *(["replication.factor=1"] if self.broker.replicas < 3 else []),
+                "sync.topic.configs.interval.seconds=2",
                 "refresh.topics.interval.seconds=2", "refresh.groups.interval.seconds=2",
                 "sync.group.offsets.interval.seconds=2", "emit.checkpoints.interval.seconds=2",
                 "offset.lag.max=0", "scheduled.rebalance.max.delay.ms=0", ""]))
@@ -230,11 +276,11 @@ class Mirror(Framework):
 
         producer = Producer({"bootstrap.servers": self.kafka.servers})
         for number in range(before, before + more):
-            producer.produce("moved.orders", str(number), partition=0)
+            producer.produce("orders", str(number), partition=0)
         producer.flush(SECONDS)
         reader = Consumer({"bootstrap.servers": self.kafka.servers, "group.id": "shop",
                            "auto.offset.reset": "earliest", "enable.auto.commit": False})
-        reader.subscribe(["moved.orders"])
+        reader.subscribe(["orders"])
         read, ends = 0, time.monotonic() + SECONDS
         while read < more and time.monotonic() < ends:
             read += len(reader.consume(more - read, 1.0))
@@ -244,7 +290,7 @@ class Mirror(Framework):
         def copied():
             group = harness.lnc("--json", "group", "describe", "shop",
                                 server=self.broker.cluster.servers)
-            rows = harness.lnc("consume", "-t", "moved.orders", server=self.broker.cluster.servers)
+            rows = harness.lnc("consume", "-t", "orders", server=self.broker.cluster.servers)
             places = group.json_lines()[0]["partitions"] if group.code == 0 else []
             # Some may be copied again after a kill.
             return (rows.code == 0 and set(rows.lines()) >= {str(n) for n in range(before + more)}
@@ -255,6 +301,8 @@ class Mirror(Framework):
 
     def work(self, turn):
         self.moved(50 * (turn - 1), 50)
+        if len(self.broker.cluster.running()) == len(self.broker.numbers):
+            self.compare_configured()
 
 
 class Registry(Framework):

@@ -5,7 +5,7 @@ import struct
 from raw import ask, listed, text
 
 SET, REMOVE = 0, 1
-TOPIC_SOURCE = 1
+TOPIC_SOURCE, CLUSTER_SOURCE = 1, 3
 
 
 def numbers(values):

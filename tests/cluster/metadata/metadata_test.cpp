@@ -93,9 +93,10 @@ TEST_CASE("a topic keeps its settings, through changes and snapshots") {
 
 TEST_CASE("a retention setting ends when the policy's retention changes") {
   metadata table;
-  const wire::topic_policy policy{.max_age_secs = 2,
-                                  .max_bytes = 0,
-                                  .settings = {{"retention.bytes", "-1"}, {"retention.ms", "1500"}}};
+  const wire::topic_policy policy{
+      .max_age_secs = 2,
+      .max_bytes = 0,
+      .settings = {{"retention.bytes", "-1"}, {"retention.ms", "1500"}}};
   const auto id = perform(table, table.plan_create({.name = "t", .policy = policy}, now_s)).row.id;
   const auto changed = perform(table, table.plan_set_policy(id, {.max_age_secs = 60}));
   CHECK(changed.row.policy.settings == wire::topic_settings{{"retention.bytes", "-1"}});
@@ -151,10 +152,12 @@ TEST_CASE("planning changes nothing") {
 
 TEST_CASE("names follow the rule of the wire, and those of internal logs are not for clients") {
   metadata table;
-  for (const auto name : {"", "0", "a/b", "a b", ".", "..", "ä", "__meta", "__groups", "__consumer_offsets"})
+  for (const auto name :
+       {"", "0", "a/b", "a b", ".", "..", "ä", "__meta", "__groups", "__consumer_offsets"})
     CHECK(code_of(table.plan_create({.name = name}, now_s)) == errc::invalid_name);
   CHECK(code_of(table.plan_create({.name = std::string(256, 'n')}, now_s)) == errc::invalid_name);
-  for (const auto name : {"_x", "__", "__debezium-heartbeat.shop", "00", "-", "default", "db.public.orders", "orders.idx"})
+  for (const auto name : {"_x", "__", "__debezium-heartbeat.shop", "00", "-", "default",
+                          "db.public.orders", "orders.idx"})
     create(table, name);
   create(table, std::string(255, 'n'));
   CHECK(code_of(table.plan_create({.name = "00"}, now_s)) == errc::topic_exists);
