@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/formats.hpp"
+#include "storage/format/batch_header.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/kafka/expander.hpp"
 #include "wire/kafka/record_batch.hpp"
@@ -110,8 +111,10 @@ task<timed_record> search_batches(request_context& host, log_id log, byte_offset
 } // namespace
 
 task<timed_record> find_record_since(request_context& host, log_id log, std::int64_t time) {
-  const wire::offset_lookup_request request{log, wire::lookup_kind::record_time_ms,
-                                            static_cast<std::uint64_t>(time)};
+  // The index has its greatest time for all batches with later ones.
+  const wire::offset_lookup_request request{
+      log, wire::lookup_kind::record_time_ms,
+      std::min(static_cast<std::uint64_t>(time), storage::record_time_ms_max)};
   const auto first = co_await look_up_batch(host, request);
   if (!first)
     co_return timed_record{wire::kafka::code_of(first.error().code)};

@@ -506,29 +506,23 @@ void metadata_actor::refuse_topic(const reply_address& to,
                      static_cast<std::uint16_t>(refusal.kafka_code), refusal.why}));
 }
 
-// The turn is kept until the assigned partitions are placed, or the leader's duties would place
-// them elsewhere. Their entries follow only once the topic's is applied: a refused topic must leave
+// Assigned partitions are placed only once the topic's entry is applied: a refused topic must leave
 // no places behind.
 void metadata_actor::change(const reply_address& to, const cluster::metadata_entry& entry,
                             std::vector<std::vector<node_id>> assignments,
                             std::function<void(const applied_entry&)> then) {
-  if (options_.member.alone)
-    assignments.clear();
-  journal_.append(
-      cluster::encode(entry), [this, to, round = turns_.began(), nodes = std::move(assignments),
-                               then = std::move(then)](const journal_writer::outcome& what) {
-        if (what.made && what.refusal == errc{} && !nodes.empty())
-          for (const auto& each :
-               cluster::plan_assignments(contents_.places, what.did.topic->row, nodes))
-            turns_.write(journal_, cluster::encode(each), [](const journal_writer::outcome&) {});
-        turns_.ended(round);
-        if (!what.made)
-          refuse(to, what.refusal, "the change could not be saved");
-        else if (what.refusal != errc{})
-          refuse(to, what.refusal, "conflict: the topic was changed by another request; try again");
-        else
-          then(what.did);
-      });
+  turns_.write(journal_, cluster::encode(entry),
+               [this, to, nodes = std::move(assignments),
+                then = std::move(then)](const journal_writer::outcome& what) {
+                 if (!what.made)
+                   return refuse(to, what.refusal, "the change could not be saved");
+                 if (what.refusal != errc{})
+                   return refuse(to, what.refusal,
+                                 "conflict: the topic was changed by another request; try again");
+                 if (!nodes.empty() && !options_.member.alone)
+                   cluster_->place_assigned(what.did.topic->row, nodes);
+                 then(what.did);
+               });
 }
 
 void metadata_actor::in_turn(const reply_address& to, plan_turns::plan change) {

@@ -278,6 +278,18 @@ void metadata_actor::cluster_part::applied_to_topic(const cluster::metadata_chan
   }
 }
 
+// The duties plan only while no turn is taken or awaited, and not before the entries that were read
+// with the topic's are applied. So this turn comes first.
+void metadata_actor::cluster_part::place_assigned(const cluster::topic& row,
+                                                  std::vector<std::vector<node_id>> assignments) {
+  leader_.take_turn([this, row, nodes = std::move(assignments)] {
+    if (actor_.contents_.topics.find(row.id) == nullptr)
+      return;
+    for (const auto& each : cluster::plan_assignments(actor_.contents_.places, row, nodes))
+      leader_.write(each, [](const journal_writer::outcome&) {});
+  });
+}
+
 void metadata_actor::cluster_part::compacted(batch_number first) {
   if (const auto planned = actor_.contents_.places.plan_start(meta_log, first))
     actor_.journal_.append(cluster::encode(*planned), [](const journal_writer::outcome&) {});

@@ -52,6 +52,8 @@ class metadata_actor::cluster_part {
 
   /// An entry of `__meta` was applied.
   void applied(const applied_entry& what);
+  /// Puts the topic's last partitions on these nodes, before the leader's duties choose others.
+  void place_assigned(const cluster::topic& row, std::vector<std::vector<node_id>> assignments);
   /// `__meta` was compacted: what lies before this batch stands behind it again.
   void compacted(batch_number first);
   /// True: the request waits for the tables, or was about the cluster and is answered.
