@@ -28,9 +28,14 @@ error_code code_of_access(errc why) noexcept {
   }
 }
 
-task<answered<wire::access_description>> describe_access(request_context& node,
-                                                         std::vector<std::byte> query) {
-  return ask_for(node, command::describe_access, std::move(query), wire::decode_access_description);
+task<answered<wire::access_description>> describe_access(request_context& node) {
+  return ask_for(node, command::describe_access, {}, wire::decode_access_description);
+}
+
+task<answered<wire::access_description>> describe_acls(request_context& node,
+                                                       const wire::acl_query& query) {
+  return ask_for(node, command::describe_access, bytes_of(encode(query)),
+                 wire::decode_access_description);
 }
 
 task<command_answer> change_access(request_context& node, const wire::access_change& change) {

@@ -11,9 +11,12 @@ namespace lance::actors::kafka {
 /// Returns Kafka's code for a refusal of either command.
 [[nodiscard]] error_code code_of_access(errc why) noexcept;
 
-/// With an encoded wire::acl_query the answer is a page of ACLs, without it everything else.
-[[nodiscard]] task<answered<wire::access_description>>
-describe_access(request_context& node, std::vector<std::byte> query = {});
+/// Returns everything but the ACLs.
+[[nodiscard]] task<answered<wire::access_description>> describe_access(request_context& node);
+
+/// Returns one page of ACLs.
+[[nodiscard]] task<answered<wire::access_description>> describe_acls(request_context& node,
+                                                                     const wire::acl_query& query);
 
 [[nodiscard]] task<command_answer> change_access(request_context& node,
                                                  const wire::access_change& change);

@@ -24,7 +24,7 @@ constexpr std::string_view unknown_in_filter =
     "the filter has an unknown resource type, pattern type, operation or permission type";
 
 template <class E>
-std::int8_t kafka_number(E value) noexcept {
+std::int8_t protocol_number(E value) noexcept {
   return static_cast<std::int8_t>(value);
 }
 
@@ -58,7 +58,7 @@ std::optional<wire::acl_filter> filter_of(const auto& from) {
   return filter;
 }
 
-void set_error(request_context& node, const refused_command& why, auto& result) {
+void set_access_error(request_context& node, const refused_command& why, auto& result) {
   result.error_code = number_of(code_of_access(why.code));
   result.error_message = node.keep(why.sentence);
 }
@@ -75,11 +75,12 @@ task<answered<std::vector<rule_binding>>> list_rule_bindings(request_context& no
 }
 
 /// Returns the stored ACLs that match. They come in pages, so that no answer holds a lane long.
-task<answered<std::set<acl>>> list_stored_acls(request_context& node, wire::acl_filter filter) {
+task<answered<std::set<acl>>> list_stored_acls(request_context& node,
+                                               const wire::acl_filter& filter) {
   std::set<acl> found;
-  wire::acl_query query{std::move(filter)};
+  wire::acl_query query{filter};
   for (bool more = true; more;) {
-    auto page = co_await describe_access(node, bytes_of(encode(query)));
+    auto page = co_await describe_acls(node, query);
     if (!page)
       co_return tl::unexpected{page.error()};
     more = page->more_acls && !page->acls.empty();
@@ -177,12 +178,12 @@ task<describe_acls_response> handle_describe_acls(request_context& node,
   }
   const auto bindings = co_await list_rule_bindings(node);
   if (!bindings) {
-    set_error(node, bindings.error(), response);
+    set_access_error(node, bindings.error(), response);
     co_return response;
   }
   auto acls = co_await list_stored_acls(node, *filter);
   if (!acls) {
-    set_error(node, acls.error(), response);
+    set_access_error(node, acls.error(), response);
     co_return response;
   }
   for (const auto& each : *bindings)
@@ -192,13 +193,13 @@ task<describe_acls_response> handle_describe_acls(request_context& node,
   for (const auto& each : *acls) {
     if (previous == nullptr || std::tie(previous->resource, previous->pattern, previous->name) !=
                                    std::tie(each.resource, each.pattern, each.name))
-      response.resources.push_back({.resource_type = kafka_number(each.resource),
+      response.resources.push_back({.resource_type = protocol_number(each.resource),
                                     .resource_name = node.keep(each.name),
-                                    .pattern_type = kafka_number(each.pattern)});
+                                    .pattern_type = protocol_number(each.pattern)});
     response.resources.back().acls.push_back({.principal = node.keep(each.principal),
                                               .host = node.keep(each.host),
-                                              .operation = kafka_number(each.operation),
-                                              .permission_type = kafka_number(each.permission)});
+                                              .operation = protocol_number(each.operation),
+                                              .permission_type = protocol_number(each.permission)});
     previous = &each;
   }
   co_return response;
@@ -228,7 +229,7 @@ task<create_acls_response> handle_create_acls(request_context& node,
   for (const auto& each : request.creations) {
     auto& result = response.results.emplace_back();
     if (const auto failed = errors.find(acl_of(each)); failed != errors.end())
-      set_error(node, failed->second, result);
+      set_access_error(node, failed->second, result);
   }
   co_return response;
 }
@@ -257,7 +258,7 @@ task<delete_acls_response> handle_delete_acls(request_context& node,
     else
       found = co_await list_stored_acls(node, *filter);
     if (!found) {
-      set_error(node, found.error(), response.filter_results[at]);
+      set_access_error(node, found.error(), response.filter_results[at]);
       continue;
     }
     stored.insert(found->begin(), found->end());
@@ -276,15 +277,15 @@ task<delete_acls_response> handle_delete_acls(request_context& node,
   for (std::size_t at = 0; at < matched.size(); ++at)
     for (const auto& each : matched[at]) {
       auto& result = response.filter_results[at].matching_acls.emplace_back();
-      result = {.resource_type = kafka_number(each.resource),
+      result = {.resource_type = protocol_number(each.resource),
                 .resource_name = node.keep(each.name),
-                .pattern_type = kafka_number(each.pattern),
+                .pattern_type = protocol_number(each.pattern),
                 .principal = node.keep(each.principal),
                 .host = node.keep(each.host),
-                .operation = kafka_number(each.operation),
-                .permission_type = kafka_number(each.permission)};
+                .operation = protocol_number(each.operation),
+                .permission_type = protocol_number(each.permission)};
       if (const auto failed = errors.find(each); failed != errors.end())
-        set_error(node, failed->second, result);
+        set_access_error(node, failed->second, result);
     }
   co_return response;
 }

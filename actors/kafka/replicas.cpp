@@ -43,8 +43,11 @@ wire::cluster_description describe_single(request_context& host) {
   const auto node = host.view();
   wire::cluster_description all;
   all.leader = node.self;
-  for (const auto name : shown_topics(host)) {
-    const auto& logs = node.topics.find(*node.topics.find(name))->logs;
+  // Forbidden topics are here too: a client hears of them only if it may alter the cluster.
+  for (const auto& [name, id] : node.topics.names()) {
+    if (id == cluster::default_topic_id)
+      continue;
+    const auto& logs = node.topics.find(id)->logs;
     for (std::uint32_t partition = 0; partition < logs.size(); ++partition)
       all.logs.push_back({.topic = std::string{name},
                           .partition = partition,

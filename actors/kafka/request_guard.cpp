@@ -13,9 +13,9 @@ using wire::acl_resource;
 
 namespace {
 
-constexpr auto topic_refused = number_of(error_code::topic_authorization_failed);
-constexpr auto group_refused = number_of(error_code::group_authorization_failed);
-constexpr auto transaction_refused = number_of(error_code::transactional_id_authorization_failed);
+constexpr auto topic_forbidden = number_of(error_code::topic_authorization_failed);
+constexpr auto group_forbidden = number_of(error_code::group_authorization_failed);
+constexpr auto transaction_forbidden = number_of(error_code::transactional_id_authorization_failed);
 
 /// Adds a topic to a response with the same error for each of its partitions.
 template <class Topics, class Topic>
@@ -90,7 +90,7 @@ bool request_guard::screen(metadata_request& request, metadata_response& refusal
       return false;
     forbidden.insert(name);
     auto& refused = refusals.topics.emplace_back();
-    refused.error_code = topic_refused;
+    refused.error_code = topic_forbidden;
     refused.name = by_id ? std::nullopt : std::optional{each.name.value_or("")};
     refused.topic_id = by_id ? each.topic_id : uuid{};
     return true;
@@ -124,7 +124,7 @@ void request_guard::filter(const describe_topic_partitions_request& /*request*/,
     if (const auto name = each.name.value_or(""); client.has(*needed_.topic, name))
       each.topic_authorized_operations = client.operations_on(acl_resource::topic, name);
     else
-      each = {.error_code = topic_refused, .name = name};
+      each = {.error_code = topic_forbidden, .name = name};
 }
 
 void request_guard::filter(const describe_cluster_request& request,
@@ -137,7 +137,7 @@ bool request_guard::screen(list_offsets_request& request, list_offsets_response&
   return remove_refused(request.topics, refusals.topics, [&](const auto& each) {
     if (allows_topic(each.name))
       return false;
-    refuse_partitions(refusals.topics, each, topic_refused);
+    refuse_partitions(refusals.topics, each, topic_forbidden);
     return true;
   });
 }
@@ -150,7 +150,7 @@ bool request_guard::screen(offset_for_leader_epoch_request& request,
     auto& refused = refusals.topics.emplace_back();
     refused.topic = each.topic;
     for (const auto& one : each.partitions)
-      refused.partitions.push_back({.error_code = topic_refused, .partition = one.partition});
+      refused.partitions.push_back({.error_code = topic_forbidden, .partition = one.partition});
     return true;
   });
 }
@@ -160,7 +160,7 @@ bool request_guard::screen(create_topics_request& request, create_topics_respons
     if (allows_topic(each.name))
       return false;
     refusals.topics.push_back(
-        {.name = each.name, .error_code = topic_refused, .error_message = refusal_message});
+        {.name = each.name, .error_code = topic_forbidden, .error_message = refusal_message});
     return true;
   });
 }
@@ -173,7 +173,7 @@ void request_guard::filter(const create_topics_request& /*request*/,
       each = {.name = each.name,
               .topic_id = each.topic_id,
               .error_message = each.error_message,
-              .topic_config_error_code = topic_refused};
+              .topic_config_error_code = topic_forbidden};
 }
 
 // As in Kafka, a client that may describe a topic hears that it does not exist, whether or not it
@@ -187,19 +187,19 @@ bool request_guard::screen(delete_topics_request& request, delete_topics_respons
   };
   const auto refuse_name = [&](std::string_view name) {
     if (!allows(cluster::rights::describe_topic, name))
-      return refuse(name, {}, topic_refused);
+      return refuse(name, {}, topic_forbidden);
     if (allows_topic(name))
       return false;
     const bool exists = node_.view().topics.find(name).has_value();
     return refuse(name, {},
-                  exists ? topic_refused : number_of(error_code::unknown_topic_or_partition));
+                  exists ? topic_forbidden : number_of(error_code::unknown_topic_or_partition));
   };
   remove_refused(request.topic_names, refusals.responses, refuse_name);
   remove_refused(request.topics, refusals.responses, [&](const auto& each) {
     if (each.name)
       return refuse_name(*each.name);
     const auto name = name_of_topic_id(node_, each.topic_id);
-    return !name.empty() && !allows_topic(name) && refuse({}, each.topic_id, topic_refused);
+    return !name.empty() && !allows_topic(name) && refuse({}, each.topic_id, topic_forbidden);
   });
   return true;
 }
@@ -209,7 +209,7 @@ bool request_guard::screen(create_partitions_request& request,
   return remove_refused(request.topics, refusals.results, [&](const auto& each) {
     if (allows_topic(each.name))
       return false;
-    refusals.results.push_back({each.name, topic_refused, refusal_message});
+    refusals.results.push_back({each.name, topic_forbidden, refusal_message});
     return true;
   });
 }
@@ -218,7 +218,7 @@ bool request_guard::screen(delete_records_request& request, delete_records_respo
   return remove_refused(request.topics, refusals.topics, [&](const auto& each) {
     if (allows_topic(each.name))
       return false;
-    for (auto& partition : refuse_partitions(refusals.topics, each, topic_refused).partitions)
+    for (auto& partition : refuse_partitions(refusals.topics, each, topic_forbidden).partitions)
       partition.low_watermark = -1;
     return true;
   });
@@ -226,7 +226,7 @@ bool request_guard::screen(delete_records_request& request, delete_records_respo
 
 bool request_guard::screen(init_producer_id_request& request, init_producer_id_response& refusals) {
   refusals.producer_epoch = -1;
-  refusals.error_code = request.transactional_id ? transaction_refused : cluster_refused;
+  refusals.error_code = request.transactional_id ? transaction_forbidden : cluster_forbidden;
   if (request.transactional_id)
     return allows(cluster::rights::write_transaction, *request.transactional_id);
   return client_.rights().may_be_producer() || allows(*needed_.cluster, {});
@@ -245,7 +245,9 @@ bool request_guard::screen_configs(Resources& resources, Results& refusals) {
     if (allows(*right, each.resource_name))
       return false;
     auto& refused = refusals.emplace_back();
-    refused.error_code = of_topic ? topic_refused : of_group ? group_refused : cluster_refused;
+    refused.error_code = of_topic   ? topic_forbidden
+                         : of_group ? group_forbidden
+                                    : cluster_forbidden;
     refused.error_message = refusal_message;
     refused.resource_type = each.resource_type;
     refused.resource_name = each.resource_name;
@@ -273,7 +275,7 @@ bool request_guard::screen(find_coordinator_request& request, find_coordinator_r
   constexpr std::int16_t first_with_many_keys = 4;
   const bool of_transaction = request.key_type == transaction_key;
   const auto& right = of_transaction ? cluster::rights::describe_transaction : *needed_.group;
-  const auto code = of_transaction ? transaction_refused : group_refused;
+  const auto code = of_transaction ? transaction_forbidden : group_forbidden;
   if (version_ < first_with_many_keys) {
     refusals = {.error_code = code, .error_message = refusal_message, .node_id = -1, .port = -1};
     return allows(right, request.key);
@@ -295,7 +297,7 @@ bool request_guard::screen(offset_commit_request& request, offset_commit_respons
   const bool any_left = remove_refused(request.topics, refusals.topics, [&](const auto& each) {
     if (in_group && allows_topic(each.name))
       return false;
-    refuse_partitions(refusals.topics, each, in_group ? topic_refused : group_refused);
+    refuse_partitions(refusals.topics, each, in_group ? topic_forbidden : group_forbidden);
     return true;
   });
   return in_group && any_left;
@@ -309,19 +311,19 @@ bool request_guard::screen(offset_fetch_request& request, offset_fetch_response&
     return remove_refused(request.groups, refusals.groups, [&](const auto& each) {
       if (allows_group(each.group_id))
         return false;
-      refusals.groups.push_back({.group_id = each.group_id, .error_code = group_refused});
+      refusals.groups.push_back({.group_id = each.group_id, .error_code = group_forbidden});
       return true;
     });
   if (allows_group(request.group_id))
     return true;
-  refusals.error_code = group_refused;
+  refusals.error_code = group_forbidden;
   if (version_ < first_with_group_error && request.topics)
     for (const auto& each : *request.topics) {
       auto& refused = refusals.topics.emplace_back();
       refused.name = each.name;
       for (const auto index : each.partition_indexes)
         refused.partitions.push_back(
-            {.partition_index = index, .committed_offset = -1, .error_code = group_refused});
+            {.partition_index = index, .committed_offset = -1, .error_code = group_forbidden});
     }
   return false;
 }
@@ -339,7 +341,7 @@ void request_guard::hide_offsets(Topics& topics, bool named) {
       for (auto& partition : each.partitions)
         partition = {.partition_index = partition.partition_index,
                      .committed_offset = -1,
-                     .error_code = topic_refused};
+                     .error_code = topic_forbidden};
 }
 
 void request_guard::filter(const offset_fetch_request& request, offset_fetch_response& response) {
@@ -354,7 +356,7 @@ void request_guard::filter(const offset_fetch_request& request, offset_fetch_res
 
 bool request_guard::screen(offset_delete_request& request, offset_delete_response& refusals) {
   if (!allows_group(request.group_id)) {
-    refusals.error_code = group_refused;
+    refusals.error_code = group_forbidden;
     return false;
   }
   return remove_refused(request.topics, refusals.topics, [&](const auto& each) {
@@ -362,7 +364,7 @@ bool request_guard::screen(offset_delete_request& request, offset_delete_respons
                                                          request.group_id);
     if (accept(verdict, *needed_.topic, each.name))
       return false;
-    refuse_partitions(refusals.topics, each, topic_refused);
+    refuse_partitions(refusals.topics, each, topic_forbidden);
     return true;
   });
 }
@@ -371,7 +373,7 @@ bool request_guard::screen(describe_groups_request& request, describe_groups_res
   return remove_refused(request.groups, refusals.groups, [&](std::string_view group) {
     if (allows_group(group))
       return false;
-    refusals.groups.push_back({.error_code = group_refused, .group_id = group});
+    refusals.groups.push_back({.error_code = group_forbidden, .group_id = group});
     return true;
   });
 }
@@ -388,7 +390,7 @@ bool request_guard::screen(delete_groups_request& request, delete_groups_respons
   return remove_refused(request.groups_names, refusals.results, [&](std::string_view group) {
     if (allows_group(group))
       return false;
-    refusals.results.push_back({group, group_refused});
+    refusals.results.push_back({group, group_forbidden});
     return true;
   });
 }
@@ -399,9 +401,9 @@ bool request_guard::screen(consumer_group_heartbeat_request& request,
   const auto& topics = request.subscribed_topic_names;
   refusals.error_message = refusal_message;
   if (!allows_group(request.group_id))
-    refusals.error_code = group_refused;
+    refusals.error_code = group_forbidden;
   else if (topics && !std::ranges::all_of(*topics, [&](auto name) { return allows_topic(name); }))
-    refusals.error_code = topic_refused;
+    refusals.error_code = topic_forbidden;
   return refusals.error_code == 0;
 }
 
@@ -411,7 +413,7 @@ bool request_guard::screen(consumer_group_describe_request& request,
     if (allows_group(group))
       return false;
     refusals.groups.push_back(
-        {.error_code = group_refused, .error_message = refusal_message, .group_id = group});
+        {.error_code = group_forbidden, .error_message = refusal_message, .group_id = group});
     return true;
   });
 }
@@ -430,7 +432,7 @@ void request_guard::filter(const consumer_group_describe_request& request,
              std::ranges::all_of(member.target_assignment.topic_partitions, shows_topic);
     };
     if (!std::ranges::all_of(group.members, shows_member))
-      group = {.error_code = topic_refused,
+      group = {.error_code = topic_forbidden,
                .error_message = "permission denied: the group reads a topic that you may not see",
                .group_id = group.group_id};
     else if (request.include_authorized_operations && group.error_code == 0)
@@ -442,19 +444,19 @@ void request_guard::filter(const consumer_group_describe_request& request,
 // -- responses without an error for the whole request ----------------------------------------
 
 void request_guard::refuse_all(const create_acls_request& request, create_acls_response& response) {
-  response.results.resize(request.creations.size(), {cluster_refused, refusal_message});
+  response.results.resize(request.creations.size(), {cluster_forbidden, refusal_message});
 }
 
 void request_guard::refuse_all(const delete_acls_request& request, delete_acls_response& response) {
-  response.filter_results.resize(request.filters.size(),
-                                 {.error_code = cluster_refused, .error_message = refusal_message});
+  response.filter_results.resize(
+      request.filters.size(), {.error_code = cluster_forbidden, .error_message = refusal_message});
 }
 
 void request_guard::refuse_all(const alter_client_quotas_request& request,
                                alter_client_quotas_response& response) {
   for (const auto& each : request.entries) {
     auto& refused = response.entries.emplace_back();
-    refused.error_code = cluster_refused;
+    refused.error_code = cluster_forbidden;
     refused.error_message = refusal_message;
     for (const auto& entity : each.entity)
       refused.entity.push_back({entity.entity_type, entity.entity_name});
@@ -469,7 +471,7 @@ void request_guard::refuse_all(const alter_user_scram_credentials_request& reque
   for (const auto& each : request.upsertions)
     users.insert(each.name);
   for (const auto each : users)
-    response.results.push_back({each, cluster_refused, refusal_message});
+    response.results.push_back({each, cluster_forbidden, refusal_message});
 }
 
 void request_guard::refuse_all(const alter_replica_log_dirs_request& request,
@@ -479,20 +481,20 @@ void request_guard::refuse_all(const alter_replica_log_dirs_request& request,
       auto& refused = response.results.emplace_back();
       refused.topic_name = topic.name;
       for (const auto partition : topic.partitions)
-        refused.partitions.push_back({partition, cluster_refused});
+        refused.partitions.push_back({partition, cluster_forbidden});
     }
 }
 
 void request_guard::refuse_all(const elect_leaders_request& request,
                                elect_leaders_response& response) {
-  response.error_code = cluster_refused;
+  response.error_code = cluster_forbidden;
   if (!request.topic_partitions)
     return;
   for (const auto& topic : *request.topic_partitions) {
     auto& refused = response.replica_election_results.emplace_back();
     refused.topic = topic.topic;
     for (const auto partition : topic.partitions)
-      refused.partition_result.push_back({partition, cluster_refused, refusal_message});
+      refused.partition_result.push_back({partition, cluster_forbidden, refusal_message});
   }
 }
 

@@ -118,7 +118,7 @@ class request_guard {
   }
 
  private:
-  static constexpr auto cluster_refused = number_of(error_code::cluster_authorization_failed);
+  static constexpr auto cluster_forbidden = number_of(error_code::cluster_authorization_failed);
   static constexpr std::string_view refusal_message =
       "permission denied: no ACL or access rule allows this request";
 
@@ -156,7 +156,7 @@ class request_guard {
   template <class Request, class Response>
   static void refuse_all(const Request& /*request*/, Response& response) {
     if constexpr (requires { response.error_code; })
-      response.error_code = cluster_refused;
+      response.error_code = cluster_forbidden;
     if constexpr (requires { response.error_message; })
       response.error_message = refusal_message;
   }

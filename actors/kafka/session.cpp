@@ -99,8 +99,11 @@ std::string_view session::refusal() {
   const bool introduces = is(api_versions_request::api.key) ||
                           is(sasl_handshake_request::api.key) ||
                           is(sasl_authenticate_request::api.key);
-  if (!introduces && !host_.knows(connection_))
+  if (!introduces && !host_.knows(connection_)) {
+    host_.note_refusal(connection_, find_request(head_.key)->name, nullptr, {},
+                       permission::not_authenticated);
     return "authentication required";
+  }
   if (!introduces && !is(metadata_request::api.key) && !upgraded())
     return "the cluster's upgrade is not finished: run lnc cluster upgrade --finish";
   return {};

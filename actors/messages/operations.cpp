@@ -11,9 +11,10 @@ namespace lance::actors {
 namespace {
 
 using wire::command;
-namespace rights = cluster::rights;
 
 namespace takes {
+
+namespace rights = cluster::rights;
 
 constexpr demand nothing{.free = true};
 constexpr demand known{};

@@ -13,6 +13,7 @@ import auth_test
 import clusters
 import harness
 import lwp
+import released_data_test
 
 sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import raw_line  # noqa: E402  (the path first)
@@ -55,7 +56,8 @@ class Node(harness.Test):
         with open(path, "w", encoding="ascii") as file:
             file.write(self.secrets[user])
         told = (broker or self.broker).lnc(*words, env={"LANCE_TOKEN_FILE": path}, **options)
-        self.assertEqual(told.code, code, told)
+        if code is not None:
+            self.assertEqual(told.code, code, told)
         return told
 
     def grant(self, *acls):
@@ -74,7 +76,7 @@ class Storage(Node):
         everything = sorted([*ROOT, *special, *many])
         self.broker.restart()
         self.assertEqual(self.line("root").acls(), everything)
-        shown = self.lnc("root", "acl", "list", "--cluster").lines
+        shown = self.lnc("root", "acl", "list", "--cluster").lines()
         self.assertEqual(len(shown), len(everything))
         self.assertIn("User:shop describe topic orders --deny", shown)
 
@@ -117,7 +119,31 @@ class Storage(Node):
         self.lnc("root", "acl", "allow", "token:shop", "produce,consume", "ord*", "--cluster")
         written = acl("shop", "Write", TOPIC, "ord", PREFIXED)
         self.assertEqual(self.line("root").delete_acls(written), [written])
-        self.assertIn("token:shop  consume  ord*", self.lnc("root", "acl", "list", "--cluster").lines)
+        self.assertIn("token:shop  consume  ord*", self.lnc("root", "acl", "list", "--cluster").lines())
+
+
+class Upgrade(Node):
+    def start(self):
+        root = harness.temp_dir()
+        released_data_test.unpack("7cc3a4d/lone.tar.xz", root)
+        broker = harness.Broker(config=self.access.config(False), root=root,
+                                data_dir=os.path.join(root, "lone"))
+        self.addCleanup(broker.kill)
+        return broker.start()
+
+    def test_acls_become_rules_until_the_upgrade_is_finished(self):
+        root = self.line("root")
+        read, denial = acl("shop", "Read", TOPIC, "x"), acl("shop", "All", TOPIC, "x", permission=DENY)
+        results = root.create_acls([ROOT[0], read, denial])
+        self.assertEqual([error for error, _ in results], [0, 0, 42])
+        self.assertIn("lnc cluster upgrade --finish", results[2][1])
+        self.assertIn("lnc cluster upgrade --finish", self.lnc(
+            "root", "acl", "add", "User:shop", "read", "topic", "y", code=None).errors)
+        self.lnc("root", "cluster", "upgrade", "--finish")
+        self.assertIn("token:shop  consume  x", self.lnc("root", "acl", "list", "--cluster").lines())
+        self.assertEqual(after(self.line("shop").ask(*fetch("x")), "iisii"), 3)
+        self.assertEqual(root.create_acls([denial])[0][0], 0)
+        self.assertEqual(after(self.line("shop").ask(*fetch("x")), "iisii"), 29)
 
 
 class Protocols(Node):
@@ -191,6 +217,15 @@ class Protocols(Node):
             codes = auth_test.commands()
             storage = client.exchange(lwp.control(codes["describe_storage"], b""))
             self.assertEqual(json.loads(storage.payload)["data_dir"], "")
+            orders = json.loads(client.exchange(
+                lwp.control(codes["describe_topic"], b'{"name":"orders"}')).payload)["id"]
+            # A fetch of no bytes only looks up offsets, and the next one may not continue it.
+            for payload, refused in (
+                    (lwp.fetch_partitions_payload([(orders, 0)], max_bytes=0), False),
+                    (lwp.fetch_partitions_payload([(0, 0)], goes_on=True), True)):
+                reply = client.exchange(lwp.control(codes["fetch_partitions"], payload))
+                self.assertNotIn(b"an order", reply.payload)
+                self.assertEqual(b"NOT_AUTHORIZED" in reply.payload, refused)
         self.lnc("shop", "consume", "-t", "orders", code=REFUSED)
 
 
@@ -217,7 +252,10 @@ class Logins(Node):
         shop = self.line("shop", **options)
         shop.ask(3, 1, listed([text("payroll")]))
         shop.ask(10, 0, text("readers"))
-        for event in ("token:shop.*login failed", "token:stranger.*login failed",
+        with self.assertRaises(ConnectionError):
+            self.line(**options).ask(3, 1, listed([]))
+        for event in ("anonymous.*Metadata.*not authenticated",
+                      "token:shop.*login failed", "token:stranger.*login failed",
                       "token:shop.*Metadata.*payroll.*not authorized.*topic.*describe",
                       "token:shop.*FindCoordinator.*readers.*not authorized.*group.*describe"):
             self.assert_logged(f"audit.*{event}.*billing-1.*127.0.0.7", self.broker)

@@ -933,6 +933,8 @@ class Protected(Test):
         with open(ops, "w", encoding="ascii") as file:
             file.write(asked(old, "token", "create", "ops", "--cluster").text)
         asked(old, "acl", "allow", "token:ops", "admin", "*", "--cluster")
+        self.assertEqual(old.lnc("--token-file", old.secret, "produce", "-t", "orders",
+                                 stdin=b"an order\n").code, 0)
         outcome = asked(old, "backup", self.directory, token=ops, code=REFUSED)
         self.assertIn("'orders/0'", outcome.errors)
         asked(old, "token", "revoke", "ops", "--cluster")
