@@ -342,7 +342,8 @@ bool connection::sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarci
     protocol_->tick();
     torn = protocol_->torn_request();
   }
-  const bool others_wait = holds_up_others(wanted);
+  // A node that stops waits for its connections, so a client that does not read holds it up.
+  const bool others_wait = draining_ || holds_up_others(wanted);
   const bool stuck_out =
       sending_ && now_ns - send_began_ns_ > (others_wait ? contended_reader_ns : stalled_peer_ns);
   const auto patience = wanted.assembly && torn == client_protocol::torn::holds_buffers

@@ -239,8 +239,8 @@ class Log(Keys):
 
 
 class Ends(Keys):
-    def test_drain_timeout_ms_bounds_a_drain_that_peers_hold_up(self):
-        broker = self.broker("[node]\ndrain_timeout_ms = 500\n")
+    def stop_beside_a_client_that_does_not_read(self, configuration):
+        broker = self.broker(configuration)
         with broker.client() as client:
             client.ingest(b"x" * (8 * harness.MIB), 0)
         stubborn = socket.create_connection(broker.address())
@@ -250,8 +250,16 @@ class Ends(Keys):
         stubborn.sendall(b"".join(lwp.control(lwp.FETCH, lwp.fetch_payload(0, 0, 1 << 20))
                                   for _ in range(200)))
         time.sleep(0.5)
-        began = time.monotonic()
         broker.process.send_signal(signal.SIGTERM)
+        return broker
+
+    def test_a_client_that_does_not_read_does_not_make_a_stop_fail(self):
+        broker = self.stop_beside_a_client_that_does_not_read("")
+        self.assertEqual(broker.wait(), 0, broker.log_tail())
+
+    def test_drain_timeout_ms_bounds_a_drain_that_peers_hold_up(self):
+        broker = self.stop_beside_a_client_that_does_not_read("[node]\ndrain_timeout_ms = 500\n")
+        began = time.monotonic()
         self.assertEqual(broker.wait(15), 1, broker.log_tail())
         self.assertLess(time.monotonic() - began, 10)
         self.assert_logged("in_time=false", broker)
