@@ -71,12 +71,14 @@ bool session::read(received_bytes& from) {
   input_.attach(from);
   for (const auto ticket : std::exchange(half_answered_, {}))
     answer_if_done(calls_.of(produce_calls::number_of(ticket, 0)));
+  const bool retries = input_.now() == input::state::wants_retry;
   if (!std::exchange(begun_, true))
     running_.begin();
   if (input_.now() == input::state::idle &&
       (answer_ || fetched_ || fetch_evicted_ || waits_for_time_))
     input_.resume();
-  input_.read(from);
+  if (retries || input_.now() != input::state::wants_retry) // else it has paused in this very call
+    input_.read(from);
   if (input_.overrun()) {
     connection_.close();
     return true;

@@ -60,7 +60,7 @@ TEST_CASE("a node takes as many connections as its memory and descriptors allow"
   CHECK(connections_allowed(values, 128 * MiB, 65'536) == 1024);
   CHECK(connections_allowed(values, 64 * GiB, 1500) == 1024);
   CHECK(connections_allowed(values, 64 * GiB, 1024) == 960);
-  CHECK(connections_allowed(values, 64 * GiB, 32) == 1);
+  CHECK(connections_allowed(values, 64 * GiB, 32) == 16);
   CHECK(connections_allowed(values, 1024 * GiB, ~std::uint64_t{0}) == 1'000'000);
   values.network.max_connections = 1024;
   CHECK(connections_allowed(values, 64 * GiB, 65'536) == 1024);
