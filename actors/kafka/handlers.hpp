@@ -45,7 +45,8 @@ handle_incremental_alter_configs(request_context& node,
 
 [[nodiscard]] task<wire::kafka::list_config_resources_response>
 handle_list_config_resources(request_context& node,
-                             const wire::kafka::list_config_resources_request& request);
+                             const wire::kafka::list_config_resources_request& request,
+                             std::int16_t version);
 
 // replicas.cpp
 [[nodiscard]] task<wire::kafka::list_partition_reassignments_response>

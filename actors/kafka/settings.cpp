@@ -12,8 +12,8 @@ using namespace wire::kafka;
 
 namespace {
 
-constexpr std::int8_t of_topic = 2;
-constexpr std::int8_t of_broker = 4;
+constexpr std::int8_t topic_resource_type = 2;
+constexpr std::int8_t broker_resource_type = 4;
 
 /// The settings in one response of DescribeConfigs take at most so many bytes, which is enough for
 /// all settings of 10,000 topics.
@@ -85,10 +85,10 @@ task<Response> change_all(request_context& node, const Request& request) {
     result.error_message = std::nullopt;
     result.resource_type = each.resource_type;
     result.resource_name = each.resource_name;
-    if (each.resource_type == of_topic) {
+    if (each.resource_type == topic_resource_type) {
       if (const auto changed = co_await alter_topic(node, each, request.validate_only); !changed)
         set_error(node, result, changed.error());
-    } else if (each.resource_type != of_broker || !removes_limits(each)) {
+    } else if (each.resource_type != broker_resource_type || !removes_limits(each)) {
       result.error_code = number_of(error_code::invalid_request);
       result.error_message =
           "only settings of topics can be changed; a node has its own in its file";
@@ -112,18 +112,17 @@ using described_result = describe_configs_response::describe_configs_result;
 
 task<topic_outcome<std::vector<setting>>> settings_of_resource(request_context& node,
                                                                const described_resource& resource) {
-  if (resource.resource_type == of_topic) {
+  if (resource.resource_type == topic_resource_type) {
     const auto known = co_await find_topic(node, resource.resource_name);
     if (!known)
       co_return tl::unexpected{known.error()};
     co_return settings_of(known->policy, node.chosen().retention_s);
   }
-  if (resource.resource_type != of_broker)
+  if (resource.resource_type != broker_resource_type)
     co_return tl::unexpected{
         topic_error{error_code::invalid_request, "only topics and brokers have settings"}};
-  // An empty name asks for the defaults that clients have set for all brokers, and there are none.
-  if (resource.resource_name.empty())
-    co_return std::vector<setting>{};
+  if (resource.resource_name.empty()) // An empty name stands for all brokers.
+    co_return settings_of_node(node);
   const auto id = wire::number_in(resource.resource_name);
   const auto& nodes = node.view().nodes.list;
   if (id != node.view().self.value &&
@@ -143,7 +142,7 @@ std::size_t add_settings(request_context& node, const described_resource& resour
     bytes += one.name.size() + one.value.size() + described_setting_bytes;
     to.configs.push_back({.name = one.name,
                           .value = keep_value(node, one),
-                          .read_only = resource.resource_type == of_broker,
+                          .read_only = resource.resource_type == broker_resource_type,
                           .config_source = static_cast<std::int8_t>(one.source),
                           .config_type = static_cast<std::int8_t>(one.type),
                           .documentation = std::nullopt});
@@ -180,18 +179,19 @@ task<describe_configs_response> handle_describe_configs(request_context& node,
   co_return response;
 }
 
-// Of what has settings. Version 0 asks for subscriptions to clients' metrics, of which there are
-// none.
 task<list_config_resources_response>
-handle_list_config_resources(request_context& host, const list_config_resources_request& asked) {
+handle_list_config_resources(request_context& host, const list_config_resources_request& asked,
+                             std::int16_t version) {
   constexpr std::int8_t of_broker_logger = 8;
   constexpr std::int8_t of_client_metrics = 16;
   constexpr std::int8_t of_group = 32;
   list_config_resources_response answer;
+  if (version == 0) // It asks for subscriptions to clients' metrics, of which there are none.
+    co_return answer;
   const auto& types = asked.resource_types;
   const bool known = std::ranges::all_of(types, [](std::int8_t type) {
-    return type == of_topic || type == of_broker || type == of_broker_logger ||
-           type == of_client_metrics || type == of_group;
+    return type == topic_resource_type || type == broker_resource_type ||
+           type == of_broker_logger || type == of_client_metrics || type == of_group;
   });
   if (!known) {
     answer.error_code = number_of(error_code::unsupported_version);
@@ -200,13 +200,14 @@ handle_list_config_resources(request_context& host, const list_config_resources_
   const auto wants = [&](std::int8_t type) {
     return types.empty() || std::ranges::find(types, type) != types.end();
   };
-  if (wants(of_topic))
+  if (wants(topic_resource_type))
     for (const auto name : shown_topics(host))
-      answer.config_resources.push_back({name, of_topic});
-  if (wants(of_broker))
+      answer.config_resources.push_back({name, topic_resource_type});
+  if (wants(broker_resource_type))
     for (const auto& each : host.view().nodes.list)
       if (!host.stands_alone() || each.id == host.view().self)
-        answer.config_resources.push_back({host.keep(std::to_string(each.id.value)), of_broker});
+        answer.config_resources.push_back(
+            {host.keep(std::to_string(each.id.value)), broker_resource_type});
   co_return answer;
 }
 

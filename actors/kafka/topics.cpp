@@ -268,9 +268,8 @@ growth_of(request_context& node, const create_partitions_request::create_partiti
 }
 
 task<topic_outcome<wire::topic_info>>
-add_partitions(request_context& node,
-               const create_partitions_request::create_partitions_topic& topic,
-               bool validate_only) {
+grow_topic(request_context& node, const create_partitions_request::create_partitions_topic& topic,
+           bool validate_only) {
   const auto known = co_await find_topic(node, topic.name);
   if (!known)
     co_return known;
@@ -340,7 +339,7 @@ handle_create_partitions(request_context& node, const create_partitions_request&
   for (const auto& each : request.topics) {
     auto& result = response.results.emplace_back();
     result.name = each.name;
-    if (const auto grown = co_await add_partitions(node, each, request.validate_only); !grown)
+    if (const auto grown = co_await grow_topic(node, each, request.validate_only); !grown)
       set_error(node, result, grown.error());
   }
   co_return response;

@@ -285,7 +285,8 @@ void metadata_actor::cluster_part::place_assigned(const cluster::topic& row,
   leader_.take_turn([this, row, nodes = std::move(assignments)] {
     if (actor_.contents_.topics.find(row.id) == nullptr)
       return;
-    for (const auto& each : cluster::plan_assignments(actor_.contents_.places, row, nodes))
+    for (const auto& each :
+         cluster::plan_assignments(actor_.contents_.places, row, nodes, nodes_.away()))
       leader_.write(each, [](const journal_writer::outcome&) {});
   });
 }

@@ -159,8 +159,8 @@ topic_refusal refusal_of_change(errc code, const topic& row, const wire::topic_p
 }
 
 // Adds nodes of `spare` until there are as many replicas as it has, those in other racks first.
-std::vector<node_id> completed(const topology& places, std::vector<node_id> replicas,
-                               std::vector<node_id> spare) {
+std::vector<node_id> with_spare_nodes(const topology& places, std::vector<node_id> replicas,
+                                      std::vector<node_id> spare) {
   const auto wanted = spare.size();
   std::erase_if(spare, [&](node_id node) { return std::ranges::count(replicas, node) > 0; });
   std::ranges::stable_partition(spare, [&](node_id node) {
@@ -227,16 +227,17 @@ plan_topic_change(const topic_facts& facts, topic_id id,
 }
 
 std::vector<topology_entry> plan_assignments(const topology& places, const topic& row,
-                                             std::span<const std::vector<node_id>> assignments) {
+                                             std::span<const std::vector<node_id>> assignments,
+                                             std::span<const node_id> away) {
   const auto count = static_cast<std::uint32_t>(assignments.size());
   const auto replicas = std::min<std::size_t>(row.policy.replicas, active_nodes(places));
   // The ordinary plan numbers the logs, and offers the nodes that have the fewest replicas.
-  auto planned = places.plan_topic(row.id, row.policy.partitions - count, count, replicas, {});
+  auto planned = places.plan_topic(row.id, row.policy.partitions - count, count, replicas, away);
   if (!planned)
     return {};
   for (std::size_t at = 0; at < planned->size(); ++at) {
     auto& placement = std::get<log_placed>((*planned)[at]).row;
-    placement.replicas = completed(places, assignments[at], placement.replicas);
+    placement.replicas = with_spare_nodes(places, assignments[at], placement.replicas);
     placement.created = placement.replicas;
   }
   return *std::move(planned);

@@ -48,9 +48,11 @@ plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& 
 plan_topic_change(const topic_facts& facts, topic_id id, const wire::topic_change_request& request);
 
 /// Returns the entries that put the last partitions of the topic on the assigned nodes. Where the
-/// topic has more replicas than an assignment names, further nodes are chosen.
+/// topic has more replicas than an assignment names, further nodes are chosen, those that are
+/// `away` last.
 [[nodiscard]] std::vector<topology_entry>
 plan_assignments(const topology& places, const topic& row,
-                 std::span<const std::vector<node_id>> assignments);
+                 std::span<const std::vector<node_id>> assignments,
+                 std::span<const node_id> away = {});
 
 } // namespace lance::cluster

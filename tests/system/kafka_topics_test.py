@@ -136,6 +136,11 @@ class OneNode(Topics):
             self.assertEqual(self.set_on(topic), settings)
             self.assertEqual(kafka.fetch_records(self.address, topic)[16:], stored[topic])
 
+    def test_version_0_of_list_config_resources_lists_no_topics(self):
+        self.create("listed")
+        answer = raw.ask(self.address, 74, 0, b"\0\0")
+        self.assertEqual(answer.take("bihb"), (0, 0, 0, 1))  # The length 1 is an empty list's.
+
     def test_repeated_names_are_answered_once(self):
         self.create("repeated")
         self.assertEqual(len(kafka.describe_configs(self.address, ["repeated"] * 10_000)), 1)
