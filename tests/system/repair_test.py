@@ -61,7 +61,7 @@ class SlowLink(Repair):
         with self.cluster[1].client() as client:
             for _ in range(rounds):
                 for partition in told["partitions"]:
-                    client.ingest(b"\x01" + record, partition["log"])
+                    client.ingest(b"\x01" + record, partition["log_id"])
         for other in (1, 2):
             self.between.line(other, 3).narrow(LINE_BYTES_PER_SECOND)
         return rounds * PARTITIONS * size

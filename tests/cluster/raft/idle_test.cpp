@@ -144,3 +144,27 @@ TEST_CASE("a follower of an empty log learns that it has everything while anothe
     CHECK(group.member(1).current());
   }
 }
+
+TEST_CASE("a group is idle while its follower waits for the link, which is not taken for current") {
+  trio group;
+  group.leader().unlinked(group.at(1), node_id{3});
+  group.cut_off = node_id{3};
+  group.append();
+  group.pass(2 * group.chosen.election_ns);
+  group.cut_off.reset();
+  group.defers_fetches = true;
+  group.leader().linked(group.at(1), node_id{3});
+  group.pass(2 * group.chosen.election_ns);
+  CHECK(group.leader().idle());
+  group.campaigns = 0;
+  group.pass(3 * group.chosen.idle_heartbeat_ns);
+  CHECK(group.campaigns == 0);
+  CHECK_FALSE(group.member(3).current());
+  CHECK_FALSE(group.member(3).knows_earlier_terms());
+
+  group.defers_fetches = false;
+  group.leader().fetch_resumed(group.at(1), node_id{3}, group.out);
+  group.perform(1);
+  group.pass(2 * group.chosen.heartbeat_ns);
+  CHECK(group.member(3).current());
+}

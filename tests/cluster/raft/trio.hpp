@@ -60,6 +60,7 @@ struct trio {
   // What the member wants done, and all that follows.
   void perform(std::uint16_t node) {
     const auto wanted = out.append;
+    const auto fetches = out.fetch;
     const bool wrote = out.write.has_value();
     for (auto& each : out.send) {
       campaigns += std::holds_alternative<vote_request>(each.body) ? 1 : 0;
@@ -76,6 +77,15 @@ struct trio {
       perform(node);
       sync(node);
     }
+    for (const auto& each : fetches) {
+      auto& one = member(node);
+      if (defers_fetches) {
+        one.fetch_deferred(each.to);
+        continue;
+      }
+      one.fetched(at(node), {each.to, each.from, one.log().durable_end, 10, false}, out);
+      perform(node);
+    }
     while (!post.empty()) {
       const auto next = std::move(post.front());
       post.pop_front();
@@ -90,6 +100,7 @@ struct trio {
   raft_output out;
   std::deque<message> post;
   std::optional<node_id> cut_off;
+  bool defers_fetches = false;
   std::size_t ticks = 0;
   std::size_t campaigns = 0;
 };
