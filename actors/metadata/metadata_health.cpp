@@ -243,7 +243,11 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
   facts.status = actor_.status();
   facts.unready = actor_.options_.unready();
   facts.stall = actor_.options_.stall();
-  if (!nodes_.notes())
+  // A node with a new disk learns the name of its cluster from nodes that still refuse it.
+  const bool waits_to_be_accepted =
+      nodes_.notes() && !options_.notes && !journal_.leader() && !journal_.complete() &&
+      std::ranges::count(nodes_.notes()->founders, options_.self.id) == 0;
+  if (!nodes_.notes() || waits_to_be_accepted)
     facts.joins_at = options_.self.peer;
   else if (!options_.alone)
     facts.replaced = nodes_.replaced();

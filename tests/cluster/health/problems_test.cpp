@@ -169,7 +169,8 @@ TEST_CASE("a node that was added and never came") {
   auto cluster = cluster_of(2, 1, 2, 2);
   cluster.nodes.push_back({.id = node_id{3}, .state = wire::node_state::joining});
   const auto found = found_in(cluster);
-  REQUIRE(found.size() == 1);
+  REQUIRE(found.size() == 2);
+  CHECK(found[1].kind == "two_replicas");
   CHECK(found[0].problem == "never connected: node 3, which was added");
   CHECK(says(found[0].remedy, "lnc cluster remove 3"));
 }
