@@ -58,4 +58,21 @@ result<std::vector<batch_copy>> take_copies(log_id log, const append& sent, byte
   return found;
 }
 
+std::vector<membership_at> memberships_in(byte_view batches) {
+  std::vector<membership_at> found;
+  while (!batches.empty()) {
+    const auto header = storage::decode(batches);
+    if (!header || batches.size() < header->image_bytes())
+      break;
+    if (header->has(storage::batch_flag::control)) {
+      auto control =
+          decode_control(batches.subspan(storage::batch_header_bytes, header->payload_length));
+      if (control && control->members)
+        found.push_back({header->number, std::move(*control->members)});
+    }
+    batches = batches.subspan(header->image_bytes());
+  }
+  return found;
+}
+
 } // namespace lance::cluster

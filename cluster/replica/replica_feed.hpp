@@ -60,6 +60,8 @@ class replica_feed {
     byte_view bytes;
   };
   [[nodiscard]] bool take(outcome& into);
+  /// Returns whether the last take() has brought the batches of a fetch.
+  [[nodiscard]] bool has_fetched() const noexcept { return taken_ != nullptr; }
   /// Nothing is under way: the log may go.
   [[nodiscard]] bool idle() const noexcept;
   /// What was asked for is of no use any more.

@@ -172,10 +172,22 @@ void replica::do_send() {
 
 void replica::send_append(const message& what) {
   const auto& body = std::get<append>(what.body);
-  if (feed_.gather(*log_, what.to, body.from, body.end, pieces_))
-    owner_.send(*this, what, pieces_);
-  else if (!feed_.read_late(*log_, what))
-    ++counts_.messages_dropped;
+  if (!feed_.gather(*log_, what.to, body.from, body.end, pieces_)) {
+    if (!feed_.read_late(*log_, what))
+      ++counts_.messages_dropped;
+    return;
+  }
+  // After `lance new-cluster` the core does not know the memberships in the previous cluster's
+  // batches, and a follower refuses an append that omits one. Those batches come from segments.
+  if (feed_.has_fetched() && pieces_.size() == 1) {
+    auto held = memberships_in(pieces_.front());
+    if (held.size() > body.memberships.size() && held.size() <= append_limits{}.memberships) {
+      auto complete = what;
+      std::get<append>(complete.body).memberships = std::move(held);
+      return owner_.send(*this, complete, pieces_);
+    }
+  }
+  owner_.send(*this, what, pieces_);
 }
 
 // One message has room for them: 290,000 that sent a batch each.

@@ -68,6 +68,12 @@ TEST_CASE("batches are taken apart") {
   CHECK((*taken)[1].payload.size() == 13);
 }
 
+TEST_CASE("the memberships that an append has to name are found in its batches") {
+  const carried here;
+  CHECK(memberships_in(here.bytes) == here.sent.memberships);
+  CHECK(memberships_in(byte_view{here.bytes}.first(here.begins[2] + 10)).empty());
+}
+
 TEST_CASE("a deletion has the same record in header and payload") {
   const auto payload = encode(control_batch{.deletes_before = record_number{40}});
   for (const std::uint64_t in_header : {0, 39, 40}) {
