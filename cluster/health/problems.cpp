@@ -266,7 +266,8 @@ class cluster_look {
     bool all = true;
     for (const auto& log : cluster_.logs) {
       all = all && log.replicas_wanted == 2; // else --all would change other topics, too
-      if (log.leader && log.replicas.size() == 2 && view_.replicas_possible(log) == 2 && view_.replaced().empty())
+      if (log.leader && log.replicas.size() == 2 && view_.replicas_possible(log) == 2 &&
+          view_.replaced().empty())
         topics.insert(log.topic);
     }
     if (topics.empty())

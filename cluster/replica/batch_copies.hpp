@@ -30,7 +30,8 @@ take_copies(log_id log, const append& sent, byte_view beside,
             std::optional<std::uint32_t> previous_crc = std::nullopt);
 
 /// Returns the memberships that stand in these batches, as far as they can be decoded. After `lance
-/// new-cluster` a leader does not know those of the previous cluster, but its append must name them.
+/// new-cluster` a leader does not know those of the previous cluster, but its append must name
+/// them.
 [[nodiscard]] std::vector<membership_at> memberships_in(byte_view batches);
 
 } // namespace lance::cluster

@@ -114,7 +114,6 @@ class SecondDisk(Repair):
     def begin(self):
         self.start()
         self.lnc("topic", "create", "orders", "--partitions", "2")
-        self.lnc("topic", "create", "pair", "--partitions", "3", "--replicas", "2")
         self.lnc("produce", "--topic", "orders", "--partition", "0",
                  stdin="".join(line + "\n" for line in LINES).encode())
         for group in GROUPS:
@@ -127,9 +126,9 @@ class SecondDisk(Repair):
     def follow_advice(self, intact):
         """Runs what the status of this node names until the cluster is healthy, and returns it."""
         node, done = self.cluster[intact], []
-        deadline = time.monotonic() + 180
+        deadline = time.monotonic() + 120
         while True:
-            told = node.lnc("--json", "cluster", "status")
+            told = node.lnc("--timeout", "3s", "--json", "cluster", "status")
             status = json.loads(told.text) if told.code == 0 else {"problems": []}
             remedies = [each["remedy"] for each in status["problems"] if each["degraded"]]
             nodes = status.get("cluster", {}).get("nodes", [])
@@ -163,7 +162,7 @@ class SecondDisk(Repair):
                 lambda node=node: node.http("/health/ready")[0] == 200, 60, 0.2), node.number)
         for group in GROUPS:
             self.assertEqual(self.read(group), LINES[10:], group)
-        for topic, partitions in (("0", 1), ("orders", 2), ("pair", 3)):
+        for topic, partitions in (("0", 1), ("orders", 2)):
             for partition in range(partitions):
                 self.lnc("produce", "--topic", topic, "--partition", str(partition), "--data", "x")
 
@@ -178,8 +177,8 @@ class SecondDisk(Repair):
             self.cluster[other].process.send_signal(signal.SIGSTOP)
         third.launch()
         segments = os.path.join(third.data_dir, "segments")
-        self.assertTrue(harness.wait_until(lambda: "event=cluster_not_joined" in
-                                           third.log().rpartition("\n--- ")[2], 60, 0.2))
+        self.assertTrue(harness.wait_until(
+            lambda: "event=listening" in third.log().rpartition("\n--- ")[2]))
         os.makedirs(segments, exist_ok=True)
         obstacles = [os.path.join(segments, name) for name in ("__groups", "0")]
         for path in obstacles:
@@ -189,6 +188,8 @@ class SecondDisk(Repair):
         third.wait_ready(120)
         self.assertTrue(harness.wait_until(lambda: (self.cluster.status(third) or {}).get(
             "cluster", {}).get("journal", {}).get("voters") == [1, 2, 3], 60, 0.2))
+        self.lnc("topic", "create", "pair", "--partitions", "3", "--replicas", "2")
+        self.assertIn("two replicas: pair takes", self.lnc("cluster", "health", code=None).text)
         self.cluster.kill([1, 3])
         for path in obstacles:
             if os.path.islink(path):
@@ -196,9 +197,20 @@ class SecondDisk(Repair):
         self.replace_disk(1)
         third.launch()
         done = " ".join(self.follow_advice(2))
-        for log in ("__groups/", "pair/"):
+        for log in ("__groups/", "0/0", "pair/"):
             self.assertIn(f"cluster move {log}", done)
         self.assertNotIn("new-cluster", done)
+        self.assert_nothing_is_missing()
+
+    def test_a_new_cluster_copies_partitions_whose_replicas_had_changed(self):
+        self.begin()
+        self.replace_disk(3)
+        self.cluster.wait_ready([3])
+        self.wait_healthy()
+        self.cluster.kill([1, 3])
+        for number in (1, 3):
+            self.replace_disk(number)
+        self.assertEqual(self.follow_advice(2), ["new-cluster"])
         self.assert_nothing_is_missing()
 
     def test_the_advice_leads_out_at_any_step(self):
