@@ -32,6 +32,9 @@ constexpr std::uint32_t answer_bytes_max = 55 * MiB;
 /// A consumer that has not fetched for so long has no claim to its fetch session.
 constexpr std::uint64_t idle_fetch_session_ns = 30 * s_in_ns;
 
+/// JoinGroup and SyncGroup wait for the other members, for as long as those allow.
+constexpr std::uint64_t rebalance_wait_ns = 24ULL * 3600 * s_in_ns;
+
 /// Records that leave behind others.
 struct onward_part {
   runtime::message_ref<read_reply> read;
@@ -264,6 +267,8 @@ task<command_answer> session::ask(wire::command code, std::vector<std::byte> pay
     host_.wants_memory(connection_);
     co_await input_.again();
   }
+  if (head_.key == wire::kafka::join_group_request::api.key || head_.key == wire::kafka::sync_group_request::api.key)
+    connection_.expect_wait(rebalance_wait_ns);
   while (!answer_) // it may have been there at once
     co_await input_.event();
   co_return *std::exchange(answer_, std::nullopt);

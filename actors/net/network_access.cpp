@@ -419,6 +419,7 @@ void network_actor::wake_at(connection& which, std::uint64_t at_ns) {
 }
 
 void network_actor::delay_login(connection& of, std::uint64_t until_ns, std::string_view refusal) {
+  of.expect_wait(until_ns - std::min(until_ns, now_ns_));
   delayed_logins_.push_back({of.address(0), until_ns, refusal});
   if (login_timer_.deadline_ns == 0 || until_ns < login_timer_.deadline_ns)
     home_lane().arm(login_timer_, until_ns);

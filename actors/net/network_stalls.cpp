@@ -10,9 +10,6 @@ namespace lance::actors {
 
 namespace {
 
-/// JoinGroup and SyncGroup wait for the other members, for as long as those allow.
-constexpr std::uint64_t rebalance_wait_ns = 24ULL * 3600 * s_in_ns;
-
 wire::stall_cause stall_cause_of(connection& of) {
   using wire::stall_cause;
   if (of.client.waits_for_memory || of.client.waits_for_send)
@@ -31,9 +28,7 @@ wire::stall_cause stall_cause_of(connection& of) {
 // A fetch that is served here corrects this by the wait that its client has asked for.
 void network_actor::note_request(connection& from, wire::command code) {
   from.client.asked = code;
-  from.expect_wait(code == wire::command::classic_group   ? rebalance_wait_ns
-                   : code == wire::command::fetch_batches ? wire::fetch_wait_ms_max * ms_in_ns
-                                                          : 0);
+  from.expect_wait(code == wire::command::fetch_batches ? wire::fetch_wait_ms_max * ms_in_ns : 0);
 }
 
 void network_actor::report_stalls() {
