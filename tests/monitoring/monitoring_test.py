@@ -29,6 +29,7 @@ FLAT = "+0x90"  # a value that stays, for an hour and a half in steps of a minut
 FIRES = {
     "LanceNodeDown": ({'up{job="lance",instance="a"}': "0" + FLAT}, 2),
     "LanceNoMajority": ({"lance_cluster_quorum_available": "0" + FLAT}, 2),
+    "LanceRequestsStalled": ({'lance_stall_seconds{cause="reply_buffers"}': "14" + FLAT}, 0),
     "LanceNodesMissing": ({"lance_cluster_healthy_nodes": "2" + FLAT, "lance_cluster_nodes": "3" + FLAT}, 6),
     "LanceDegraded": ({'lance_health_findings{kind="node_offline"}': "1" + FLAT}, 11),
     "LancePeersRefused": ({'lance_peer_refusals_total{reason="cluster"}': "0+1x90"}, 15),

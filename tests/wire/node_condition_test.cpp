@@ -38,3 +38,11 @@ TEST_CASE("texts of other nodes are short and printable") {
                            R"({"commit":"a\nb","version":"1"})", R"({"version":3})", "", "[]"})
     CHECK(decoded(text).error().code == errc::invalid_request);
 }
+
+TEST_CASE("the condition of a node names the cause of a stall") {
+  const node_condition condition{.version = "0.4.0", .stall = stall_cause::reply_buffers};
+  CHECK(encode(condition) == R"({"stall":"reply_buffers","version":"0.4.0"})");
+  CHECK(decoded(encode(condition)) == condition);
+  CHECK(decoded(R"({"stall":"moon_phase","version":"0.9.0"})") ==
+        node_condition{.version = "0.9.0"});
+}

@@ -193,4 +193,61 @@ TEST_CASE("kafka topic ids: the way back is the topic of this cluster, or none",
   CHECK(id != uuid_of(topic_id{301}, "one cluster"));
 }
 
+TEST_CASE("kafka fetch: a request without a session is compared with the previous one", "[kafka]") {
+  const auto topics = two_topics();
+  fetch_session list;
+  const auto ask = [&](const fetch_request& request) {
+    REQUIRE(list.take(request, 11, 9) == error_code::none);
+    list.resolve(topics, "c");
+    return list.next().value();
+  };
+  CHECK_FALSE(ask(wants({{"a", 0}, {"b", 0}})).goes_on);
+  const auto rotated = ask(wants({{"b", 0}, {"a", 0}}));
+  CHECK(rotated.goes_on);
+  CHECK(rotated.partitions.empty());
+  CHECK_FALSE(ask(wants({{"b", 0}})).goes_on);
+  CHECK(list.topics().size() == 1);
+}
+
+TEST_CASE("kafka fetch: a session keeps no topic without partitions", "[kafka]") {
+  fetch_session list;
+  auto request = wants({{"a", 0}});
+  request.session_epoch = 0;
+  REQUIRE(list.take(request, 11, 9) == error_code::none);
+  request = wants({{"b", 0}});
+  request.session_id = 9;
+  request.session_epoch = 1;
+  request.topics.push_back({.topic = "empty"});
+  request.forgotten_topics_data = {{.topic = "a", .partitions = {0}}, {.topic = "never named"}};
+  REQUIRE(list.take(request, 11, 10) == error_code::none);
+  REQUIRE(list.topics().size() == 1);
+  CHECK(list.topics()[list.partitions().at(0).topic].name == "b");
+}
+
+TEST_CASE("kafka fetch: without room a client gets no session, until an idle one is evicted",
+          "[kafka]") {
+  runtime::memory_share share{200 * KiB};
+  fetch_request request{.session_epoch = 0};
+  request.topics.push_back({.topic = "a"});
+  for (std::int32_t index = 0; index < 1000; ++index)
+    request.topics[0].partitions.push_back({.partition = index});
+  const auto session_of = [&](fetch_session& list) {
+    REQUIRE(list.take(request, 11, 9) == error_code::none);
+    list.answered();
+    return list.session();
+  };
+  {
+    fetch_session idle{&share};
+    fetch_session late{&share};
+    CHECK(session_of(idle) == 9);
+    CHECK(session_of(late) == 0);
+    CHECK(late.partitions().empty());
+    idle.evict_if_scarce();
+    CHECK(session_of(late) == 9);
+    CHECK(idle.take({.session_id = 9, .session_epoch = 1}, 11, 10) ==
+          error_code::fetch_session_id_not_found);
+  }
+  CHECK(share.used() == 0);
+}
+
 } // namespace lance::actors::kafka

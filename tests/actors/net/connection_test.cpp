@@ -770,6 +770,15 @@ TEST_CASE("who holds the server up is swept away", "[connection]") {
     CHECK_FALSE(swept(stalled_peer_ns, 0, true, true)); // nobody wants these
     CHECK(swept(stalled_peer_ns + 1, 0, false));
   }
+  SECTION("replies that nobody takes, sooner when others wait for a send buffer") {
+    it.feed(in);
+    it.stuck = true;
+    it.complete(it.batches.at(0).batch.from);
+    it.run();
+    CHECK_FALSE(it.client.sweep(it.now + contended_reader_ns, 0, {.send = true}));
+    CHECK(it.client.sweep(it.now + contended_reader_ns + 1, 0, {.send = true}));
+    it.run();
+  }
   SECTION("a reader who takes nothing, sooner when others wait for his buffers") {
     auto data = pool_of(1, 8192);
     runtime::message_pool<read_reply> replies{1};
@@ -935,6 +944,32 @@ TEST_CASE("a client that answers keepalives by keepalives is answered at a pace"
     it.run();
     CHECK(answered() == so_far + keepalives_per_sweep);
     so_far = answered();
+  }
+}
+
+TEST_CASE("a reply is overdue only while the node owes it", "[connection]") {
+  connection_bench it;
+  const auto overdue_after = [&](std::uint64_t seconds) {
+    it.now += seconds * s_in_ns;
+    return it.client.overdue_ns(it.now) / s_in_ns;
+  };
+  CHECK(overdue_after(100) == 0);
+  bytes in;
+  SECTION("a batch, until its acknowledgement waits for the client") {
+    add_ingest(in, 1, "record");
+    it.feed(in);
+    CHECK(overdue_after(20) == 20);
+    it.stuck = true;
+    it.complete(it.batches.at(0).batch.from);
+    it.run();
+    CHECK(overdue_after(20) == 0);
+  }
+  SECTION("a request, beyond the wait that it asked for") {
+    add_control(in, wire::command::fetch, "anything");
+    it.feed(in);
+    it.client.expect_wait(15 * s_in_ns);
+    CHECK(overdue_after(15) == 0);
+    CHECK(overdue_after(5) == 5);
   }
 }
 

@@ -328,4 +328,24 @@ TEST_CASE("a node whose time is over as well is not told to hurry") {
   CHECK(fetch.has_taken(0));
 }
 
+TEST_CASE("another node is asked for 4,096 partitions at a time") {
+  const std::vector asked(10'000, wanted_elsewhere(7, 2));
+  partition_fetch fetch{asked, {900, 1, fetch_until_ns}, 1};
+  CHECK(steps_of(fetch) == "ask 0, ask 1, ask 2");
+  CHECK(fetch.sources()[1].parts.size() == 4096);
+}
+
+TEST_CASE("a fetch with a partition over its quota is judged anew the next time") {
+  std::vector asked{wanted_log(4), wanted_log(6)};
+  asked[1].refusal = "THROTTLED: over quota";
+  partition_fetch fetch{
+      asked, {.max_bytes = 900, .until_ns = fetch_until_ns, .by_record = true}, 1};
+  CHECK(steps_of(fetch) == "watch 0");
+  fetch.heard(0, std::vector<logs_changed::log>{{.at = 0, .bytes = 5}});
+  CHECK(steps_of(fetch) == "read 0");
+  fetch.read(5);
+  CHECK(steps_of(fetch) == "answer");
+  CHECK_FALSE(fetch.can_go_on());
+}
+
 } // namespace lance::actors

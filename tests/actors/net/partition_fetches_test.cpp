@@ -411,6 +411,12 @@ TEST_CASE("fetches wait for so many partitions together, and no more") {
   while (const auto fetch = bench.all.open({}, many, {1, 1, far_off_ns}, 1))
     open.push_back(fetch);
   CHECK(open.size() == fetched_partitions_max / 4096);
+  const std::vector<asked_partition> few(narrow_fetch_partitions, led_here(4));
+  for (const auto fetch :
+       {bench.all.open({}, few, {1, 1, far_off_ns}, 1), bench.all.open({}, many, {0, 0, 0}, 1)}) {
+    CHECK(fetch != 0); // a narrow fetch, and a lookup, are served all the same
+    bench.all.drop(fetch);
+  }
   bench.all.drop(open.back());
   CHECK(bench.all.open({}, many, {1, 1, far_off_ns}, 1) != 0);
 }

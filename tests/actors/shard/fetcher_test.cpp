@@ -425,3 +425,30 @@ TEST_CASE("a reader by record finds what the log has, waits at its end, and is r
   CHECK(told.next == record_number{15});
   CHECK(told.end == record_number{15});
 }
+
+TEST_CASE("a read leaves spare buffers, and takes none while others wait for them") {
+  world here;
+  auto reply = here.reply_messages.take();
+  const auto begins = [&](std::uint32_t max_bytes, buffer_claim claim) {
+    read_request request;
+    request.max_bytes = max_bytes;
+    here.done = false;
+    if (!here.by->begin(request, reply, here.bench.log(), durable_part_of(here.bench.log()), 8,
+                        claim))
+      return false;
+    here.steps(1000);
+    REQUIRE(here.done);
+    reply = std::move(here.by->reply());
+    here.by->release();
+    return true;
+  };
+  std::vector<runtime::buffer_ref> others(13); // of 16
+  for (auto& each : others)
+    each = here.replies->take();
+  CHECK_FALSE(begins(1000, {.takes = false}));
+  CHECK_FALSE(begins(100'000, {.spare = 2}));
+  CHECK(here.replies->lent() == 13);
+  CHECK(begins(1000, {.spare = 2}));
+  CHECK(begins(1000, {.takes = false})); // it fits into the buffer that the reply has
+  CHECK(here.replies->lent() == 14);
+}

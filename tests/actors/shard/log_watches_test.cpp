@@ -149,4 +149,22 @@ TEST_CASE("a watch whose memory was another one's has nothing of it") {
   CHECK(news_of(all) == "3/1:");
 }
 
+TEST_CASE("a watch by record hears where a log begins and ends, also if it has nothing to read") {
+  log_watches all;
+  log_watches::list log;
+  auto wanted = watching(reader_a, {0});
+  wanted.by_record = true;
+  const record_range before{record_number{0}, record_number{9}};
+  const record_range after{record_number{4}, record_number{9}};
+  fetch_address to;
+  all.add(all.begin(wanted).logs[0], log, byte_offset{0}, byte_offset{0}, before);
+  CHECK(all.take_news(to).value().logs.at(0).records == before);
+  all.changed(log, byte_offset{0}, byte_offset{0}, before);
+  CHECK_FALSE(all.has_news());
+  all.changed(log, byte_offset{0}, byte_offset{0}, after);
+  CHECK(all.take_news(to).value().logs.at(0).records == after);
+  all.leave(log);
+  CHECK_FALSE(all.take_news(to).value().logs.at(0).records);
+}
+
 } // namespace lance::actors

@@ -1063,6 +1063,21 @@ TEST_CASE("a membership is asked of whoever appends") {
   CHECK(here.one->core().members().learns(node_id{2}));
 }
 
+TEST_CASE("a leader asks for another control batch after one was refused") {
+  replica_bench here{alone};
+  here.start();
+  here.lead();
+  here.append(10);
+  const auto now_in = here.one->core().current_term();
+  REQUIRE(here.one->append_marker(here.now(), record_number{1}));
+  here.one->append_refused(term{now_in.value + 1}); // it was not this leader's
+  CHECK(here.one->append_marker(here.now()).error().code == errc::throttled);
+  here.one->append_refused(now_in);
+  REQUIRE(here.one->append_marker(here.now(), record_number{1}));
+  here.append_asked_control();
+  CHECK(here.one->append_marker(here.now()));
+}
+
 TEST_CASE("a deletion of records is known however the log is opened") {
   replica_bench here{alone};
   here.start();

@@ -90,3 +90,57 @@ TEST_CASE("an index with record batches is made again to the same bytes", "[reco
   REQUIRE(bench.open());
   CHECK(door.content(path) == before);
 }
+
+TEST_CASE("the batches with the newest records are found in any range of a log", "[log]") {
+  wire::test::random_source random{"newest records"};
+  sim_disk door{7};
+  log_bench bench{door, {}, [&] { return door.step(); }};
+  REQUIRE(bench.open());
+  const auto ahead_s = bench.clock.wall_ns() / s_in_ns + 1000 * 3600;
+  std::vector<std::uint64_t> seconds; // of each batch
+  for (int i = 0; i < 500; ++i) {
+    const auto time_s = ahead_s + random.up_to(200);
+    const auto count = 1 + random.up_to(12);
+    bench.record_time_ms = time_s * second_ms - random.up_to(999);
+    bench.append_durably(count, 20);
+    seconds.insert(seconds.end(), count, time_s);
+  }
+  const auto number_at = [&](auto at) {
+    return batch_number{static_cast<std::uint64_t>(at - seconds.begin()) + 1};
+  };
+  for (int i = 0; i < 100; ++i) {
+    const auto from =
+        seconds.begin() + static_cast<std::ptrdiff_t>(random.up_to(seconds.size() - 1));
+    const auto end = from + 1 +
+                     static_cast<std::ptrdiff_t>(
+                         random.up_to(static_cast<std::uint64_t>(seconds.end() - from) - 1));
+    const auto found = bench.log().find_newest_records(number_at(from), number_at(end));
+    REQUIRE(found);
+    CHECK(found->first.number == number_at(std::max_element(from, end)));
+    CHECK(found->second.number == number_at(std::minmax_element(from, end).second));
+  }
+  // Records may be dated any time ahead of their append.
+  const auto newest = std::ranges::max_element(seconds);
+  CHECK(bench.log().find_record_time(*newest * second_ms).value().number == number_at(newest));
+}
+
+TEST_CASE("the first lookup by time reads the indexes a part at a time, and later ones at once",
+          "[log]") {
+  sim_disk door{8};
+  log_bench bench{door, {}, [&] { return door.step(); }};
+  REQUIRE(bench.open());
+  for (std::uint64_t i = 1; i <= 30; ++i) {
+    bench.record_time_ms = i * second_ms;
+    bench.append_durably(1, 20);
+    bench.end_segment();
+  }
+  int calls = 1;
+  auto found = bench.log().find_record_time(30 * second_ms);
+  for (; !found && calls < 30; ++calls) {
+    REQUIRE(found.error().code == errc::incomplete);
+    found = bench.log().find_record_time(30 * second_ms);
+  }
+  CHECK(calls > 1);
+  CHECK(found.value().number == batch_number{30});
+  CHECK(bench.log().find_record_time(29 * second_ms).value().number == batch_number{29});
+}
