@@ -267,7 +267,8 @@ task<command_answer> session::ask(wire::command code, std::vector<std::byte> pay
     host_.wants_memory(connection_);
     co_await input_.again();
   }
-  if (head_.key == wire::kafka::join_group_request::api.key || head_.key == wire::kafka::sync_group_request::api.key)
+  if (head_.key == wire::kafka::join_group_request::api.key ||
+      head_.key == wire::kafka::sync_group_request::api.key)
     connection_.expect_wait(rebalance_wait_ns);
   while (!answer_) // it may have been there at once
     co_await input_.event();
