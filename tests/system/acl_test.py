@@ -225,7 +225,8 @@ class Protocols(Node):
                     (lwp.fetch_partitions_payload([(0, 0)], goes_on=True), True)):
                 reply = client.exchange(lwp.control(codes["fetch_partitions"], payload))
                 self.assertNotIn(b"an order", reply.payload)
-                self.assertEqual(b"NOT_AUTHORIZED" in reply.payload, refused)
+                self.assertNotIn(b"NOT_AUTHORIZED", reply.payload)
+                self.assertEqual(reply.code == lwp.ERROR, refused)
         self.lnc("shop", "consume", "-t", "orders", code=REFUSED)
 
 

@@ -49,6 +49,15 @@ TEST_CASE("what goes with a forwarded frame has its layout") {
   CHECK(decode_forward(encode(forward_head{})) == forward_head{});
 }
 
+TEST_CASE("forward: the client's address follows the identities behind flag 2") {
+  auto head = example();
+  head.address = "::1";
+  auto expected = from_hex(std::string{forward_golden} + "033a3a31");
+  expected.at(3) |= std::byte{2};
+  CHECK(encode(head) == expected);
+  CHECK(decode_forward(expected) == head);
+}
+
 TEST_CASE("and so has what comes back") {
   CHECK(to_hex(encode_forwarded(example().place)) == forwarded_golden);
   CHECK(decode_forwarded(from_hex(forwarded_golden)) == example().place);
