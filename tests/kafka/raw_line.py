@@ -1,9 +1,10 @@
-"""A connection to one node that logs in by SCRAM and sends single requests of Kafka's protocol."""
+"""A connection to one node that logs in by SASL and sends single requests of Kafka's protocol."""
 
 import base64
 import hashlib
 import hmac
 import socket
+import ssl
 import struct
 
 import raw
@@ -68,8 +69,12 @@ def after(answer, layout):
 
 
 class Line:
-    def __init__(self, address, source="127.0.0.1", client="raw-line"):
+    def __init__(self, address, source="127.0.0.1", client="raw-line", authority=None):
+        """With the file of an authority the connection speaks TLS."""
         self.socket = socket.create_connection(address, raw.SECONDS, (source, 0))
+        if authority:
+            self.socket = ssl.create_default_context(cafile=authority).wrap_socket(
+                self.socket, server_hostname=address[0])
         self.file, self.client = self.socket.makefile("rb"), client
 
     def close(self):
@@ -103,6 +108,11 @@ class Line:
                                 f"n={user},r=abc,{first},{last}".encode(), "sha256")
         proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature, strict=True)))
         return self._sasl(f"{last},p={proof.decode()}") is not None
+
+    def log_in_plainly(self, user, token):
+        """Returns whether the node accepts the token by the mechanism PLAIN."""
+        self.ask(17, 1, raw.text("PLAIN"))
+        return self._sasl(f"\0{user}\0{token}") is not None
 
     def create_users(self, names, password):
         salted = hashlib.pbkdf2_hmac("sha256", password.encode(), b"salt", 4096)

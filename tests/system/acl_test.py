@@ -10,6 +10,7 @@ import sys
 import time
 
 import auth_test
+import certificates
 import clusters
 import harness
 import lwp
@@ -284,6 +285,27 @@ class Logins(Node):
         with self.assertRaises(ConnectionError):
             old.ask(3, 1, listed([]))
         other.ask(3, 1, listed([]))
+
+
+class Plain(Node):
+    def start(self):
+        self.made = certificates.Certificates(harness.temp_dir())
+        self.made.authority("ca")
+        self.made.make("node", "ca")
+        self.EXTRA = (f'[tls]\ncert = "{self.made.path("node.crt")}"\n'
+                      f'key = "{self.made.path("node.key")}"\n')
+        return super().start()
+
+    def test_failed_logins_are_audited_and_late(self):
+        def logs_in(user, token):
+            return self.line(authority=self.made.path("ca.crt")).log_in_plainly(user, token)
+
+        self.assertTrue(logs_in("shop", self.secrets["shop"]))
+        for user, token in (("shop", "wrong"), ("root", self.secrets["shop"])):
+            began = time.monotonic()
+            self.assertFalse(logs_in(user, token))
+            self.assertGreater(time.monotonic() - began, 0.09)
+            self.assert_logged(f"audit.*token:{user}.*login failed.*raw-line", self.broker)
 
 
 class Forwarded(Node):

@@ -284,10 +284,13 @@ class Rules(harness.Test):
             with broker.client() as client:
                 client.command(lwp.AUTHENTICATE, secret.encode())
                 logs = {row["name"]: row["id"] for row in client.list()}
-                secret_one, open_one = client.fetch_partitions(
-                    [(logs["secret"], 0), (logs["open"], 0)], max_bytes=0)
+                both = [(logs["secret"], 0), (logs["open"], 0)]
+                secret_one, open_one = client.fetch_partitions(both)
                 self.assertEqual(secret_one.code, "NOT_AUTHORIZED")
-                self.assertEqual(open_one.end, 0)
+                self.assertIsNone(open_one)  # It is not refused, and has no records.
+                # Every right on a topic allows to look up its offsets.
+                self.assertEqual([each.end for each in client.fetch_partitions(both, max_bytes=0)],
+                                 [0, 0])
 
 
 class Members:
