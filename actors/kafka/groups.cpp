@@ -276,9 +276,11 @@ task<list_groups_response> handle_list_groups(request_context& host,
     const auto reply = co_await host.ask(command::list_groups, wire::encode_list_groups(log));
     const auto groups = reply ? wire::decode_group_list(*reply) : fail(errc::invalid_request);
     if (!groups) {
-      answer.error_code =
-          number_of(reply ? error_code::unknown_server_error
-                          : wire::kafka::code_of(reply.error().code, subject::group));
+      const auto why = reply ? error_code::unknown_server_error
+                             : wire::kafka::code_of(reply.error().code, subject::group);
+      // Java's admin client does not retry NOT_COORDINATOR here.
+      answer.error_code = number_of(
+          why == error_code::not_coordinator ? error_code::coordinator_load_in_progress : why);
       continue;
     }
     for (const auto& each : groups->groups) {

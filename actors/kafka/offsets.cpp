@@ -474,24 +474,6 @@ struct wanted_topic {
   std::vector<std::int32_t> partitions{};
 };
 
-// Returns each topic and each of its partitions once, in the order of the request.
-template <class Wanted>
-std::vector<wanted_topic> distinct_partitions(const node_view& node,
-                                              const std::vector<Wanted>& wanted) {
-  std::vector<wanted_topic> topics;
-  std::map<std::string_view, std::size_t> places;
-  std::set<std::pair<std::size_t, std::int32_t>> seen;
-  for (const auto& each : wanted) {
-    const auto [place, fresh] = places.try_emplace(each.name, topics.size());
-    if (fresh)
-      topics.push_back({each.name, node.topics.find(each.name)});
-    for (const auto index : each.partition_indexes)
-      if (seen.emplace(place->second, index).second)
-        topics[place->second].partitions.push_back(index);
-  }
-  return topics;
-}
-
 // Returns the topics in which a group has offsets, or nothing if this node cannot name one of them.
 std::optional<std::vector<wanted_topic>> topics_with_offsets(request_context& host,
                                                              const group_state& state) {
@@ -535,6 +517,42 @@ task<group_state> read_certain_offsets(request_context& host, std::string_view g
   co_return state;
 }
 
+// Kafka answers a partition as often as it is named. So does this node, until the response is full:
+// an offset's metadata may be a thousand times as long as its place in the request.
+template <class Topics>
+void add_offsets(request_context& host, const std::vector<wanted_topic>& topics,
+                 const group_state& state, Topics& to, offset_fetch_progress& progress) {
+  std::map<wire::group_partition, std::string_view> kept_metadata;
+  for (const auto& each : topics) {
+    auto& topic = to.emplace_back();
+    topic.name = each.name;
+    progress.bytes += sizeof topic + 2 * each.name.size();
+    for (const auto index : each.partitions) {
+      const auto known = each.id && index >= 0
+                             ? state.offsets.find({*each.id, static_cast<std::uint32_t>(index)})
+                             : state.offsets.end();
+      progress.bytes += sizeof topic.partitions.front();
+      if (known == state.offsets.end()) {
+        topic.partitions.push_back({.partition_index = index, .committed_offset = -1});
+        continue;
+      }
+      const auto& [at, offset] = *known;
+      const auto [metadata, first] = kept_metadata.try_emplace(at);
+      if (!first && progress.bytes >= offset_fetch_bytes_max)
+        continue;
+      if (first && !offset.metadata.empty())
+        metadata->second = host.keep(offset.metadata);
+      progress.bytes += offset.metadata.size();
+      topic.partitions.push_back(
+          {.partition_index = index,
+           .committed_offset = static_cast<std::int64_t>(offset.record->value),
+           .committed_leader_epoch =
+               offset.leader_epoch ? static_cast<std::int32_t>(*offset.leader_epoch) : no_epoch,
+           .metadata = metadata->second});
+    }
+  }
+}
+
 // Topics are shaped alike in both layouts of the response.
 template <class Topics, class Wanted>
 task<error_code> fill(request_context& host, std::string_view group,
@@ -543,8 +561,11 @@ task<error_code> fill(request_context& host, std::string_view group,
   if (progress.bytes >= offset_fetch_bytes_max)
     co_return error_code::coordinator_load_in_progress;
   std::optional<std::vector<wanted_topic>> topics;
-  if (wanted)
-    topics = distinct_partitions(host.view(), *wanted);
+  if (wanted) {
+    topics.emplace().reserve(wanted->size());
+    for (const auto& each : *wanted)
+      topics->push_back({each.name, host.view().topics.find(each.name), each.partition_indexes});
+  }
   auto state = co_await read_certain_offsets(host, group, topics, progress);
   if (state.error != error_code::none)
     co_return state.error;
@@ -553,29 +574,7 @@ task<error_code> fill(request_context& host, std::string_view group,
     topics = topics_with_offsets(host, state);
   if (!topics)
     co_return error_code::coordinator_load_in_progress;
-  for (const auto& each : *topics) {
-    auto& topic = to.emplace_back();
-    topic.name = each.name;
-    progress.bytes += sizeof topic + 2 * each.name.size();
-    for (const auto index : each.partitions) {
-      auto& one = topic.partitions.emplace_back();
-      one.partition_index = index;
-      one.committed_offset = -1;
-      progress.bytes += sizeof one;
-      const auto known = each.id && index >= 0
-                             ? state.offsets.find({*each.id, static_cast<std::uint32_t>(index)})
-                             : state.offsets.end();
-      if (known == state.offsets.end())
-        continue;
-      auto& offset = known->second;
-      one.committed_offset = static_cast<std::int64_t>(offset.record->value);
-      if (offset.leader_epoch)
-        one.committed_leader_epoch = static_cast<std::int32_t>(*offset.leader_epoch);
-      progress.bytes += offset.metadata.size();
-      if (!offset.metadata.empty())
-        one.metadata = host.keep(std::move(offset.metadata));
-    }
-  }
+  add_offsets(host, *topics, state, to, progress);
   co_return error_code::none;
 }
 

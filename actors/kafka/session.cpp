@@ -213,7 +213,7 @@ task<> session::serve() {
     co_await input_.again();
   connection_.begin_request(connection_.now_ns());
   connection_.replies().open({.kind = reply_kind::body, .began_ns = connection_.request_ns()});
-  if (host_.view().tables != tables_status::current)
+  if (judge_by_tables(host_.view(), head_, body_, connection_.now_ns()) != tables_verdict::answer)
     co_await wait_for_tables();
   if (head_.key == wire::kafka::fetch_request::api.key) {
     co_await fetch();

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <array>
 
+#include "actors/kafka/cluster_state.hpp"
+#include "actors/messages/group_logs.hpp"
+
 namespace lance::actors::kafka {
 
 using namespace wire::kafka;
@@ -35,10 +38,21 @@ bool lists_all_topics(const request_head& head, byte_view body) {
   return head.key == list_config_resources_request::api.key;
 }
 
+bool all_coordinators_known(const node_view& view) {
+  for (std::uint32_t number = 0; number < view.group_logs; ++number)
+    if (!find_leader(view, group_log_at(number)).node)
+      return false;
+  return true;
+}
+
 } // namespace
 
 tables_verdict judge_by_tables(const node_view& view, const request_head& head, byte_view body,
                                std::uint64_t now_ns) {
+  // librdkafka does not retry ListGroups, so the request waits for the end of an election.
+  if (head.key == list_groups_request::api.key && view.tables != tables_status::incomplete &&
+      !all_coordinators_known(view))
+    return tables_verdict::wait;
   if (view.tables == tables_status::current ||
       std::ranges::count(keys_without_tables, head.key) > 0)
     return tables_verdict::answer;

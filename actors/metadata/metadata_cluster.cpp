@@ -421,7 +421,7 @@ metadata_actor::cluster_part::leaders_of(const std::vector<log_id>& logs) const 
     const auto* node = way.at == place::here || way.at == place::node
                            ? actor_.contents_.places.find(way.node)
                            : nullptr;
-    if (node != nullptr)
+    if (node != nullptr && (node->id == options_.self.id || nodes_.connected(node->id)))
       known.push_back({log, node->id, node->client});
   }
   return known;

@@ -263,14 +263,19 @@ class Tables(State):
         self.assertEqual(read_offset(ask(node, *offset_request("shop", "none")))[0],
                          LOAD_IN_PROGRESS)
 
-    def test_a_node_that_is_not_added_yet_describes_no_cluster(self):
+    def test_a_node_describes_no_cluster_before_it_is_added_or_after_its_removal(self):
         self.begin(clusters.Cluster(2, grows=True), [1])
-        self.lnc("topic", "create", "orders")
+        self.lnc("topic", "create", "orders", "--replicas", "1")
         node = self.cluster[2].launch()
         self.eventually(lambda: listens(node))
         self.assertIsNone(metadata(node))
         self.lnc("cluster", "add", "2", node.peer_address)
         self.wait_partitions(node, "orders", lambda row: row.leader == 1)
+        self.cluster.remove(2)
+        node.launch()
+        self.eventually(lambda: listens(node))
+        self.assertIsNone(metadata(node, ["orders"]))
+        self.assertEqual(list(metadata(self.cluster[1]).racks), [1])
 
 
 class Names(State):
@@ -297,22 +302,26 @@ class Names(State):
     def test_a_repeated_name_is_answered_once(self):
         self.assertEqual(metadata(self.node, ["orders", "none"] * 5000).errors,
                          [("orders", 0), ("none", UNKNOWN_TOPIC)])
-        self.commit(self.node, "orders", 5)
-        told = ask(self.node, *offset_request("shop", "orders", [0] * 10_000))
-        self.assertEqual(read_offset(told), (0, 5))
         told = ask(self.node, ELECT_LEADERS, 0,
                    raw.listed([raw.text("orders") + numbers([7] * 1000)]) + bytes(4))
         told.take("i")
         self.assertEqual(told.one_partition("ih"), (7, ELECTION_NOT_NEEDED))
 
-    def test_the_offsets_of_many_groups_are_bounded_in_bytes(self):
+    def test_repeated_offsets_are_bounded_in_bytes(self):
         note = "n" * 4000
         commit = raw.text("shop") + struct.pack(">i", -1) + raw.text("") + bytes(8) + raw.listed(
             [raw.text("orders") +
              raw.listed([struct.pack(">iq", index, 0) + raw.text(note) for index in range(8)])])
         self.eventually(lambda: ask(self.node, OFFSET_COMMIT, 2, commit).read()[-2:] == bytes(2))
+        for partitions, least in (([0, 0], 2), ([0] * 20_000 + [7], 4000)):
+            told = ask(self.node, *offset_request("shop", "orders", partitions)).read()
+            self.assertLess(len(told), 17 * harness.MIB)
+            self.assertGreaterEqual(told.count(note.encode()), least)
+            self.assertTrue(told.endswith(struct.pack(">iq", partitions[-1], 0) + raw.text(note) +
+                                          bytes(2)))
         # OffsetFetch 8 names the group 2,000 times, for all its topics: 64 MB without a bound.
-        told = ask(self.node, OFFSET_FETCH, 8, b"\0\xd1\x0f" + b"\x05shop\0\0" * 2000 + b"\0\0").read()
+        groups = b"\xd1\x0f" + b"\x05shop\0\0" * 2000
+        told = ask(self.node, OFFSET_FETCH, 8, b"\0" + groups + b"\0\0").read()
         self.assertLess(len(told), 17 * harness.MIB)
         self.assertGreater(told.count(note.encode()), 8 * 400)
         self.assertTrue(told.endswith(struct.pack(">hbb", LOAD_IN_PROGRESS, 0, 0)))

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "actors/kafka/stale_tables.hpp"
+#include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
 
 namespace lance::actors::kafka {
@@ -147,6 +148,17 @@ TEST_CASE("stale tables: which requests are answered, wait, or lose their connec
   now_ns += tables_wait_ns;
   CHECK(judge(metadata) == tables_verdict::answer);
   CHECK(judge(metadata, true) == tables_verdict::wait_or_close);
+}
+
+TEST_CASE("stale tables: ListGroups waits while a log of groups has no leader", "[kafka]") {
+  seen_cluster node{4};
+  auto view = node.view();
+  view.group_logs = 1;
+  const wire::kafka::request_head head{.key = wire::kafka::list_groups_request::api.key};
+  node.leaders.led(group_log_at(0), term{1}, node_id{3}, false);
+  CHECK(judge_by_tables(view, head, {}, 0) == tables_verdict::answer);
+  node.lose(3);
+  CHECK(judge_by_tables(view, head, {}, 0) == tables_verdict::wait);
 }
 
 } // namespace lance::actors::kafka

@@ -460,8 +460,11 @@ TEST_CASE("kafka session: offsets are committed while a partition has no leader"
 
 TEST_CASE("kafka session: a node without a replica names no leader that is down", "[kafka]") {
   kafka_bench client;
-  client.it.nodes.list.push_back({node_id{2}, "two:9092"});
-  client.it.nodes.list.push_back({node_id{3}, "three:9092"});
+  // The replicas run an older version, which does not report the leader.
+  client.it.nodes.list.push_back(
+      {.id = node_id{2}, .address = "two:9092", .reports_leaders = false});
+  client.it.nodes.list.push_back(
+      {.id = node_id{3}, .address = "three:9092", .reports_leaders = false});
   client.it.leaders.placed(log_id{orders.value}, std::vector{node_id{2}, node_id{3}});
   const auto leader = [&] {
     client.send(metadata_request{.topics = std::nullopt}, 8);

@@ -45,7 +45,7 @@ ACCEPTED = [
     ("bad name|empty records|neither name nor id|AlterReplicaLogDirs replicas: unknown topic", r"error_code (?!NONE)\w+ \| (?!NONE)", "both refuse"),
     ("AlterPartitionReassignments", r"UNSUPPORTED_VERSION \| INVALID_REPLICA", "both refuse; a single node moves nothing"),
     # mistakes that LANCE lets pass, with the result that was meant
-    ("(Metadata|DescribeTopicPartitions|Produce|ListOffsets|CreatePartitions|DeleteTopics|DeleteGroups) .*: one \\w+ twice", "",
+    ("(Produce|ListOffsets|CreatePartitions|DeleteTopics|DeleteGroups) .*: one \\w+ twice", "",
      "each entry is served by itself"),
     ("no partitions$|OffsetFetch commits: no groups|OffsetDelete commits: unknown group, no topics", "", "nothing to do either way"),
     ("odd software name|base offset 7|id without epoch|protocol null|no rebalance timeout|no member id|null setting|null value|empty list of places"
