@@ -85,7 +85,7 @@ class Commits(Clients):
         for offset in (1, -2, -1):
             self.commit("g", "t", offset)
             self.assertEqual(raw.committed(self.address, "g", "t")[0], offset)
-        self.assertIsNone(self.lnc("--json", "group", "describe", "g").json_lines[0]
+        self.assertIsNone(self.lnc("--json", "group", "describe", "g").json_lines()[0]
                           ["partitions"][0]["committed"])
         self.consumer("g").commit(offsets=[TopicPartition("t", 0, at) for at in (1, 3, 2)],
                                   asynchronous=False)
@@ -95,10 +95,10 @@ class Commits(Clients):
         self.commit("g", "t", 60)
         self.broker.restart()
         self.address = self.broker.address()
-        (group,) = self.lnc("--json", "group", "describe", "g").json_lines
+        (group,) = self.lnc("--json", "group", "describe", "g").json_lines()
         at = group["partitions"][0]["committed"]
         (record,) = self.lnc("consume", "-t", "t", "-n", "1", "--json", "--offset",
-                             f"byte:{at}").json_lines
+                             f"byte:{at}").json_lines()
         self.assertEqual((record["record"], record["offset"]), (60, at))
 
         reset = ("group", "reset", "g", "-t", "t", "--to")

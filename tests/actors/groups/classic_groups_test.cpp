@@ -228,7 +228,10 @@ TEST_CASE("a coordinator that changes in the middle of a join sends its clients 
 
   kafka_clients next{disk};
   CHECK(next.beat(member) == 0); // nothing has changed for it yet
-  const auto again = next.join(other);
+  // The id of a member that never joined was known to the previous coordinator alone.
+  CHECK(response_from<join_group_response>(*next.find(next.join(other)), 5).error_code ==
+        static_cast<std::int16_t>(error_code::unknown_member_id));
+  const auto again = next.join(next.new_id());
   CHECK(next.beat(member) == static_cast<int>(error_code::rebalance_in_progress));
   const auto joined = next.join(member.id);
   REQUIRE(next.find(again) != nullptr);

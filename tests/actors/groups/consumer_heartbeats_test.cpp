@@ -395,8 +395,8 @@ TEST_CASE("a group tells the protocol of its last commit") {
   replicated_log disk;
   group_node node{disk, level};
   lead(node);
-  consumer assigns_itself{node, "", {}, {}, -1};
-  REQUIRE(assigns_itself.commit(first_partition, 5) == error_code::none);
+  consumer outsider{node, "", {}, {}, -1};
+  REQUIRE(outsider.commit(first_partition, 5) == error_code::none);
   CHECK(description_at(node).committer == "kafka");
   const wire::set_group_offsets_request reset{"readers", {{first_partition, byte_offset{1}}}};
   REQUIRE(group_node::code(node.ask(command::set_group_positions, encode_positions(reset))) ==
@@ -411,9 +411,9 @@ TEST_CASE("a group tells the protocol of its last commit") {
 }
 
 TEST_CASE_METHOD(led_group, "a negative offset is read back, and is none for LWP's members") {
-  consumer assigns_itself{node, "", {}, {}, -1};
+  consumer outsider{node, "", {}, {}, -1};
   const auto earliest = static_cast<std::uint64_t>(-2);
-  REQUIRE(assigns_itself.commit(first_partition, earliest) == error_code::none);
+  REQUIRE(outsider.commit(first_partition, earliest) == error_code::none);
   const auto read =
       node.ask(command::get_group_positions, encode(wire::get_group_positions_request{"readers"}));
   CHECK(wire::decode_group_positions(read.payload)->offsets.at(0).record->value == earliest);
@@ -550,13 +550,13 @@ TEST_CASE("without memory for new offsets the known partitions of a commit are s
   group_node node{disk, runtime::newest_formats, 64 * KiB};
   lead(node);
   const auto wide = add_topic(node, "wide", 1'000);
-  consumer assigns_itself{node, "", {}, {}, -1};
+  consumer outsider{node, "", {}, {}, -1};
   auto next = wide;
-  while (next.partition < 1'000 && assigns_itself.commit(next, 1) == error_code::none)
+  while (next.partition < 1'000 && outsider.commit(next, 1) == error_code::none)
     ++next.partition;
   CHECK(next.partition > 300);
   CHECK(node.memory.used() <= node.memory.limit());
-  CHECK(assigns_itself.commit_all({wide, next}, 2) ==
+  CHECK(outsider.commit_all({wide, next}, 2) ==
         std::vector{error_code::none, error_code::policy_violation});
 
   group_node follower{disk, runtime::newest_formats, 1 * KiB}; // it counts, and cannot refuse
