@@ -65,8 +65,9 @@ task<std::vector<std::byte>> pass(request_context& host, const request_head& hea
     co_return refusal_frame<Response>(head, error_code::invalid_request);
   if (asked->group_id.empty() || !fits(asked->group_id))
     co_return refusal_frame<Response>(head, error_code::invalid_group_id);
-  const auto reply = co_await host.ask(command::classic_group,
-                                       encode(request_of(host, asked->group_id, head, body)));
+  // A temporary in the next statement would keep a copy of the body for as long as a join waits.
+  auto payload = encode(request_of(host, asked->group_id, head, body));
+  const auto reply = co_await host.ask(command::classic_group, std::move(payload));
   if (reply)
     co_return frame_around<Response>(head, *reply);
   auto why = wire::kafka::code_of(reply.error().code, subject::group);

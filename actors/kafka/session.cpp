@@ -268,8 +268,10 @@ task<command_answer> session::ask(wire::command code, std::vector<std::byte> pay
     co_await input_.again();
   }
   if (head_.key == wire::kafka::join_group_request::api.key ||
-      head_.key == wire::kafka::sync_group_request::api.key)
+      head_.key == wire::kafka::sync_group_request::api.key) {
     connection_.expect_wait(rebalance_wait_ns);
+    payload = std::vector<std::byte>{}; // the coordinator has its own copy
+  }
   while (!answer_) // it may have been there at once
     co_await input_.event();
   co_return *std::exchange(answer_, std::nullopt);

@@ -18,8 +18,9 @@ inline constexpr std::size_t subscription_memory_bytes = 12;
 inline constexpr std::size_t place_memory_bytes = 176;
 /// A committed offset takes this much beside its metadata.
 inline constexpr std::size_t offset_memory_bytes = 144;
-/// The table and the coordinator each have a copy of what the members of a classic group send.
-inline constexpr std::size_t classic_copies = 2;
+/// The table and the coordinator each have a copy of what the members of a classic group send. In a
+/// rebalance, which all groups may have at once, the planned row and its entry are two more.
+inline constexpr std::size_t classic_copies = 4;
 
 [[nodiscard]] std::size_t memory_of(const group_row& row) noexcept;
 [[nodiscard]] std::size_t memory_of(const classic_member& member) noexcept;

@@ -383,7 +383,7 @@ TEST_CASE("what the members of all classic groups say is bounded together") {
   int taken = 0;
   while (taken < 100 && !is_refused("g" + std::to_string(taken)))
     ++taken;
-  CHECK(taken == 27); // two copies each, in seven eighths of 64 MiB
+  CHECK(taken == 13); // four copies each, in seven eighths of 64 MiB
   here.pass(4'000);   // their rows are in the table now
   CHECK(is_refused("more"));
   CHECK(here.node.memory.used() <= here.node.memory.limit());
