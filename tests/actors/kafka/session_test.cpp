@@ -1,11 +1,15 @@
 #include "actors/kafka/session.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include <catch2/catch.hpp>
 
+#include "actors/kafka/request_table.hpp"
+#include "actors/kafka/response_errors.hpp"
 #include "tests/actors/net/connection_bench.hpp"
 #include "tests/wire/random.hpp"
+#include "wire/kafka/error_names.hpp"
 
 namespace lance::actors::kafka {
 namespace {
@@ -608,6 +612,91 @@ TEST_CASE("kafka session: a changed request is answered, or ends the connection"
   }
   CHECK(answered > 1000);
   CHECK(ended > 500);
+}
+
+namespace {
+
+/// A filler stands in for a reader: each list gets one element, and each text is a topic's name.
+struct request_filler {
+  void operator()(std::string_view& text) { text = "orders"; }
+  template <class T>
+  void operator()(std::vector<T>& list) {
+    (*this)(list.emplace_back());
+  }
+  template <class T>
+  void operator()(std::optional<T>& value) {
+    if (value)
+      (*this)(*value);
+  }
+  template <class T>
+  void operator()(T& value) {
+    if constexpr (requires { T::layout(value, *this); })
+      T::layout(value, *this);
+  }
+  void end(const auto&... /*tagged*/) const noexcept {}
+
+  std::int16_t version = 0;
+};
+
+/// Checks that a request is answered although each command to the cluster fails, and that the
+/// metrics have exactly this request and the error codes of its response.
+void check_counted(std::int16_t key, const kafka_bytes& frame,
+                   const std::function<std::vector<std::int16_t>(kafka_bench&)>& hear_codes) {
+  const options chosen;
+  kafka_bench client{chosen};
+  client.it.feed(frame);
+  for (int round = 0; round < 20 && client.it.out.empty(); ++round) {
+    if (!std::exchange(client.it.requests, {}).empty())
+      client.it.client.answer(wire::command::error_response,
+                              as_bytes("FORWARD_FAILED: the cluster has no leader"));
+    client.it.now += s_in_ns;
+    (void)client.it.client.sweep(client.it.now, 0, {});
+    client.it.run();
+  }
+  const auto codes = hear_codes(client);
+  const auto text = chosen.metrics->text();
+  const auto label = "{request=\"" + std::string{find_request(key)->name} + '"';
+  INFO(label);
+  CHECK(text.find("lance_kafka_requests_total" + label + "} 1\n") != std::string::npos);
+  CHECK(text.find("lance_kafka_request_seconds_count" + label + "} 1\n") != std::string::npos);
+  CHECK((text.find("errors_total{") == std::string::npos) == codes.empty());
+  for (const auto code : codes) {
+    CHECK(code != number_of(error_code::unknown_server_error));
+    CHECK(text.find("lance_kafka_request_errors_total" + label + ",error=\"" + error_name(code) +
+                    "\"} " + std::to_string(std::ranges::count(codes, code)) + "\n") !=
+          std::string::npos);
+  }
+}
+
+template <class Request, class Response>
+void check_counted_in_all_versions() {
+  for (auto version = Request::api.oldest; version <= Request::api.newest; ++version) {
+    CAPTURE(Request::api.key, version);
+    Request request;
+    request_filler{version}(request);
+    if constexpr (std::is_same_v<Request, produce_request>)
+      request.acks = -1;
+    check_counted(Request::api.key, kafka_bench::frame_of(request, version, 1),
+                  [version](kafka_bench& client) {
+                    std::vector<std::int16_t> codes;
+                    error_finder{version, [&](std::int16_t code) { codes.push_back(code); }}(
+                        client.hear<Response>(version));
+                    return codes;
+                  });
+  }
+}
+
+} // namespace
+
+TEST_CASE("request table: each request is answered in each version, and counted by its name",
+          "[kafka]") {
+  [&]<class... Request, class... Response>(const std::tuple<Request...>&,
+                                           const std::tuple<Response...>&) {
+    (check_counted_in_all_versions<Request, Response>(), ...);
+  }(requests{}, responses{});
+  CHECK(error_name(-1) == "UNKNOWN_SERVER_ERROR");
+  CHECK(error_name(number_of(error_code::not_coordinator)) == "NOT_COORDINATOR");
+  CHECK(error_name(-2) == "-2");
 }
 
 TEST_CASE("kafka session: SCRAM needs no TLS, and a token that has the keys", "[kafka]") {
