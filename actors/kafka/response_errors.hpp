@@ -16,12 +16,17 @@ class error_finder {
   template <class T>
   void operator()(const T& value) {
     if constexpr (requires { T::layout(value, *this); }) {
-      if constexpr (requires { value.error_code; }) {
-        if (value.error_code != 0)
-          found_(value.error_code);
-      }
+      const auto* const outer = error_code_;
+      if constexpr (requires { value.error_code; })
+        error_code_ = &value.error_code;
       T::layout(value, *this);
+      error_code_ = outer;
     }
+  }
+  /// A code counts only if the layout names it: some versions lack the field.
+  void operator()(const std::int16_t& field) {
+    if (&field == error_code_ && field != 0)
+      found_(field);
   }
   template <class T>
   void operator()(const std::vector<T>& list) {
@@ -40,6 +45,7 @@ class error_finder {
 
  private:
   Found found_;
+  const std::int16_t* error_code_ = nullptr; ///< This is the field of the current structure.
 };
 
 } // namespace lance::actors::kafka
