@@ -28,10 +28,6 @@ inline constexpr std::size_t clock_check_bytes = 64 * KiB;
 /// with the largest number of connections that stays below the pools themselves.
 inline constexpr std::size_t small_frame_bytes = 4096;
 
-/// Connections of a node to itself: four for each of 256 tees, and some for the look at consumer
-/// groups. Clients' places (network.max_connections) are their own.
-inline constexpr std::uint32_t inner_connections_max = 1056;
-
 /// Keepalives of a connection that are answered at once, and so many more with each sweep (a
 /// second); of those beyond, so many are answered later, in no order with other replies.
 inline constexpr unsigned keepalives_at_once = 1024;

@@ -107,7 +107,7 @@ std::uint64_t partition_fetches::open(const reply_address& client, const read_re
   made.client = client;
   made.log = what.log;
   made.shard = what.log.value % shards;
-  made.has_read = made.gave_up = false;
+  made.has_read = made.gave_up = made.hurried = false;
   made.older = what;
   return next_++;
 }
@@ -428,10 +428,16 @@ void partition_fetches::end_wait(std::uint64_t fetch, std::uint64_t now_ns) {
   auto* one = find(fetch);
   if (one == nullptr)
     return;
+  one->hurried = true;
   if (!one->core)
     return end_alone(fetch, *one);
   one->core->end_wait();
   advance(fetch, now_ns);
+}
+
+bool partition_fetches::was_hurried(std::uint64_t fetch) noexcept {
+  const auto* one = find(fetch);
+  return one != nullptr && one->hurried;
 }
 
 void partition_fetches::give_up(std::uint64_t fetch) {

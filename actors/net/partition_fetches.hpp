@@ -99,6 +99,8 @@ class partition_fetches {
 
   /// Its client has asked for something else: it gets what there is.
   void end_wait(std::uint64_t fetch, std::uint64_t now_ns);
+  /// True if end_wait() has been called for it.
+  [[nodiscard]] bool was_hurried(std::uint64_t fetch) noexcept;
   /// Its client has closed its side of the connection: no read of it waits for reply buffers.
   void give_up(std::uint64_t fetch);
   /// Its client has gone.
@@ -123,6 +125,7 @@ class partition_fetches {
     std::size_t shard = 0;
     bool has_read = false; ///< it, and may do so again
     bool gave_up = false;  ///< its client has hung up
+    bool hurried = false;
     std::optional<read_request> older;
     fetched_partitions came;
     std::vector<std::optional<record_range>> ends; ///< as in fetched_partitions

@@ -106,6 +106,8 @@ class forward_actor final : public runtime::resident_actor<>,
 
   // forward_fetches.cpp
   void fetch_partitions(const arrival& what, byte_view payload);
+  /// The bytes that wait for room on the connection to the node that has asked.
+  [[nodiscard]] std::uint64_t backlog_bytes(const asker& who);
   void end_fetch(std::uint64_t link, byte_view payload);
   void take_own_answers();
   void tell(std::size_t shard, fetch_step what) override;

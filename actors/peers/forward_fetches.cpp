@@ -12,10 +12,30 @@ namespace lance::actors {
 
 using wire::frame_header_bytes;
 
+namespace {
+
+/// While so much waits beyond what the link to a node takes (peer_unsent_max), its fetches are
+/// refused as throttled. Their answers would come too late, and delay its other requests.
+constexpr std::uint64_t fetch_backlog_bytes = 8 * MiB;
+/// The answers of fetches that have begun already are dropped beyond this, to bound their memory.
+constexpr std::uint64_t answer_backlog_bytes = 32 * MiB;
+
+} // namespace
+
+std::uint64_t forward_actor::backlog_bytes(const asker& who) {
+  std::uint64_t bytes = 0;
+  if (const auto* to = who.link == 0 ? nullptr : link_of(who))
+    for (const auto& each : to->waiting)
+      bytes += each.bytes();
+  return bytes;
+}
+
 void forward_actor::fetch_partitions(const arrival& what, byte_view payload) {
   const auto request = wire::decode_fetch_partitions(payload);
   if (!request || request->goes_on) // the link is not that of one client
     return refuse(what.what, request ? errc::invalid_request : request.error().code);
+  if (request->max_bytes > 0 && backlog_bytes(what.what.by) >= fetch_backlog_bytes)
+    return refuse(what.what, errc::throttled);
   std::vector<asked_partition> wanted;
   wanted.reserve(request->partitions.size());
   for (const auto& each : request->partitions) {
@@ -53,8 +73,12 @@ void forward_actor::fetched(const reply_address& client, fetched_partitions what
   if (!asked)
     return;
   fetches_of_peers_.erase({asked->by.link, asked->by.place.ticket});
-  if (!what.older)
-    return answer(*asked, partitions_body{std::move(what), asked->kind}.whole());
+  if (!what.older) {
+    const partitions_body body{std::move(what), asked->kind};
+    if (body.lends() && backlog_bytes(asked->by) >= answer_backlog_bytes)
+      return refuse(*asked, errc::throttled);
+    return answer(*asked, body.whole());
+  }
   if (asked->by.link == 0)
     return answer_client(*asked, frame_of(*what.older, asked->kind));
   if (auto* to = link_of(asked->by)) {
@@ -117,13 +141,19 @@ void forward_actor::end_wait(const end_forwarded_fetch& what) {
     }
 }
 
-// Another node says so of one that it forwarded.
+// Another node says so of one that it forwarded. It says so a second time when it has answered its
+// client without this node, or when the client has gone.
 void forward_actor::end_fetch(std::uint64_t link, byte_view payload) {
   const auto ticket = wire::decode_end_fetch(payload);
   if (!ticket)
     return;
-  if (const auto found = fetches_of_peers_.find({link, *ticket}); found != fetches_of_peers_.end())
-    fetches_.end_wait(found->second, now_ns_);
+  const auto found = fetches_of_peers_.find({link, *ticket});
+  if (found == fetches_of_peers_.end())
+    return;
+  const auto fetch = found->second;
+  if (fetches_.was_hurried(fetch))
+    fetches_.give_up(fetch);
+  fetches_.end_wait(fetch, now_ns_);
 }
 
 // An answer may come while its fetch is asking: it is taken when that is done.

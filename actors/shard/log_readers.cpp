@@ -21,6 +21,8 @@ namespace {
 
 /// A fetch of thousands of partitions takes several turns of the lane, of about a millisecond each.
 constexpr std::uint32_t turn_reads_max = 1024;
+/// So many bytes count as one more read, so that a turn copies about 4 MiB at most.
+constexpr std::uint64_t bytes_per_turn_read = 4 * KiB;
 
 /// Clients leave so many reply buffers to the readers of `__meta` and `__groups`.
 constexpr std::uint32_t internal_reply_buffers = 2;
@@ -254,7 +256,9 @@ void log_readers::fetched(fetcher& by) {
   LANCE_CHECK(log != nullptr);
   auto& reply = *by.reply();
   const bool of_many = by.request().part.has_value();
-  pace_.served(by.end_offset().value - by.begin_offset().value);
+  const auto read_bytes = by.end_offset().value - by.begin_offset().value;
+  pace_.served(read_bytes);
+  turn_reads_ += static_cast<std::uint32_t>(read_bytes / bytes_per_turn_read);
   if (reply.done && !of_many) {
     std::uint64_t bytes = 0;
     for (const auto size : reply.sizes)
