@@ -142,8 +142,10 @@ class Lost(Copies):
         self.assertIn("is connected", self.lnc(*self.go_on, code=1).errors)
         self.cluster.kill([self.gone])
         self.cluster.wipe(self.gone)
-        self.cluster.launch([self.gone])
         self.wait_stuck()
+        self.cluster.launch([self.gone])  # Its empty directory shows that the replica is lost.
+        self.assertTrue(harness.wait_until(
+            lambda: f"--lost {self.gone}" in self.lnc("cluster", "status").text, 20, 0.5))
         self.lnc(*self.go_on, "--wait")
         self.lnc(*self.go_on)  # as when the first answer was lost
         self.assertEqual(self.lnc("consume", "--topic", "pair").text, self.text)

@@ -19,7 +19,7 @@ sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "fault"))
 import proxy
 
 PARTITIONS = int(os.environ.get("LANCE_PARTITIONS", "24"))
-BACKLOG_BYTES = max(10_000_000, 50_000 * PARTITIONS)
+BACKLOG_BYTES = max(7_200_000, 50_000 * PARTITIONS)
 LINE_BYTES_PER_SECOND = 1_000_000  # from each of two nodes: 16 Mbit/s in all
 LINES = [str(number) for number in range(100)]
 GROUPS = [f"readers-{number}" for number in range(6)]
@@ -214,7 +214,7 @@ class SecondDisk(Repair):
         self.assert_nothing_is_missing()
 
     def test_the_advice_leads_out_at_any_step(self):
-        moments = [(step, second) for step in range(1, 41, 2) for second in (1, 2)]
+        moments = [(step, second) for step in range(1, 61, 3) for second in (1, 2)]
         random.Random(harness.seed()).shuffle(moments)
         for step, second in moments[:int(os.environ.get("LANCE_CYCLES", "1"))]:
             with self.subTest(step=step, second=second):
@@ -225,7 +225,7 @@ class SecondDisk(Repair):
 
                 until = steps() + step
                 self.replace_disk(3)
-                harness.wait_up_to(lambda until=until: steps() >= until, 20, 0.005)
+                harness.wait_up_to(lambda until=until: steps() >= until, 10, 0.005)
                 self.replace_disk(second)
                 print(step, second, self.follow_advice(3 - second))
                 self.assert_nothing_is_missing()

@@ -131,7 +131,8 @@ TEST_CASE("status of a cluster: what the node says, and what the leader knows") 
   there.cluster_.nodes[1].connected = true;
   const auto healthy = there.lnc({"cluster", "status"});
   CHECK(healthy.code == exit_code::done);
-  CHECK(healthy.out.starts_with("node      1\n"));
+  CHECK(healthy.out.starts_with("two replicas: orders takes no records while"));
+  CHECK(has(healthy.out, "\n\nnode      1\n"));
   CHECK(has(healthy.out, "nodes     2 of 2 healthy"));
   CHECK(has(healthy.out, "cluster   lance (7f1c)"));
   CHECK(has(healthy.out, "logs      2, all well\n"));
@@ -143,8 +144,9 @@ TEST_CASE("status of a cluster: what the node says, and what the leader knows") 
   const auto object = nlohmann::json::parse(there.lnc({"--json", "cluster", "status"}).out);
   CHECK(object["node_count"] == 2);
   CHECK(object["cluster"]["logs"].size() == 2);
-  REQUIRE(object["problems"].size() == 1);
+  REQUIRE(object["problems"].size() == 2);
   CHECK(object["problems"][0]["kind"] == "no_leader");
+  CHECK(object["problems"][1]["kind"] == "two_replicas");
 }
 
 TEST_CASE("the logs of a cluster in a line, and those to look at") {
