@@ -10,6 +10,15 @@ namespace lance::cluster {
 using runtime::plant;
 using runtime::planted;
 
+namespace {
+
+/// A smaller window is cheap to send again, so its timeout does not grow.
+constexpr std::uint64_t costly_window_bytes = 64 * KiB;
+/// The timeout of a window grows to 16 times its usual length, about five seconds.
+constexpr std::uint8_t timeout_doublings_max = 4;
+
+} // namespace
+
 // -- followers -----------------------------------------------------------------------------------
 
 void replicator::begin(term now, const replica_log& own, std::uint64_t now_ns) {
@@ -184,8 +193,10 @@ void replicator::took(follower_view& view, batch_number durable_end, batch_numbe
   const auto received = std::min(std::max(received_end, durable), own.terms.end());
   if (durable > view.durable_end || received > view.received_end)
     view.moved_ns = now_ns;
-  if (received > view.received_end)
+  if (received > view.received_end) {
     view.received_in = round_;
+    view.timeouts = 0;
+  }
   view.durable_end = std::max(view.durable_end, durable);
   view.received_end = std::max(view.received_end, received);
   if (view.how == feed::streaming || view.how == feed::catching_up)
@@ -279,10 +290,12 @@ void replicator::tick(const replica_log& own, std::uint64_t now_ns, raft_output&
   for (auto& view : views_) {
     if (view.how == feed::streaming)
       judge_late(view, limit_ns, now_ns, out);
-    const bool timed_out = now_ns - view.moved_ns >= resend_ns;
+    const bool timed_out = now_ns - view.moved_ns >= resend_ns << (view.asked ? 0 : view.timeouts);
     if (timed_out && view.asked) {
       probe_again(view, own, now_ns, out);
     } else if (timed_out && !view.window.empty()) {
+      if (view.window_bytes >= costly_window_bytes && view.timeouts < timeout_doublings_max)
+        ++view.timeouts;
       start_over(view, view.received_end);
       view.retried = true;
     }
@@ -311,6 +324,7 @@ void replicator::set_away(node_id node, bool away) {
     away_.push_back(node);
   if (auto* view = mutable_view(node); view != nullptr) {
     view->away = away;
+    view->timeouts = 0;
     view->recovering = view->recovering || away;
   }
 }

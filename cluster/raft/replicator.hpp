@@ -59,6 +59,9 @@ struct follower_view {
   /// from segments, because those reads take turns with the other logs on the link.
   bool recovering = false;
   batch_number added_at{1}; ///< the committed end when this leader added it as a learner
+  /// Counts timeouts of large windows since the follower last took a batch. Each doubles the next
+  /// timeout: a follower with a full disk answers probes, and drops all batches.
+  std::uint8_t timeouts = 0;
   pace speed;
   std::deque<in_flight> window;
   std::uint64_t window_bytes = 0;

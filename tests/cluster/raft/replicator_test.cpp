@@ -344,3 +344,27 @@ TEST_CASE("a rebase that is not answered in time is asked about, not sent again"
   REQUIRE(one.appends() == 1);
   CHECK(std::holds_alternative<rebase>(one.out.send[0].body));
 }
+
+TEST_CASE("a follower that answers probes and drops its batches gets them less and less often") {
+  raft_options chosen;
+  chosen.evict_ns = 3600 * s_in_ns; // The follower stays on the fast path, which reads no segments.
+  feeding_bench one{chosen};
+  one.append_one(MiB);
+  const auto resends_within = [&](int timeouts) {
+    int count = 0;
+    for (; timeouts > 0; --timeouts) {
+      one.now_ns += chosen.resend_ns;
+      one.tick();
+      if (one.appends() == 0)
+        continue;
+      one.answer(one.view().durable_end);
+      ++count;
+    }
+    return count;
+  };
+  CHECK(resends_within(1 + 2 + 4 + 8) == 4);
+  CHECK(resends_within(160) == 10);
+  one.answer(batch_number{2}); // It has space again.
+  one.append_one(MiB);
+  CHECK(resends_within(1) == 1);
+}
