@@ -176,8 +176,10 @@ void metadata_actor::cluster_part::refuse_entry(errc why) {
 void metadata_actor::cluster_part::led(const log_led& what) {
   actor_.leaders_.led(what.log, what.in_term, what.leader, what.here);
   state_.led(what);
-  // What others lead is reported to the leader of `__meta` when it can be used.
-  if ((!leader_.leads() && (what.leader || what.here)) || (what.here && what.settled))
+  // The leader of `__meta` waits for the log's report, also from this node: all nodes are told the
+  // replicas in sync before it. A node that runs alone has no reports.
+  if ((!leader_.leads() && (what.leader || what.here)) ||
+      (options_.alone && what.here && what.settled))
     actor_.arrived(what.log, true, {});
   if (what.log != meta_log)
     return;

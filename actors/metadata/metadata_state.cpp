@@ -7,6 +7,12 @@
 
 namespace lance::actors {
 
+namespace {
+
+constexpr log_id default_log = cluster::log_of(cluster::default_topic_id);
+
+} // namespace
+
 metadata_actor::state_part::state_part(metadata_actor& actor,
                                        const cluster::journal_progress& journal, node_part& nodes)
     : actor_(actor), self_(actor.options_.member.self.id), journal_(journal), nodes_(nodes),
@@ -93,9 +99,10 @@ void metadata_actor::state_part::led(const log_led& what) {
 
 void metadata_actor::state_part::take(leaders_reported what) {
   actor_.leaders_.take(what);
-  const bool internal = std::ranges::any_of(
-      what.logs, [](const auto& each) { return each.log.value >= cluster::internal_logs; });
-  if (internal)
+  const bool hidden = std::ranges::any_of(what.logs, [](const auto& each) {
+    return each.log.value >= cluster::internal_logs || each.log == default_log;
+  });
+  if (hidden)
     tell_nodes();
   const auto message = caf::make_message(std::move(what));
   for (const auto& network : actor_.routes_.networks) // The forwarder is the last of them.
@@ -127,15 +134,18 @@ bool metadata_actor::state_part::reports_leaders(node_id node) const {
   return nodes_.formats_of(node) >= runtime::leader_states_level;
 }
 
-// Kafka's tools do not see `__meta` and the logs of consumer groups, but these logs lose their
-// majority like any other if the next node is stopped too early. So a node that has connected is in
-// sync nowhere until it has caught up in them. After that they no longer count: each of their
-// elections would otherwise make all partitions under-replicated for a moment.
+// Kafka's tools do not see `__meta`, the logs of consumer groups and the default topic, but these
+// logs lose their majority like any other if the next node is stopped too early. So a node that has
+// connected is in sync nowhere until it has caught up in them. After that they no longer count:
+// each of their elections would otherwise make all partitions under-replicated for a moment.
 bool metadata_actor::state_part::lags_in_internal_logs(node_id node) {
   if (caught_up_.contains(node))
     return false;
   bool all_reported = true;
-  for (const auto log : actor_.internal_logs()) {
+  auto hidden = actor_.internal_logs();
+  if (std::ranges::count(actor_.leaders_.replicas(default_log), node) > 0)
+    hidden.push_back(default_log);
+  for (const auto log : hidden) {
     const auto* report = actor_.leaders_.report_of(log);
     if (report == nullptr || !report->leads())
       all_reported = false;
