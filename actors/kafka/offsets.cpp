@@ -512,7 +512,9 @@ task<group_state> read_certain_offsets(request_context& host, std::string_view g
   if (topics && partitions.empty())
     co_return group_state{};
   auto state = co_await read_offsets(host, group, std::move(partitions));
-  if (state.partial)
+  // This node forwards to the next coordinator, so the client need not look for it. librdkafka does
+  // not recover from NOT_COORDINATOR in this response.
+  if (state.partial || state.error == error_code::not_coordinator)
     state.error = error_code::coordinator_load_in_progress;
   co_return state;
 }

@@ -23,6 +23,10 @@ namespace {
 
 constexpr std::size_t head_bytes = 8; // that all requests have
 
+constexpr std::string_view tables_not_current =
+    "this node's metadata is not current: it starts, belongs to no cluster, or reaches no "
+    "majority; the client has to ask another node";
+
 /// Requests other than Produce lie in memory as a whole.
 constexpr std::size_t body_bytes_max = 4 * MiB;
 
@@ -110,7 +114,9 @@ std::string_view session::refusal() {
     return "authentication required";
   }
   if (!introduces && !is(metadata_request::api.key) && !upgraded())
-    return "the cluster's upgrade is not finished: run lnc cluster upgrade --finish";
+    return host_.view().tables == tables_status::current
+               ? "the cluster's upgrade is not finished: run lnc cluster upgrade --finish"
+               : tables_not_current;
   return {};
 }
 
@@ -242,8 +248,7 @@ task<> session::wait_for_tables() {
   }
   waits_for_time_ = false;
   if (verdict == tables_verdict::wait_or_close)
-    co_await end("this node's metadata is not current: it starts, belongs to no cluster, or "
-                 "reaches no majority; the client has to ask another node");
+    co_await end(tables_not_current);
 }
 
 // A new cluster raises its formats within seconds, and a client asks only once what there is.
@@ -253,6 +258,9 @@ task<> session::wait_for_formats() {
   while (!upgraded() && connection_.now_ns() < connection_.request_ns() + patience_ns)
     co_await input_.event();
   waits_for_time_ = false;
+  // A node with a new disk has the oldest formats until it has read those of its cluster.
+  if (!upgraded() && host_.view().tables != tables_status::current)
+    co_await end(tables_not_current);
 }
 
 // -- what the node is asked ------------------------------------------------------------------

@@ -56,7 +56,11 @@ tables_verdict judge_by_tables(const node_view& view, const request_head& head, 
   if (view.tables == tables_status::current ||
       std::ranges::count(keys_without_tables, head.key) > 0)
     return tables_verdict::answer;
-  if (view.tables == tables_status::incomplete ||
+  // A client has to leave a node that is cut off, but NOT_COORDINATOR crashes librdkafka's admin
+  // client, and stops its consumers.
+  const bool cut_off = head.key == offset_fetch_request::api.key && !knows_who_is_down(view) &&
+                       !all_coordinators_known(view);
+  if (view.tables == tables_status::incomplete || cut_off ||
       (lists_all_topics(head, body) && !may_list_topics(view.tables, view.leaders)))
     return tables_verdict::wait_or_close;
   // A node that stays behind, as with a full disk, must not delay every request.

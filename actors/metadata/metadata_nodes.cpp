@@ -237,7 +237,7 @@ void metadata_actor::node_part::take_formats() {
 void metadata_actor::node_part::report_upgrade() {
   const auto level = actor_.directory_.formats().level();
   const auto patience = options_.alone ? 0 : upgrade_patience_ns;
-  if (reported_upgrade_ || level >= runtime::kafka_level ||
+  if (reported_upgrade_ || !journal_.complete() || level >= runtime::kafka_level ||
       actor_.clock_.steady_ns() - began_ns_ < patience)
     return;
   reported_upgrade_ = true;

@@ -236,8 +236,9 @@ class Tables(State):
         for node in self.cluster:
             if node.number != number:
                 harness.freeze(node.process)
-        self.assertNotEqual(
-            read_offset(ask(self.cluster[number], *offset_request("shop", "orders")))[0], 0)
+        request = offset_request("shop", "orders")
+        self.assertIn(read_offset(ask(self.cluster[number], *request))[0], (LOAD_IN_PROGRESS, -1))
+        self.eventually(lambda: ask(self.cluster[number], *request) is None)
 
     def test_without_a_majority_partitions_with_their_own_stay_usable(self):
         self.begin(clusters.Cluster(3))

@@ -535,6 +535,19 @@ TEST_CASE("kafka session: before the upgrade is finished clients see what is mis
   CHECK(client.it.client.free());
 }
 
+TEST_CASE("kafka session: a node with a new disk does not take its formats for the cluster's",
+          "[kafka]") {
+  const runtime::formats_in_use oldest{1};
+  kafka_bench client{{.formats = &oldest}};
+  client.it.tables = tables_status::incomplete;
+  client.send(api_versions_request{}, 3);
+  client.it.now += 4 * s_in_ns;
+  client.it.client.protocol().tick();
+  client.it.run();
+  CHECK(client.it.out.empty());
+  CHECK(client.it.client.free());
+}
+
 namespace {
 
 /// One of each request, in its oldest and its newest version.

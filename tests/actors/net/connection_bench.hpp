@@ -163,7 +163,9 @@ class connection_bench final : public connection_host, public protocol_host {
     requests.push_back(std::move(taken));
     return true;
   }
-  node_view view() const override { return {node_id{1}, topics, nodes, leaders, group_logs}; }
+  node_view view() const override {
+    return {node_id{1}, topics, nodes, leaders, group_logs, tables};
+  }
   bool knows(connection&) override { return known; }
   /// The client may do everything, except with the topic and the group that are called `hidden`.
   authorizer rights_of(connection&) override {
@@ -352,6 +354,7 @@ class connection_bench final : public connection_host, public protocol_host {
   frames filling;
   int routes_asked = 0;
   std::vector<taken_batch> batches;
+  tables_status tables = tables_status::current;
   std::vector<taken_request> requests;
   struct sent_away {
     wire::frame_header header;
