@@ -47,6 +47,7 @@ task<delete_records_response> handle_delete_records(request_context& host,
                                                     const delete_records_request& request) {
   delete_records_response answer;
   for (const auto& each : request.topics) {
+    co_await host.share_lane(topic_entry_work_bytes);
     auto& topic = answer.topics.emplace_back();
     topic.name = each.name;
     const auto known = co_await find_topic(host, each.name);

@@ -37,6 +37,9 @@ class request_context {
   /// The payload of the answer.
   [[nodiscard]] virtual task<command_answer> ask(wire::command code,
                                                  std::vector<std::byte> payload) = 0;
+  /// A handler calls this for each entry of a long request, with the bytes that it works on. It
+  /// lets other connections run first when the lane's turn is over.
+  [[nodiscard]] virtual task<> share_lane(std::size_t bytes) = 0;
   [[nodiscard]] virtual node_view view() = 0;
   [[nodiscard]] virtual bool may_describe(std::string_view topic) = 0;
   [[nodiscard]] virtual const options& chosen() const noexcept = 0;

@@ -68,6 +68,7 @@ class session final : public client_protocol, private request_context, private c
 
   // -- request_context
   task<command_answer> ask(wire::command code, std::vector<std::byte> payload) override;
+  task<> share_lane(std::size_t bytes) override;
   node_view view() override { return host_.view(); }
   bool may_describe(std::string_view topic) override {
     return rights().has(cluster::rights::describe_topic, topic);

@@ -81,6 +81,7 @@ template <class Response, class Request>
 task<Response> change_all(request_context& node, const Request& request) {
   Response response;
   for (const auto& each : request.resources) {
+    co_await node.share_lane(topic_entry_work_bytes);
     auto& result = response.responses.emplace_back();
     result.error_message = std::nullopt;
     result.resource_type = each.resource_type;
@@ -158,6 +159,7 @@ task<describe_configs_response> handle_describe_configs(request_context& node,
   std::map<std::pair<std::int8_t, std::string_view>, const described_resource*> answered_first;
   std::size_t bytes = 0;
   for (const auto& each : request.resources) {
+    co_await node.share_lane(topic_entry_work_bytes);
     // Clients look results up by type and name, so an entry that is repeated is answered once.
     const auto [first, is_new] =
         answered_first.try_emplace({each.resource_type, each.resource_name}, &each);

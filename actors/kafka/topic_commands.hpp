@@ -10,6 +10,9 @@
 
 namespace lance::actors::kafka {
 
+/// An entry of a request counts as this much work for request_context::share_lane.
+inline constexpr std::size_t topic_entry_work_bytes = 16 * KiB;
+
 /// Returns whether every node knows the members `validate_only`, `assignments` and `kafka_errors`.
 [[nodiscard]] bool has_topic_extensions(const request_context& node) noexcept;
 

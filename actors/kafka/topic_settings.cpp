@@ -14,6 +14,10 @@ namespace {
 using wire::setting_type;
 using wire::kafka::error_code;
 
+/// All settings of a topic with their longest values take about half of this. The bound limits the
+/// work on a request that repeats them.
+constexpr std::size_t named_bytes_max = 128 * KiB;
+
 tl::unexpected<topic_error> setting_error(std::string_view name, std::string_view why,
                                           error_code code = error_code::invalid_config) {
   return tl::unexpected{topic_error{
@@ -142,6 +146,11 @@ topic_outcome<> settings_change::apply(config_operation operation, std::string_v
   const auto* const known = wire::find_setting(name);
   if (operation < config_operation::set || operation > config_operation::subtract)
     return setting_error(name, "the operation is unknown", error_code::invalid_request);
+  named_bytes_ += wire::setting_name_bytes_max +
+                  std::min(value.value_or("").size(), wire::long_setting_bytes_max);
+  if (named_bytes_ > named_bytes_max)
+    return setting_error(name, "the request has more than 128 KiB of settings for one topic",
+                         error_code::invalid_request);
   if (operation == config_operation::remove) {
     if (known != nullptr) // As in Kafka, it is no error to remove what no topic can have.
       remove(name);

@@ -50,6 +50,7 @@ class settings_change {
   const wire::topic_settings& current_;
   std::uint64_t retention_s_;
   std::uint32_t formats_;
+  std::size_t named_bytes_ = 0; ///< The request has so many bytes of settings so far.
   wire::topic_policy members_;
 };
 

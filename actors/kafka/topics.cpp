@@ -308,6 +308,7 @@ task<create_topics_response> handle_create_topics(request_context& node,
   for (const auto& each : request.topics)
     ++entries_by_name[each.name];
   for (const auto& each : request.topics) {
+    co_await node.share_lane(topic_entry_work_bytes);
     const auto entries = std::exchange(entries_by_name[each.name], 0);
     if (entries == 0)
       continue; // As in Kafka, a repeated name is answered once.
@@ -328,8 +329,10 @@ task<delete_topics_response> handle_delete_topics(request_context& node,
     response.responses.push_back({.name = name});
   for (const auto& each : request.topics)
     response.responses.push_back({.name = each.name, .topic_id = each.topic_id});
-  for (auto& each : response.responses)
+  for (auto& each : response.responses) {
+    co_await node.share_lane(topic_entry_work_bytes);
     co_await delete_one_topic(node, each);
+  }
   co_return response;
 }
 
@@ -337,6 +340,7 @@ task<create_partitions_response>
 handle_create_partitions(request_context& node, const create_partitions_request& request) {
   create_partitions_response response;
   for (const auto& each : request.topics) {
+    co_await node.share_lane(topic_entry_work_bytes);
     auto& result = response.results.emplace_back();
     result.name = each.name;
     if (const auto grown = co_await grow_topic(node, each, request.validate_only); !grown)

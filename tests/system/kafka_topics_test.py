@@ -150,6 +150,11 @@ class OneNode(Topics):
         codes = {code for _, code, _ in kafka.create_topics(self.address, many, True)}
         self.assertEqual(codes, {POLICY_VIOLATION})
 
+    def test_long_requests_are_answered_entry_by_entry(self):
+        names = [f"a name {number}" for number in range(20_000)]
+        answer = kafka.describe_configs(self.address, names)
+        self.assertEqual(answer, [(INVALID_TOPIC, {})] * len(names))
+
     def test_described_settings_are_bounded_in_bytes(self):
         replicas = ",".join(f"{number}:1" for number in range(4400))
         self.create("long", settings={f"{role}.replication.throttled.replicas": replicas

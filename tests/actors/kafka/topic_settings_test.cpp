@@ -150,6 +150,15 @@ TEST_CASE("kafka settings: lists change in parts, up to a length", "[kafka]") {
         error_code::invalid_config);
 }
 
+TEST_CASE("kafka settings: a request that repeats a setting is refused early", "[kafka]") {
+  const wire::topic_settings none;
+  settings_change request{none, seven_days_s, 4};
+  int taken = 0;
+  while (taken < 200'000 && request.apply(config_operation::set, "flush.ms", "1"))
+    ++taken;
+  CHECK((taken > 1000 && taken < 3000));
+}
+
 TEST_CASE("kafka settings: before the upgrade is finished, level 3 is written", "[kafka]") {
   configured_topic topic{.formats = 3};
   CHECK(topic.change("retention.ms", "1500") == error_code::none);
