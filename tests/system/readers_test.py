@@ -417,6 +417,27 @@ class Forwarded(Test):
                 ends = [end for _, end, _ in told.values()]
                 self.assertEqual(ends, [4] * 6, busy)
 
+    def test_answers_for_a_node_that_stands_still_take_bounded_memory(self):
+        with clusters.Cluster(3, more=clusters.PATIENT) as cluster:
+            self.line(cluster[1]).create("t", 1, 1)
+            with cluster[1].client() as client:
+                (log,) = [each["id"] for each in client.list() if each["name"] == "t"]
+            leader = cluster.wait_leader(log)
+            other = next(each for each in cluster if each is not leader)
+            with leader.client() as writer:
+                writer.ingest(b"first", log)
+                readers = [self.line(other) for _ in range(120)]
+                for each in readers:
+                    each.ask_fetch({"t": {0: 1}}, 20_000)
+                self.assertEqual(self.line(other).offset_at("t", -1)[::2], (0, 1))  # behind them
+                harness.freeze(other.process)
+                before = leader.rss()
+                writer.ingest(bytes(4 * MIB), log)
+            self.assertTrue(leader.wait_metric("lance_read_bytes_total", 400 * MIB, 20))
+            self.assertLess(leader.rss() - before, 300 * MIB)
+            other.process.send_signal(signal.SIGCONT)
+            self.assertTrue(readers[-1].read_to(2, "t", {0: 1}))
+
 
 if __name__ == "__main__":
     harness.main()
