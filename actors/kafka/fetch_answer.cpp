@@ -240,10 +240,12 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
     errors_.push_back(from.error);
   io(to.index);
   io(static_cast<std::int16_t>(from.error));
-  io(to.high_watermark);
-  io(to.high_watermark); // last stable offset: there are no transactions
+  const bool failed = from.error != error_code::none; // Kafka has no offsets beside an error.
+  const std::int64_t high_watermark = failed ? -1 : to.high_watermark;
+  io(high_watermark);
+  io(high_watermark); // last stable offset: there are no transactions
   if (io.version >= has_log_start)
-    io(to.log_start);
+    io(failed ? std::int64_t{-1} : to.log_start);
   io.begin_list(0); // aborted transactions
   if (io.version >= has_read_replica)
     io(std::int32_t{-1});

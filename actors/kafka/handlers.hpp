@@ -84,7 +84,8 @@ handle_find_coordinator(request_context& node,
 [[nodiscard]] std::optional<log_id> log_of(request_context& node, std::string_view topic,
                                            std::int32_t partition);
 [[nodiscard]] task<wire::kafka::list_offsets_response>
-handle_list_offsets(request_context& node, const wire::kafka::list_offsets_request& request);
+handle_list_offsets(request_context& node, const wire::kafka::list_offsets_request& request,
+                    std::int16_t version);
 [[nodiscard]] task<wire::kafka::offset_for_leader_epoch_response>
 handle_offset_for_leader_epoch(request_context& node,
                                const wire::kafka::offset_for_leader_epoch_request& request);

@@ -102,7 +102,9 @@ std::optional<log_id> log_of(request_context& host, std::string_view topic,
 }
 
 task<list_offsets_response> handle_list_offsets(request_context& host,
-                                                const list_offsets_request& request) {
+                                                const list_offsets_request& request,
+                                                std::int16_t version) {
+  constexpr std::int16_t has_newest_record = 7;
   list_offsets_response answer;
   std::vector<wire::wanted_partition> ends;
   struct place {
@@ -120,7 +122,7 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
         found.error = code_of_missing(host.view().tables);
       else if (is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log)))
         found.error = error_code::fenced_leader_epoch;
-      else if (one.timestamp < of_newest_record)
+      else if (one.timestamp < (version >= has_newest_record ? of_newest_record : of_begin))
         found.error = error_code::unsupported_version; // later versions have more such numbers
       else if (one.timestamp >= 0)
         found = co_await find_record_since(host, *log, one.timestamp);

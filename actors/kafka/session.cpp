@@ -382,7 +382,7 @@ task<> session::fetch() {
     const auto node = host_.view();
     fetch_session_.resolve(node.topics, node.nodes.cluster, node.tables);
     const bool fenced = !stands_alone() && fetch_session_.fence(node.leaders);
-    const bool at_once = fenced || fetch_session_.must_not_wait();
+    const bool at_once = fenced || request->min_bytes <= 0 || fetch_session_.must_not_wait();
     refuse_forbidden_partitions();
     const auto wait_ms = static_cast<std::uint32_t>(
         std::clamp<std::int32_t>(at_once ? 0 : request->max_wait_ms, 0, wire::fetch_wait_ms_max));

@@ -20,7 +20,6 @@ ACCEPTED = [
     ("Fetch fetch: two partitions", r"/records ", "LANCE rotates the partition that comes first; each gets its turn"),
     ("Fetch fetch: min_bytes above the partition's limit", "waited False", "the answer is full: waiting would add nothing"),
     ("Fetch fetch: unknown (topic|partition)", r"waited True|UNKNOWN_TOPIC_ID \| UNKNOWN_TOPIC_OR", "after max_wait the client asks for metadata, for either code"),
-    ("Fetch sessions: (still )?out of range|Fetch sessions: a topic is deleted", r"(watermark|offset) \d+ \| -1", "offsets beside an error are not read"),
     ("Fetch sessions: in range again", r"responses \[\]", "nothing is new for the partition"),
     ("Fetch sessions: on another connection", "FETCH_SESSION_ID_NOT_FOUND", "a session ends with its connection; clients begin a new one"),
     ("Fetch sessions: all forgotten", "session_id some", "an empty session stays open; clients follow the id in the answer"),
