@@ -78,7 +78,7 @@ void hear(consumer_member& member, const wire::classic_group_request& asked,
   member.restarts = false;
   if (told.rebalance_timeout_ms >= 0)
     member.rebalance_timeout_ms = static_cast<std::uint32_t>(told.rebalance_timeout_ms);
-  if (told.instance_id)
+  if (told.instance_id && told.member_epoch == joins) // It is the member's name in the row.
     member.instance = *told.instance_id;
 }
 
@@ -432,7 +432,10 @@ void group_log::hear_consumer(const reply_address& to, const wire::classic_group
   changed = match_pattern(member, who) || changed;
   if (member.stops || member.seat_refused)
     return seat_consumer(group, one, id, std::nullopt, &to);
-  if (changed && !matches_pending(member)) {
+  // A subscription that is repeated after an error may be known here, and yet not be in the row.
+  const bool repeated =
+      seat != nullptr && (told.subscribed_topic_names || told.subscribed_topic_regex);
+  if ((changed || repeated) && !matches_pending(member)) {
     const auto topics = topics_of(member, topics_);
     if (seat == nullptr || seat->topics != topics) {
       if (topics.empty() || !is_batching(group, one))

@@ -154,6 +154,8 @@ void group_log::take_charge(std::uint64_t now_ns) {
     if (!group.row.members.empty())
       (void)lead(name, now_ns);
   classic_.take_charge();
+  count_memory();
+  memory_.note_stored();
   look_at_topics(now_ns); // hands over what the last coordinator left to be
 }
 
@@ -735,6 +737,25 @@ void group_log::tell_positions(const control_request& request) {
   const auto asked = wire::decode_get_group_positions(request.payload);
   if (!asked)
     return refuse(to, asked.error().code);
+  // A client takes a missing offset for "no commit". Its node has checked the topics that it names,
+  // so one that is hidden here may be newer than this node's tables, or its permission may be.
+  const visible_names visible{settings_.access, request.who.get()};
+  const bool sees_all = visible.has_all_topics();
+  const auto is_hidden = [&](topic_id id) {
+    return !sees_all && !visible.has(topics_.name_of(id));
+  };
+  std::set<topic_id> doubtful;
+  for (const auto& at : asked->partitions)
+    doubtful.insert(at.topic);
+  if (const auto* state = table_.find(asked->group); state != nullptr && doubtful.empty())
+    for (const auto id : committed_topics(*state))
+      if (topics_.find(id) == nullptr)
+        doubtful.insert(id);
+  for (const auto id : doubtful)
+    if (!topics_.deleted(id) && is_hidden(id))
+      return host_.refuse(to, errc::log_opening,
+                          "the group's coordinator does not know one of the topics, or no "
+                          "permission to describe it; try again");
   wire::group_positions told;
   const auto add = [&](const cluster::partition_offset& one) {
     told.offsets.push_back({one.at, one.offset, one.record, one.leader_epoch, one.metadata});
@@ -749,9 +770,7 @@ void group_log::tell_positions(const control_request& request) {
       for (const auto& [at, offset] : state->offsets)
         add(offset);
   }
-  if (const visible_names visible{settings_.access, request.who.get()}; !visible.has_all_topics())
-    std::erase_if(told.offsets,
-                  [&](const auto& each) { return !visible.has(topics_.name_of(each.at.topic)); });
+  std::erase_if(told.offsets, [&](const auto& each) { return is_hidden(each.at.topic); });
   host_.reply(to, command::group_reply, encode(told));
 }
 

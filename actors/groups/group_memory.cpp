@@ -1,5 +1,6 @@
 #include "actors/groups/group_memory.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/log.hpp"
@@ -10,7 +11,9 @@ bool group_memory::admit(std::uint64_t bytes, memory_claim claim) noexcept {
   if (share_ == nullptr || bytes == 0)
     return true;
   const auto kept = claim == memory_claim::newcomer ? share_->limit() / 8 : 0;
-  if (share_->used() + bytes + kept > share_->limit())
+  const auto margin = std::max(stored_ / 8, std::min<std::uint64_t>(stored_, 1 * MiB));
+  const bool as_stored = claim == memory_claim::member && taken_ + bytes <= stored_ + margin;
+  if (!as_stored && share_->used() + bytes + kept > share_->limit())
     return false;
   share_->take(bytes);
   taken_ += bytes;

@@ -30,6 +30,9 @@ class group_memory {
   [[nodiscard]] bool admit(std::uint64_t bytes, memory_claim claim) noexcept;
   /// Replaces the last count, and all estimates since then.
   void count(std::uint64_t bytes) noexcept;
+  /// Takes the last count as the size of the stored groups. Their members get a little more than
+  /// that even if the share is used up, as it may be after an upgrade or on a smaller node.
+  void note_stored() noexcept { stored_ = taken_; }
   [[nodiscard]] bool has_estimates() const noexcept { return has_estimates_; }
 
   /// The sentence for a refused client. Only for a log that has a share.
@@ -40,6 +43,7 @@ class group_memory {
  private:
   runtime::memory_share* const share_;
   std::uint64_t taken_ = 0;
+  std::uint64_t stored_ = 0;
   bool has_estimates_ = false;
   event_limit events_;
 };

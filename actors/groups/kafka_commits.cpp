@@ -84,7 +84,9 @@ void group_log::commit_consumer(const reply_address& to,
     codes.push_back(allowed ? error_code::none : error_code::unknown_member_id);
     owns_all = owns_all && owns;
   }
-  store_commit(to, asked, std::move(codes), owns_all ? number : cluster::nobody);
+  // A member whose topics change gets a new number. The table would then refuse the former one.
+  const bool keeps_number = member == consumers.end() || member->second.number == number;
+  store_commit(to, asked, std::move(codes), owns_all && keeps_number ? number : cluster::nobody);
 }
 
 // Stores the offsets whose code is none. `owner` is the member that owns all of them, if there is

@@ -581,3 +581,111 @@ TEST_CASE_METHOD(led_group, "consumer protocol: tools remove a static member wit
   CHECK(left.at(1).error_code == 0);
   CHECK(b.beat().assigned == both);
 }
+
+TEST_CASE_METHOD(led_group, "consumer protocol: a subscription that is repeated after an error") {
+  const auto other = add_topic(node, "other");
+  REQUIRE(a.join().assigned == both);
+  consumer_group_heartbeat_request change;
+  change.subscribed_topic_names = std::vector<std::string_view>{"orders", "other"};
+  SECTION("the coordinator has changed") {
+    node.core.give_up_charge();
+    lead(node);
+    REQUIRE(a.send(change).error == error_code::coordinator_load_in_progress);
+  }
+  SECTION("the disk was full") {
+    node.disk_full = true;
+    change.group_id = "readers";
+    change.member_id = a.id;
+    change.member_epoch = a.epoch;
+    REQUIRE(group_node::code(node.ask(command::classic_group, handed_on(change, 0))) != errc{});
+    node.disk_full = false;
+  }
+  change.rebalance_timeout_ms = 60'000;
+  REQUIRE(a.send(change).error == error_code::none);
+  CHECK(a.reads == partitions{first_partition, second_partition, other});
+}
+
+TEST_CASE_METHOD(led_group, "consumer protocol: a commit is stored while a new topic is added") {
+  a.topics = {"orders", "later"};
+  REQUIRE(a.join().assigned == both);
+  node.topics.put(topic_id{7}, {"later", {log_id{7}}});
+  node.core.look_at_topics(node.now);
+  REQUIRE(node.written.size() == 1); // The new row is on its way.
+  CHECK(a.commit(first_partition, 5) == error_code::none);
+  CHECK(description_at(node).partitions.at(0).committed_record == record_number{5});
+}
+
+TEST_CASE_METHOD(led_group, "consumer protocol: a heartbeat does not change the instance id") {
+  (void)add_topic(node, "other");
+  b.instance = "shop-1";
+  (void)a.join();
+  (void)b.join();
+  a.instance = b.instance;
+  consumer_group_heartbeat_request change;
+  change.subscribed_topic_names = std::vector<std::string_view>{"other"};
+  (void)a.send(change);
+  CHECK(b.beat().error == error_code::none);
+}
+
+TEST_CASE("members of stored groups continue on a node whose memory for groups is too small") {
+  replicated_log disk;
+  group_node before{disk};
+  lead(before);
+  const auto wide = add_topic(before, "wide", 100);
+  consumer a{before, "a", {"wide"}};
+  REQUIRE(a.join().error == error_code::none);
+
+  group_node node{disk, runtime::newest_formats, 1 * KiB};
+  (void)add_topic(node, "wide", 100);
+  (void)add_topic(node, "wider", 1'000);
+  lead(node);
+  consumer again{node, "a", {}, {}, a.epoch, a.reads, true};
+  consumer_group_heartbeat_request everything;
+  everything.rebalance_timeout_ms = 60'000;
+  everything.subscribed_topic_names = std::vector<std::string_view>{"orders", "wide"};
+  CHECK(again.send(everything).error == error_code::none);
+  CHECK(again.reads.size() == 102);
+  CHECK(again.commit(wide, 1) == error_code::none);
+  everything.subscribed_topic_names->emplace_back("wider");
+  CHECK(again.send(everything).error == error_code::group_max_size_reached);
+  CHECK(consumer{node, "new"}.join().error == error_code::group_max_size_reached);
+}
+
+TEST_CASE_METHOD(led_group, "a coordinator whose tables lag does not say that there is no commit") {
+  const auto newer = add_topic(node, "newer");
+  REQUIRE(consumer{node, "", {}, {}, -1}.commit(newer, 5) == error_code::none);
+  access_source access;
+  const auto allow = [&](std::string_view rules) {
+    access_book book;
+    book.enabled = true;
+    std::size_t line = 0;
+    std::string why;
+    book.rules = *cluster::access_rules::parse(rules, line, why);
+    access.replace(std::move(book));
+  };
+  group_node next{disk};
+  group_log core{group_log_at(0), {.node = node_id{2}, .access = &access}, next, next.topics};
+  for (const auto& entry : disk.entries)
+    REQUIRE(core.read(core.position(), entry, next.now));
+  core.take_charge(next.now);
+  const auto offsets = [&](std::vector<wire::group_partition> named) -> std::optional<std::size_t> {
+    core.handle({{},
+                 command::get_group_positions,
+                 encode(wire::get_group_positions_request{"readers", std::move(named)}),
+                 std::make_shared<const caller>(caller{{"token:a"}})},
+                next.now);
+    if (group_node::code(next.answers.back()) == errc::forward_failed)
+      return std::nullopt;
+    REQUIRE(next.answers.back().code == command::group_reply);
+    return wire::decode_group_positions(next.answers.back().payload)->offsets.size();
+  };
+  allow("token:a consume new*\n");
+  CHECK_FALSE(offsets({newer}));
+  CHECK_FALSE(offsets({}));
+  next.topics.put(newer.topic, {"newer", {log_id{newer.topic.value}}});
+  CHECK(offsets({newer}) == 1U);
+  CHECK(offsets({}) == 1U);
+  allow("token:a consume orders\n");
+  CHECK_FALSE(offsets({newer}));
+  CHECK(offsets({}) == 0U);
+}
