@@ -451,8 +451,9 @@ class OneNode(harness.Test):
             line.sendall(struct.pack(">i", len(body)) + body)
             told = answer.read(*struct.unpack(">i", answer.read(4)))
         self.assertIn(name, told)
-        # The last partition ends with three empty lists; then come the topic's operations.
-        self.assertIn(b"\1\1\1\0" + struct.pack(">i", -(1 << 31)), told)
+        # The last partition ends with three empty lists; then come the topic's operations, which
+        # Kafka always fills in: all eight without authentication.
+        self.assertIn(b"\1\1\1\0" + struct.pack(">i", 0b1101_1111_1000), told)
 
     def test_resources_with_settings_are_listed(self):
         from kafka import KafkaAdminClient
