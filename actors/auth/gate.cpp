@@ -9,6 +9,7 @@
 #include "wire/control_json.hpp"
 #include "wire/group_commands.hpp"
 #include "wire/kafka/messages.hpp"
+#include "wire/kafka/requests.hpp"
 #include "wire/tee_commands.hpp"
 
 namespace lance::actors {
@@ -156,6 +157,8 @@ class command_check {
       if (const auto join = wire::decode_join_group(payload))
         for (const auto& topic : join->topics)
           need(rights::describe_topic, topic);
+    if (code == command::classic_group)
+      check_subscription(payload);
     if (book_.acls.empty()) // Rules ask for nothing but the right on the group.
       return;
     for (const auto id : topics_with_offsets(code, payload))
@@ -164,6 +167,19 @@ class command_check {
              topic);
       else if (names_.may_be_new(id.value))
         note(permission::not_yet, rights::read_topic, {});
+  }
+
+  // A client of LWP may wrap a ConsumerGroupHeartbeat itself, which Kafka's guard then never sees.
+  void check_subscription(byte_view payload) {
+    using heartbeat = wire::kafka::consumer_group_heartbeat_request;
+    const auto wrapped = wire::decode_classic_group(payload);
+    if (!wrapped || wrapped->key != heartbeat::api.key)
+      return;
+    const wire::kafka::request_head head{.version = static_cast<std::int16_t>(wrapped->version)};
+    const auto request = wire::kafka::read_message<heartbeat>(head, as_bytes(wrapped->body));
+    if (request && request->subscribed_topic_names)
+      for (const auto topic : *request->subscribed_topic_names)
+        need(rights::describe_topic, topic);
   }
 
   /// Returns the topics in which a command changes a group's offsets.

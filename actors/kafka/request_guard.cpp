@@ -79,11 +79,15 @@ bool request_guard::allows_topic(std::string_view topic) {
 bool request_guard::screen(metadata_request& request, metadata_response& refusals) {
   if (!request.topics)
     return true;
-  std::set<std::string, std::less<>> forbidden; // A repeated name is answered once.
+  // A repeated entry is answered once. Names and ids are kept apart, because a missing answer would
+  // tell the client that an id belongs to a forbidden name.
+  std::set<std::string, std::less<>> refused_by_name;
+  std::set<std::string, std::less<>> refused_by_id;
   remove_refused(*request.topics, refusals.topics, [&](const auto& each) {
     const bool by_id = !each.name || each.topic_id != uuid{};
     const auto name =
         by_id ? name_of_topic_id(node_, each.topic_id) : std::string{each.name.value_or("")};
+    auto& forbidden = by_id ? refused_by_id : refused_by_name;
     if (forbidden.contains(name))
       return true;
     if ((by_id && name.empty()) || allows_topic(name))

@@ -40,6 +40,13 @@ std::vector<std::byte> in_one_piece(std::span<const byte_view> pieces) {
   return whole;
 }
 
+/// Kafka's guard decides what its client sees of these answers. The node that serves them must not
+/// filter them too: its rules or topics may lag, and a hidden offset would read as "no commit".
+bool filtered_by_guard(const connection& from, wire::command code) noexcept {
+  return from.client.authorized &&
+         (code == wire::command::get_group_positions || code == wire::command::describe_access);
+}
+
 } // namespace
 
 result<std::unique_ptr<network_memory>>
@@ -649,10 +656,11 @@ void network_actor::hand_on(connection& from, const caf::actor& to, wire::comman
     from.refuse(errc::too_large, "a control request is at most 64 KiB long");
     return;
   }
+  const bool by_caller = judged(from, code) && !filtered_by_guard(from, code);
   send(to, control_request{from.body_address(),
                            code,
                            {payload.begin(), payload.end()},
-                           judged(from, code) ? asker(from) : nullptr});
+                           by_caller ? asker(from) : nullptr});
 }
 
 bool network_actor::judges_by_caller(wire::command code) {
@@ -736,9 +744,9 @@ bool network_actor::forward(connection& from, std::uint64_t ticket, const client
   added.towards = towards;
   added.kind = kind;
   added.producer = producer;
-  added.judged =
-      judged(from, wire::classify(header) == wire::frame_kind::control ? wire::command_of(header)
-                                                                       : wire::command{});
+  const auto code = wire::classify(header) == wire::frame_kind::control ? wire::command_of(header)
+                                                                        : wire::command{};
+  added.judged = judged(from, code) && !filtered_by_guard(from, code);
   added.who = asker(from);
   added.frame.reserve(bytes);
   added.frame.resize(wire::frame_header_bytes);

@@ -19,7 +19,7 @@ import released_data_test
 sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import raw_line  # noqa: E402  (the path first)
 from raw import listed, one_partition, text  # noqa: E402
-from raw_line import CLUSTER, DENY, GROUP, PREFIXED, TOPIC, acl, after, pack  # noqa: E402
+from raw_line import CLUSTER, DENY, GROUP, PREFIXED, TOPIC, acl, after, few, pack, short  # noqa: E402
 
 REFUSED = 4  # This is the exit code of lnc.
 ROOT = [acl("root", "All", CLUSTER, "kafka-cluster"), acl("root", "All", TOPIC, "*"),
@@ -180,11 +180,27 @@ class Protocols(Node):
             codes = auth_test.commands()
             orders = json.loads(client.exchange(
                 lwp.control(codes["describe_topic"], b'{"name":"orders"}')).payload)["id"]
+            heartbeat = (short("g") + short("m") + pack("ibbi", 0, 0, 0, 1000) +
+                         few([short("payroll")]) + short(None) + few([]) + b"\0")
             for command, payload in (
                     ("join_group", b"\x01g\x01m" + struct.pack("<QIII", 1, 0, 0, 1) + b"\x07payroll"),
+                    ("classic_group", b"\x01g" + struct.pack("<HHBB", 68, 0, 0, 0) + heartbeat),
                     ("set_group_offsets", b"\x01g" + struct.pack("<IIIQ", 1, orders, 0, 0))):
                 reply = client.exchange(lwp.control(codes[command], payload))
                 self.assertIn("NOT_AUTHORIZED", lwp.error_text(reply), command)
+
+    def test_an_id_beside_a_forbidden_name_does_not_tell_whose_it_is(self):
+        def metadata(line, *topics):
+            return line.ask(3, 12, few([uuid + short(name) + b"\0" for name, uuid in topics]) +
+                            b"\0\0").read()
+
+        told = metadata(self.line("root"), ("payroll", bytes(16)))
+        payroll = told.partition(short("payroll"))[2][:16]
+        self.grant()
+        for name in ("payroll", "missing"):
+            told = metadata(self.line("shop"), (name, bytes(16)), (None, payroll), (None, payroll))
+            self.assertEqual((told.count(pack("h", 29) + short(name)),
+                              told.count(pack("h", 29) + short(None) + payroll)), (1, 1), name)
 
     def test_a_denial_comes_before_rules_in_lwp_http_and_tees(self):
         self.grant()
@@ -328,6 +344,38 @@ class Forwarded(Node):
             self.assertTrue(harness.wait_until(
                 lambda line=elsewhere: line.create_acls([ROOT[1]])[0][0] == 31))
             self.assertIn(only_there, self.line("root", node, source="127.0.0.5").acls())
+
+
+class RulesOfOneNode(Node):
+    def start(self):
+        # Only the file of node 1 has a rule for shop, as while new files are rolled out.
+        self.access.allow("token:root", "all", "*")
+        own = auth_test.Access(harness.temp_dir())
+        own.allow("token:root", "all", "*")
+        own.allow("token:shop", "consume,group", "*")
+        self.cluster = clusters.Cluster(
+            more=self.access.config(False, segments=clusters.SMALL_NODES),
+            each=lambda number: {"env": {"LANCE_AUTH_ACL": (own if number == 1 else self.access).rules}})
+        self.addCleanup(self.cluster.kill)
+        return self.cluster.start()[1]
+
+    def test_a_coordinator_with_other_rules_hides_no_commit(self):
+        self.assertTrue(harness.wait_until(
+            lambda: self.line().ask(18, 0, b"").take("hi")[1] > 10, 30))
+        self.line("root").create_topics(["orders"])
+        shop = self.line("shop")
+
+        def commits(group):
+            return after(shop.ask(8, 2, text(group) + pack("i", -1) + text("") + pack("q", -1) +
+                                  one_partition("orders", "qh", 0, 0)), "isii") == 0
+
+        def is_coordinated_elsewhere(group):
+            return commits(group) and shop.ask(10, 0, text(group)).take("hi") in ((0, 2), (0, 3))
+
+        group = harness.wait_until(
+            lambda: next(filter(is_coordinated_elsewhere, "abcdefghijkl"), None), 30)
+        told = shop.ask(9, 1, text(group) + one_partition("orders", ""))
+        self.assertEqual(told.one_partition("iq"), (0, 0))
 
 
 if __name__ == "__main__":
