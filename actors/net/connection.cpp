@@ -204,11 +204,15 @@ void connection::flush() {
     return;
   if (sending_body_)
     return send_piece();
+  const auto replies_before = replies_.size();
   if (replies_.front_ready() != nullptr)
     protocol_->encode_replies();
   if (out_size_ > 0)
     return send({out_.data(), out_size_});
   out_.reset();
+  // Replies without bytes (acks=0) end no send that would wake the request behind them.
+  if (holds_request_ && replies_.size() < replies_before)
+    host_.activate(*this);
   if (replies_.awaits_body() && replies_.front_ready() != nullptr) {
     sending_body_ = true;
     send_piece();
@@ -317,10 +321,11 @@ std::uint64_t connection::overdue_ns(std::uint64_t now_ns) {
 }
 
 // True if the connection keeps memory that others wait for, until its client takes a reply.
+// A request that waits behind a long reply holds no assembly buffers.
 bool connection::holds_up_others(scarcity wanted) const noexcept {
   return (wanted.answers && body_kept_ > 0) || (wanted.replies && body_.lends()) ||
          (wanted.send && out_) || (wanted.receive && receive_buffers() > 0) ||
-         (wanted.assembly && holds_request_);
+         (wanted.assembly && holds_request_ && !replies_.awaits_body());
 }
 
 bool connection::sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarcity wanted) {

@@ -305,6 +305,27 @@ TEST_CASE("Produce: a response lists a bounded number of records without a key",
   CHECK(client.it.batches_judged == 3);
 }
 
+TEST_CASE("Produce: a request that waits for batches with acks=0 is served after them",
+          "[kafka][produce]") {
+  kafka_bench client;
+  const auto batch = batch_of_records(1);
+  client.send(produce_of("orders", {{0, batch}}, 0), 8);
+  client.send(api_versions_request{}, 2, 2);
+  CHECK(client.it.out.empty());
+  client.it.complete(client.it.batches.at(0).batch.from);
+  client.it.run();
+  CHECK(client.hear<api_versions_response>(2, 2).error_code == 0);
+}
+
+TEST_CASE("kafka session: a slow reader is not closed for assembly buffers that it does not hold",
+          "[kafka]") {
+  kafka_bench client;
+  client.it.stuck = true;
+  client.send(api_versions_request{}, 2, 1);
+  client.send(api_versions_request{}, 2, 2);
+  CHECK_FALSE(client.it.client.sweep(client.it.now + stalled_peer_ns, 0, {.assembly = true}));
+}
+
 TEST_CASE("Produce: a client that reads no responses is not read", "[kafka][produce]") {
   kafka_bench client;
   client.it.memory_scarce = GENERATE(false, true);
