@@ -17,6 +17,7 @@ import auth_test
 import clusters
 import group_test
 import harness
+import level_4_features
 import producer_test
 
 sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
@@ -116,6 +117,8 @@ class Upgrade(clusters.Test):
             self.lnc("backup", self.saved)
             if self.kafka:
                 self.kafka.check_data_at_rest()
+            if self.features and self.features.lines:
+                self.features.check_stored()
 
     def check_backup(self, records, idle):
         """Its states were saved while nodes of both versions answered. `records` are all that the
@@ -128,6 +131,8 @@ class Upgrade(clusters.Test):
                      other.lnc("consume", "--topic", TOPIC, "--partition", part, timeout=300).lines()]
             of_kafka = sum(len(other.lnc("--json", "consume", "--topic", topic, timeout=300).lines())
                            for topic in (attached_clients.TOPICS if self.kafka else ()))
+            if self.features:
+                of_kafka += len(other.lnc("consume", "--topic", level_4_features.TOPIC).lines())
             self.assertEqual(len(saved), restored.json_lines()[-1]["records"] - len(idle) - of_kafka)
             self.assertGreater(len(saved), 1000)
             self.assertLessEqual(set(saved), records)
@@ -161,6 +166,7 @@ class Upgrade(clusters.Test):
             if self.level >= KAFKA_LEVEL:
                 self.kafka = attached_clients.AttachedClients(self.cluster.servers)
                 self.addCleanup(self.kafka.kill)
+            self.features = level_4_features.Level4Features(self) if self.level == 3 else None
             tools = {"old": released("lnc"), "new": harness.program("lnc")}
             producers = [Producer(tool, self.cluster.servers, name) for name, tool in tools.items()]
             members = [group_test.Member(self.cluster.servers, TOPIC, GROUP, binary=tool)
@@ -169,6 +175,8 @@ class Upgrade(clusters.Test):
                 for cycle in range(CYCLES):
                     kill = cycle % 2 == 1
                     self.replace_all(new, kill)
+                    if self.features:
+                        self.features.check_before_finish()
                     self.replace_all(old, kill)
                     print(f"upgraded and taken back {cycle + 1} of {CYCLES} times, "
                           f"{'kill -9' if kill else 'SIGTERM'}, "
@@ -179,6 +187,8 @@ class Upgrade(clusters.Test):
                 self.lnc("cluster", "upgrade", "--finish")
                 self.assertTrue(harness.wait_until(lambda: self.format_versions() == {newest}))
                 time.sleep(2)
+                if self.features:
+                    self.features.check_after_finish()
             finally:
                 ends = [producer.end() for producer in producers]
                 harness.wait_until(lambda: self.lag() == 0)
