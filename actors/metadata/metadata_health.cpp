@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/messages/group_logs.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 
 namespace lance::actors {
@@ -73,9 +74,20 @@ void metadata_actor::health_part::check_lag(std::uint64_t now_ns) {
   const auto& members = nodes_.journal_members();
   const bool votes = !options_.alone && std::ranges::count(members.wanted, options_.self.id) > 0 &&
                      std::ranges::count(members.mute, options_.self.id) == 0;
+  const bool all_report = std::ranges::all_of(nodes_.present(), [this](node_id node) {
+    return nodes_.formats_of(node) >= runtime::leader_states_level;
+  });
+  // The place of a log is unknown while its replica has heard of no leader since the start. Only
+  // the reports of the other nodes tell whether such a log has a leader.
+  const auto is_leaderless = [this, all_report](log_id log) {
+    const auto& leaders = actor_.leaders_;
+    if (const auto* report = leaders.report_of(log); report != nullptr && report->leads())
+      return false;
+    const auto at = leaders.where(log).at;
+    return at == place::leaderless || (all_report && at == place::unknown);
+  };
   replicas_.start().check_lag(
-      now_ns, votes ? replicas_.lagging_internal_logs() : std::vector<log_id>{},
-      [this](log_id log) { return actor_.leaders_.where(log).at == place::leaderless; },
+      now_ns, votes ? replicas_.lagging_internal_logs() : std::vector<log_id>{}, is_leaderless,
       [this] { return !options_.alone && replicas_.more_are_due(); });
 }
 

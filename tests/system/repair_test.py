@@ -108,6 +108,20 @@ class SlowLink(Repair):
         self.assertLess(self.received(), 1.3 * backlog)
 
 
+class Leaderless(Repair):
+    def test_a_partition_without_a_majority_does_not_keep_a_node_from_being_ready(self):
+        """Node 3 has heard of no leader of that partition since its start. It waits 30 s for one."""
+        self.start()
+        self.lnc("topic", "create", "pair", "--replicas", "2")
+        self.lnc("cluster", "move", "pair/0", "2,3")
+        self.wait_row("pair", lambda row: sorted(row["voters"]) == [2, 3], 60)
+        self.wait_healthy()
+        self.cluster.stop([2, 3])
+        self.cluster.start([3])
+        self.assertTrue(harness.wait_until(
+            lambda: self.cluster[3].http("/health/ready")[0] == 200, 60, 0.5))
+
+
 class SecondDisk(Repair):
     """The disk of node 3 is replaced, and another one is lost before the repair has ended."""
 
