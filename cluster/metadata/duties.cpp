@@ -65,15 +65,20 @@ bool holds(const log_placement& row, node_id node) {
   return std::ranges::find(row.replicas, node) != row.replicas.end();
 }
 
-// A log that has other replicas goes on without that of the node.
-std::optional<topology_entry> log_to_thin_out(const topology& places, node_id node) {
-  for (const auto& [log, placed] : places.logs())
+// Logs that have other replicas go on without that of the node.
+std::vector<topology_entry> logs_to_thin_out(const topology& places, node_id node,
+                                             std::size_t most) {
+  std::vector<topology_entry> planned;
+  for (const auto& [log, placed] : places.logs()) {
+    if (planned.size() == most)
+      break;
     if (holds(placed, node) && placed.replicas.size() > 1) {
       auto others = placed.replicas;
       std::erase(others, node);
-      return log_placed{with_replicas(placed, std::move(others))};
+      planned.emplace_back(log_placed{with_replicas(placed, std::move(others))});
     }
-  return std::nullopt;
+  }
+  return planned;
 }
 
 // The log was to recover from its replica on this node, which is lost now, too. It is placed on
@@ -93,6 +98,19 @@ std::optional<topology_entry> log_to_place_elsewhere(const topology& places, nod
 
 } // namespace
 
+std::vector<topology_entry> replicas_to_give_up(const topology& places, node_id gone,
+                                                std::size_t most, std::span<const node_id> away) {
+  auto moves = places.plan_moves(gone, most, away);
+  for (auto& each : moves) {
+    auto& moved = std::get<log_placed>(each).row;
+    if (const auto* had = places.find(moved.log); had->replicas.size() + had->leaving.size() == 1)
+      moved.created = moved.replicas; // it was the only copy: the log begins anew
+  }
+  if (moves.empty())
+    return logs_to_thin_out(places, gone, most);
+  return moves;
+}
+
 std::optional<topology_entry> node_to_give_up(const topology& places, node_id gone,
                                               std::span<const node_id> away) {
   const auto* row = places.find(gone);
@@ -100,14 +118,8 @@ std::optional<topology_entry> node_to_give_up(const topology& places, node_id go
     return std::nullopt;
   if (row->state != node_state::draining)
     return *places.plan_drain(gone);
-  if (auto moves = places.plan_moves(gone, 1, away); !moves.empty()) {
-    auto& moved = std::get<log_placed>(moves.front()).row;
-    if (const auto* had = places.find(moved.log); had->replicas.size() + had->leaving.size() == 1)
-      moved.created = moved.replicas; // it was the only copy: the log begins anew
-    return std::move(moves.front());
-  }
-  if (auto fewer = log_to_thin_out(places, gone))
-    return fewer;
+  if (auto fewer = replicas_to_give_up(places, gone, 1, away); !fewer.empty())
+    return std::move(fewer.front());
   if (auto elsewhere = log_to_place_elsewhere(places, gone, away))
     return elsewhere;
   for (const auto& [log, placed] : places.logs())
@@ -157,8 +169,8 @@ std::optional<topology_entry> log_to_move(const topology& places, std::span<cons
         return std::move(moves.front());
       if (!places.plan_moves(id, 1).empty())
         continue;
-      if (auto fewer = log_to_thin_out(places, id))
-        return fewer;
+      if (auto fewer = logs_to_thin_out(places, id, 1); !fewer.empty())
+        return std::move(fewer.front());
     }
   return std::nullopt;
 }
@@ -187,6 +199,33 @@ std::optional<topology_entry> log_to_refill(const topology& places, const topic&
         return std::move(*planned);
   }
   return std::nullopt;
+}
+
+std::vector<topology_entry> logs_to_spread(const metadata& topics, const topology& places,
+                                           std::size_t most, std::span<const node_id> away) {
+  std::vector<node_id> active;
+  for (const auto& [id, row] : places.nodes())
+    if (takes_logs(row))
+      active.push_back(id);
+  const auto is_active = [&](node_id node) { return std::ranges::count(active, node) > 0; };
+  std::vector<topology_entry> planned;
+  for (const auto& [log, placed] : places.logs()) {
+    if (planned.size() == most)
+      break;
+    if (placed.replicas.size() >= active.size() || !placed.leaving.empty() ||
+        !std::ranges::all_of(placed.replicas, is_active))
+      continue;
+    const auto* row = topics.find(placed.topic);
+    if (row == nullptr || row->policy.replicas < active.size())
+      continue;
+    auto replicas = placed.replicas;
+    for (const auto node : active)
+      if (!holds(placed, node) && std::ranges::count(away, node) == 0)
+        replicas.push_back(node);
+    if (replicas.size() > placed.replicas.size())
+      planned.emplace_back(log_placed{with_replicas(placed, std::move(replicas))});
+  }
+  return planned;
 }
 
 bool replicas_are_due(const metadata& topics, const topology& places, const node_row& node) {

@@ -41,6 +41,11 @@ namespace lance::cluster {
 [[nodiscard]] std::optional<topology_entry> node_to_give_up(const topology& places, node_id gone,
                                                             std::span<const node_id> away = {});
 
+/// The same steps for many logs at once: takes up to `most` replicas from the node, which drains.
+[[nodiscard]] std::vector<topology_entry> replicas_to_give_up(const topology& places, node_id gone,
+                                                              std::size_t most,
+                                                              std::span<const node_id> away = {});
+
 /// A replica of a draining node moves to another node, or is removed where too few other nodes are
 /// left for all replicas; at most `moves_max` at one time. Where nodes that are away would be
 /// needed, it waits for them.
@@ -58,6 +63,12 @@ namespace lance::cluster {
 /// A log of the topic that has fewer replicas than it should and could, or more.
 [[nodiscard]] std::optional<topology_entry> log_to_refill(const topology& places, const topic& row,
                                                           std::span<const node_id> away = {});
+
+/// Gives up to `most` logs that are to be on every node the replicas that they lack, as after a
+/// replaced disk in a cluster of three. There is no node to choose, so the entries are independent.
+[[nodiscard]] std::vector<topology_entry> logs_to_spread(const metadata& topics,
+                                                         const topology& places, std::size_t most,
+                                                         std::span<const node_id> away = {});
 
 /// Returns whether the leader of `__meta` is still to give this node replicas: the table does not
 /// have its data directory yet, or a log lacks a replica that the node can take.

@@ -12,6 +12,9 @@ namespace {
 
 /// To look at every log takes long where there are many.
 constexpr unsigned ticks_between_repairs = 10;
+/// So many entries of a repair are committed together. One commit for each would keep a node with
+/// thousands of partitions out for minutes.
+constexpr std::size_t repairs_at_once = 256;
 
 // Fewer replicas than wanted, or more; or a partition that no node could take before.
 std::optional<topology_entry> log_to_complete(const duty_facts& now, const topic& row) {
@@ -68,10 +71,10 @@ std::vector<topology_entry> leader_duties::next(const duty_facts& now, greeted_n
   }
   if (!repairs_due_)
     return {};
-  auto entry = now.alone ? std::nullopt : repair(now, greeted);
-  repairs_due_ = entry.has_value();
+  auto entries = now.alone ? std::vector<topology_entry>{} : repair(now, greeted);
+  repairs_due_ = !entries.empty();
   ticks_since_repairs_ = 0;
-  return entry ? std::vector{std::move(*entry)} : std::vector<topology_entry>{};
+  return entries;
 }
 
 // A removed node stays out while an internal log may still count on its previous votes.
@@ -85,60 +88,76 @@ std::optional<topology_entry> leader_duties::node_to_admit(const duty_facts& now
   return node_to_keep(now.places, rows);
 }
 
-std::optional<topology_entry> leader_duties::repair(const duty_facts& now, greeted_nodes& greeted) {
-  if (auto entry = take_reported(now))
-    return entry;
+std::vector<topology_entry> leader_duties::repair(const duty_facts& now, greeted_nodes& greeted) {
+  if (auto entries = take_reported(now); !entries.empty())
+    return entries;
   greeted.look_at(now.places); // another node may have led meanwhile
-  if (auto entry = replace_wiped(now, greeted))
-    return entry;
+  if (auto entries = replace_wiped(now, greeted); !entries.empty())
+    return entries;
   if (auto entry = replace_damaged(now))
-    return entry;
+    return {std::move(*entry)};
   if (auto entry = log_to_move(now.places, now.away))
-    return entry;
+    return {std::move(*entry)};
   if (now.places.logs().empty())
-    return std::nullopt; // the cluster is being formed
+    return {}; // the cluster is being formed
+  if (auto entries = logs_to_spread(now.topics, now.places, repairs_at_once, now.away);
+      !entries.empty())
+    return entries;
   if (auto entry = log_to_complete(now, now.topics.default_topic()))
-    return entry;
+    return {std::move(*entry)};
   for (const auto& [id, row] : now.topics.topics())
     if (auto entry = log_to_complete(now, row))
-      return entry;
-  return std::nullopt;
+      return {std::move(*entry)};
+  return {};
 }
 
 // What the leaders of logs have done, or ask for: replicas that have left, and batches to delete.
-std::optional<topology_entry> leader_duties::take_reported(const duty_facts& now) {
+// Each log gets one entry at most.
+std::vector<topology_entry> leader_duties::take_reported(const duty_facts& now) {
+  std::vector<topology_entry> entries;
   for (const auto& [log, report] : reports_.rows()) {
+    if (entries.size() == repairs_at_once)
+      break;
     if (report.outdated)
       continue;
     const auto& facts = report.facts;
     if (const auto* placed = now.places.find(log); placed != nullptr && !placed->leaving.empty())
-      if (auto entry = now.places.plan_left(log, {facts.voters, facts.learners}))
-        return entry;
+      if (auto entry = now.places.plan_left(log, {facts.voters, facts.learners})) {
+        entries.push_back(std::move(*entry));
+        continue;
+      }
     if (facts.drop_before > now.places.start_of(log) &&
         (now.disk_full ||
          deletions_.allows(log, facts.current_term, facts.drop_before, now.now_ns)))
       if (auto entry = now.places.plan_start(log, facts.drop_before))
-        return std::move(*entry);
+        entries.push_back(std::move(*entry));
   }
-  return std::nullopt;
+  return entries;
 }
 
 // A node that returned with an empty directory has forgotten its votes. It joins again when no
 // Raft group counts on them any more.
-std::optional<topology_entry> leader_duties::replace_wiped(const duty_facts& now,
-                                                           greeted_nodes& greeted) const {
+std::vector<topology_entry> leader_duties::replace_wiped(const duty_facts& now,
+                                                         greeted_nodes& greeted) const {
   for (const auto& [node, row] : greeted.strangers()) {
+    const auto* known = now.places.find(node);
+    if (known != nullptr && known->state == node_state::draining)
+      if (auto entries = replicas_to_give_up(now.places, node, repairs_at_once, now.away);
+          !entries.empty())
+        return entries;
     if (auto entry = node_to_give_up(now.places, node, now.away)) {
       if (std::holds_alternative<node_removed>(*entry) && reports_.may_vote(node, now.internal))
         continue;
-      return entry;
+      return {std::move(*entry)};
     }
-    if (now.places.find(node) != nullptr || reports_.may_have(node, now.internal))
+    if (known != nullptr || reports_.may_have(node, now.internal))
       continue;
     greeted.begin_anew(node);
-    return node_to_admit(now, greeted);
+    if (auto entry = node_to_admit(now, greeted))
+      return {std::move(*entry)};
+    break; // The list of strangers has changed.
   }
-  return std::nullopt;
+  return {};
 }
 
 std::optional<topology_entry> leader_duties::replace_damaged(const duty_facts& now) {

@@ -59,10 +59,10 @@ class leader_duties {
  private:
   [[nodiscard]] std::optional<topology_entry> node_to_admit(const duty_facts& now,
                                                             const greeted_nodes& greeted) const;
-  [[nodiscard]] std::optional<topology_entry> repair(const duty_facts& now, greeted_nodes& greeted);
-  [[nodiscard]] std::optional<topology_entry> take_reported(const duty_facts& now);
-  [[nodiscard]] std::optional<topology_entry> replace_wiped(const duty_facts& now,
-                                                            greeted_nodes& greeted) const;
+  [[nodiscard]] std::vector<topology_entry> repair(const duty_facts& now, greeted_nodes& greeted);
+  [[nodiscard]] std::vector<topology_entry> take_reported(const duty_facts& now);
+  [[nodiscard]] std::vector<topology_entry> replace_wiped(const duty_facts& now,
+                                                          greeted_nodes& greeted) const;
   [[nodiscard]] std::optional<topology_entry> replace_damaged(const duty_facts& now);
 
   log_reports& reports_;

@@ -235,3 +235,32 @@ TEST_CASE("a partition that loses the replica it was to recover from can be decl
   const auto replicas = one.places.find(topic, 0)->replicas;
   CHECK(one.places.plan_places(before.log, replicas, {second}));
 }
+
+TEST_CASE("a disk with a thousand partitions is replaced in a few commits") {
+  leading_node one;
+  one.form();
+  const auto done =
+      one.topics.apply(*one.topics.plan_create({"wide", {.partitions = 1000, .replicas = 3}}, 7));
+  REQUIRE(done);
+  one.duties.place(done->row.id);
+  one.work();
+  auto wiped = node(3);
+  wiped.uuid[5] = std::byte{9};
+  REQUIRE(one.greeted.kept_out(wiped));
+  one.report(the_journal, {node_id{1}});
+  one.duties.tick(one.greeted);
+  int commits = 0;
+  for (auto entries = one.next(); !entries.empty(); entries = one.next()) {
+    REQUIRE(++commits < 20);
+    for (const auto& each : entries) {
+      REQUIRE(one.places.apply(each));
+      if (const auto* placed = std::get_if<log_placed>(&each))
+        one.report(placed->row.log, placed->row.replicas);
+    }
+  }
+  CHECK(one.places.find(node_id{3})->uuid == wiped.uuid);
+  CHECK(std::ranges::all_of(one.places.logs(), [&](const auto& each) {
+    return each.second.topic != done->row.id ||
+           (each.second.replicas.size() == 3 && each.second.leaving.empty());
+  }));
+}
