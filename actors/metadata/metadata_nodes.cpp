@@ -237,16 +237,18 @@ void metadata_actor::node_part::take_formats() {
 void metadata_actor::node_part::report_upgrade() {
   const auto level = actor_.directory_.formats().level();
   const auto patience = options_.alone ? 0 : upgrade_patience_ns;
-  if (reported_upgrade_ || !journal_.complete() || level >= runtime::kafka_level ||
+  if (reported_upgrade_ || !journal_.complete() || level >= runtime::newest_formats ||
       actor_.clock_.steady_ns() - began_ns_ < patience)
     return;
   reported_upgrade_ = true;
-  runtime::log(
-      log_level::info, "upgrade_not_finished",
-      {{"formats", level},
-       {"meaning", "Kafka's clients are refused, and so are new topics with a dot in their "
-                   "name"},
-       {"command", "lnc cluster upgrade --finish"}});
+  runtime::log(log_level::info, "upgrade_not_finished",
+               {{"formats", level},
+                {"meaning",
+                 level < runtime::kafka_level
+                     ? "Kafka's clients are refused, and so are new topics with a dot in their name"
+                     : "ACLs are stored as coarser rules, and some topic settings and "
+                       "subscriptions are refused"},
+                {"command", "lnc cluster upgrade --finish"}});
 }
 
 std::string metadata_actor::node_part::hinders_upgrade(std::uint32_t level) const {

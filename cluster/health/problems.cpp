@@ -455,12 +455,16 @@ void unhealthy_partitions(const health_facts& facts, std::vector<finding>& to) {
 // waits for it.
 void unfinished_upgrade(const health_facts& facts, std::vector<finding>& to) {
   const auto& status = facts.status;
-  if (status.formats < runtime::kafka_level && status.newest_formats >= runtime::kafka_level)
-    to.push_back(advice(about("upgrade_not_finished",
-                              "upgrade not finished: until then Kafka's clients are refused",
-                              "when all nodes run this version and you do not want to go back to "
-                              "the previous one: lnc cluster upgrade --finish",
-                              {name_of(status.node)})));
+  const std::string what_waits = status.formats < runtime::kafka_level
+                                     ? "Kafka's clients are refused"
+                                     : "ACLs are stored as coarser rules, and some topic settings "
+                                       "and subscriptions are refused";
+  if (status.formats < status.newest_formats && status.newest_formats >= runtime::kafka_level)
+    to.push_back(
+        advice(about("upgrade_not_finished", "upgrade not finished: until then " + what_waits,
+                     "when all nodes run this version and you do not want to go back to "
+                     "the previous one: lnc cluster upgrade --finish",
+                     {name_of(status.node)})));
 }
 
 void find_all(const health_facts& facts, const cluster_view* view, std::vector<finding>& to) {

@@ -63,6 +63,9 @@ TEST_CASE("an unfinished upgrade is advice that names what waits for it") {
   CHECK(problems_of({{.standalone = true, .formats = newest, .newest_formats = newest}}).empty());
   CHECK(
       problems_of({{.standalone = true, .formats = 1, .newest_formats = 2}}).empty()); // older one
+  const auto of_level_3 = problems_of({{.standalone = true, .formats = 3, .newest_formats = 4}});
+  REQUIRE(of_level_3.size() == 1);
+  CHECK(says(of_level_3[0].problem, "ACLs are stored as coarser rules"));
 }
 
 TEST_CASE("a new cluster is proposed only after ten minutes without a majority") {
