@@ -318,7 +318,7 @@ void group_actor::confirmed(const leadership_confirmed& what) {
   confirm(what.log);
 }
 
-// A request for offsets gets the code after which the client's node asks the new coordinator.
+// The client retries after either code, and its node then asks the new coordinator.
 void group_actor::refuse_unconfirmed(const control_request& request) {
   refuse(request.from,
          request.code == command::get_group_positions ? errc::log_opening : errc::forward_failed,
@@ -334,7 +334,7 @@ void group_actor::refuse_or_hold(const control_request& request, const std::stri
   early_.push_back({request, clock_.steady_ns()});
 }
 
-// After log_opening the client's node asks again, and then knows which node leads the log.
+// After log_opening the client asks again, and its node then knows which node leads the log.
 void group_actor::look_at_early() {
   const auto now_ns = clock_.steady_ns();
   for (auto& each : std::exchange(early_, {})) {

@@ -239,9 +239,7 @@ task<group_state> read_offsets(request_context& host, std::string_view group,
   wire::get_group_positions_request wanted;
   wanted.group = group;
   wanted.partitions = std::move(partitions);
-  auto reply = co_await host.ask(command::get_group_positions, encode(wanted));
-  if (!reply && reply.error().code == errc::log_opening) // the coordinator may be known by now
-    reply = co_await host.ask(command::get_group_positions, encode(wanted));
+  const auto reply = co_await host.ask(command::get_group_positions, encode(wanted));
   if (!reply) {
     if (reply.error().code != errc::unknown_member) // a group that does not exist has no offsets
       found.error = wire::kafka::code_of(reply.error().code, subject::group);
