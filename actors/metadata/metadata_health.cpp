@@ -128,7 +128,9 @@ wire::cluster_status metadata_actor::health_part::status() const {
 // An election or a restart needs no operator: the log says when one may have to act.
 void metadata_actor::health_part::watch_majority() {
   const auto now_ns = actor_.clock_.steady_ns();
-  majority_.look(!nodes_.notes() || (status().quorum_available && journal_.leader()), now_ns);
+  const auto leader = journal_.leader();
+  const bool led = leader && (*leader == options_.self.id || nodes_.connected(*leader));
+  majority_.look(!nodes_.notes() || (status().quorum_available && led), now_ns);
   if (majority_.report(now_ns))
     runtime::log(runtime::log_level::error, "majority_missing",
                  {{"seconds", majority_.missing_secs(now_ns)},

@@ -410,7 +410,12 @@ void not_joined(const health_facts& facts, std::vector<finding>& to) {
 
 void no_metadata_leader(const health_facts& facts, std::vector<finding>& to) {
   const auto& status = facts.status;
-  if (status.standalone || !status.quorum_available || status.leader)
+  // A node goes on naming its last leader for as long as no election succeeds.
+  const auto leader =
+      status.leader ? status.peer_states.find(status.leader->value) : status.peer_states.end();
+  const bool leader_is_gone =
+      leader != status.peer_states.end() && leader->second != wire::peer_state::connected;
+  if (status.standalone || !status.quorum_available || (status.leader && !leader_is_gone))
     return;
   // A majority of the nodes is connected, but during a repair not all of them have a vote.
   auto remedy = after_replaced_majority(facts);

@@ -393,6 +393,10 @@ TEST_CASE("replaced disks that took the majority of the metadata lead to a new c
   facts.status.peer_states[3] = wire::peer_state::connected;
   facts.status.quorum_available = true;
   CHECK(says(problems_of(facts)[0].remedy, "stop nodes 1,3, choose the one with the most"));
+  // Node 1 still takes node 2, whose disk is gone, for the leader.
+  facts.status.leader = node_id{2};
+  REQUIRE(problems_of(facts).size() == 1);
+  CHECK(says(problems_of(facts)[0].remedy, "stop nodes 1,3, choose the one with the most"));
   facts.status.no_majority_secs = 2;
   CHECK_FALSE(says(problems_of(facts)[0].remedy, "new-cluster"));
 }
