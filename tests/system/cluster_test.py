@@ -42,10 +42,11 @@ class ClusterTest(harness.Test):
 class SharedCluster(ClusterTest):
     """One cluster per class; a test leaves all of its nodes running."""
     MORE = clusters.SMALL_NODES
+    ENV = None
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = clusters.Cluster(more=cls.MORE).start()
+        cls.cluster = clusters.Cluster(more=cls.MORE, each=lambda _: {"env": cls.ENV}).start()
 
     @classmethod
     def tearDownClass(cls):
@@ -217,6 +218,7 @@ class Together(SharedCluster):
 
 class AtOnce(SharedCluster):
     MORE = clusters.PATIENT
+    ENV = {"LANCE_NODE_MEMORY_BYTES": str(4 << 30)}  # Answers of other nodes get 256 MiB of it.
 
     def test_a_topic_made_through_one_node_is_usable_through_each_at_once(self):
         for mode, replicas in (("L1", "1"), ("L1", "3"), ("L2", "3")):
