@@ -70,7 +70,7 @@ std::vector<topic_id> topics_of(const consumer_member& member, const topic_direc
 std::size_t memory_of_names(const std::vector<std::string>& names) noexcept {
   std::size_t bytes = 0;
   for (const auto& name : names)
-    bytes += sizeof name + name.size();
+    bytes += sizeof(std::string) + name.size();
   return bytes;
 }
 

@@ -25,7 +25,7 @@ std::size_t memory_of(const wire::group_description& group) noexcept {
   for (const auto& member : group.members) {
     bytes += sizeof member + member.name.size() + member.client.size() + member.host.size();
     for (const auto& topic : member.topics)
-      bytes += sizeof topic + topic.size();
+      bytes += sizeof(std::string) + topic.size();
   }
   for (const auto& event : group.recent)
     bytes += sizeof event + event.member.size();

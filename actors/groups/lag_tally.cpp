@@ -22,7 +22,8 @@ void keep_first(std::vector<Item>& items, std::size_t count) {
 } // namespace
 
 void lag_tally::add(lag_slice slice) {
-  for (auto& [description, topics] : slice.groups) {
+  auto described = std::move(slice.groups);
+  for (auto& [description, topics] : described) {
     auto& one = groups_.emplace_back();
     auto& group = one.view.group;
     group = std::move(description);

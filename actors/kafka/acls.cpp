@@ -97,7 +97,7 @@ task<> change_acls(request_context& node, std::vector<acl> acls, acl_errors& err
   const auto batches = wire::in_batches(acls);
   for (const auto batch : batches) {
     wire::access_change change = Change{{batch.begin(), batch.end()}};
-    if (const auto done = co_await change_access(node, std::move(change)); !done)
+    if (const auto done = co_await change_access(node, change); !done)
       for (const auto& each : batch)
         errors.emplace(each, done.error());
   }
@@ -128,7 +128,7 @@ class rule_changes {
       wire::access_change change = rule;
       if (withdraw)
         change = wire::withdrawn_rights{std::move(rule)};
-      const auto done = co_await change_access(node, std::move(change));
+      const auto done = co_await change_access(node, change);
       // Another client may have withdrawn the same rights meanwhile.
       if (!done && done.error().code != errc::unknown_member)
         for (const auto& entry : each.acls)

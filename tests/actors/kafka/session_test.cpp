@@ -278,7 +278,7 @@ TEST_CASE("Produce: a long response is encoded over several turns, in each versi
     CHECK(failed.size() == 2000);
     CHECK(std::ranges::count_if(failed, [](const auto& each) {
             return each.error_message.has_value();
-          }) == (version >= 8 ? produce_calls::messages_max : 0));
+          }) == (version >= 8 ? std::ptrdiff_t{produce_calls::messages_max} : 0));
     CHECK(response.responses[1].partition_responses.empty());
     CHECK(response.responses[2].partition_responses.at(0).index == 5);
     CHECK(client.it.client.held_bytes() <= pending_bytes_min);

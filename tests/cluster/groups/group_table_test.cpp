@@ -349,8 +349,11 @@ TEST_CASE("the entries of format level 4 have golden bytes, and stand in snapsho
   CHECK(encode(by_kafka) == wire::test::from_hex("014c016702"));
   CHECK_FALSE(decode_group(wire::test::from_hex("014c016703")));
 
-  group_row row{.name = "g", .revision = 1, .next_member = member_number{2}};
-  row.members.push_back({.number = member_number{1}, .name = "m"});
+  group_row row;
+  row.name = "g";
+  row.revision = 1;
+  row.next_member = member_number{2};
+  row.members.push_back({.number = member_number{1}, .name = "m", .topics = {}});
   auto golden = wire::test::from_hex("014d0167"
                                      "0100000000000000" // revision
                                      "0000000000000000" // generation

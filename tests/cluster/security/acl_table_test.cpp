@@ -129,6 +129,7 @@ TEST_CASE("security: ACLs have their documented bytes, and a snapshot holds them
 
   security table;
   std::vector<acl> acls;
+  acls.reserve(600);
   for (int at = 0; at < 600; ++at)
     acls.push_back(topic_acl("topic-" + std::to_string(at)));
   std::string why;
