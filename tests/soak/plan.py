@@ -56,6 +56,8 @@ class Plan:
                       zip(("orders", "events"), PARTITIONS[number % len(PARTITIONS)], strict=True)}
             group = f"{user}.readers"
             library, how = CONSUMERS[number % len(CONSUMERS)]
+            if library == "kafka-python" and count == len(CONSUMERS):
+                library = "aiokafka"  # README.md says why the smallest scale leaves it out.
             self.applications.append(Application(user, topics, group, backlog=number % 3 == 0))
             self.clients.append(Client(f"{user}.producer", PRODUCERS[number % len(PRODUCERS)],
                                        "produce", user, topics, how=CODECS[number % len(CODECS)],

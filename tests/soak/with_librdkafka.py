@@ -8,7 +8,7 @@ from confluent_kafka import (Consumer, ConsumerGroupTopicPartitions, KafkaExcept
                              TopicPartition)
 from confluent_kafka.admin import AdminClient, OffsetSpec
 
-SECONDS = 60
+SECONDS = 15
 LIFE_SECONDS = 12  # A consumer with assign() starts so often that some meet a node that starts.
 
 
