@@ -223,7 +223,8 @@ TEST_CASE("the text is valid, and holds what the sets were told") {
     if (name.ends_with("_total"))
       CHECK(family.type == "counter");
     else if (name.ends_with("_seconds") && name != "lance_tls_certificate_expiry_seconds" &&
-             !name.ends_with("_lag_seconds") && !name.ends_with("_age_seconds"))
+             name != "lance_stall_seconds" && !name.ends_with("_lag_seconds") &&
+             !name.ends_with("_age_seconds"))
       CHECK(family.type == "histogram");
     else
       CHECK(family.type == "gauge");
