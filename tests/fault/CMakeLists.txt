@@ -53,6 +53,7 @@ lance_fault_test("cluster, frozen leaders" SCRIPT cluster_stop_test.py ARGS Clus
 lance_fault_test("cluster, rolling restart" SCRIPT cluster_stop_test.py ARGS ClusterRoll)
 lance_fault_test("cluster, other settings" SCRIPT cluster_settings_test.py)
 lance_fault_test("cluster, power cuts" SCRIPT cluster_power_test.py ARGS ClusterPower)
+lance_fault_test("cluster, power cuts of all nodes" SCRIPT cluster_power_test.py ARGS ClusterRoom)
 lance_fault_test("cluster, troubled disks" SCRIPT cluster_disk_test.py)
 lance_fault_test("cluster, copies that come back" SCRIPT cluster_copies_test.py)
 lance_fault_test("cluster, cut networks" SCRIPT cluster_net_test.py)
