@@ -15,7 +15,7 @@ namespace lance::actors {
 
 struct lag_slice {
   struct group {
-    /// It lists only partitions with an offset or a member.
+    /// The description lists only partitions with an offset or a member.
     wire::group_description description;
     /// The other partitions of these topics count as unread.
     std::vector<topic_id> topics;

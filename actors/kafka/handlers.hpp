@@ -61,7 +61,7 @@ handle_elect_leaders(request_context& node, const wire::kafka::elect_leaders_req
 handle_describe_quorum(request_context& node, const wire::kafka::describe_quorum_request& request);
 
 // metadata.cpp
-/// Those that the client may see, in the order of their names.
+/// Returns the topics that the client may describe, in the order of their names.
 [[nodiscard]] std::vector<std::string_view> shown_topics(request_context& node);
 /// Nothing: no leader is known. One that clients cannot reach is served through this node.
 [[nodiscard]] std::optional<node_id> leader_of(request_context& node, log_id log);

@@ -35,7 +35,7 @@ struct leaders_reported {
   bool unlinked = false; ///< The connection to the node has ended, and so have its reports.
 };
 
-/// What the newest leader of a log has reported.
+/// This is the last report of a log's newest leader.
 struct reported_leader {
   node_id leader;
   term in_term;

@@ -317,7 +317,7 @@ void metadata_actor::admin_part::recover_group_logs(const reply_address& to,
     return wire::encode(health_.internal_row(group_log_at(number), groups_name, number));
   };
   if (health_.internal_row(group_log_at(asked.partition), groups_name, asked.partition).leader)
-    return actor_.reply_json(to, answer()); // It has recovered, or has lost no majority.
+    return actor_.reply_json(to, answer()); // The log needs no recovery (any more).
   const auto& places = actor_.contents_.places;
   std::vector<cluster::topology_entry> removals;
   for (const auto node : asked.lost) {

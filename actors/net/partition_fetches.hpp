@@ -134,7 +134,7 @@ class partition_fetches {
     std::vector<std::vector<watch_on::place>> moved; ///< by source: what its shard is to hear
   };
 
-  /// What is left of a fetch after its eviction. An LWP client may still continue it.
+  /// An evicted fetch keeps this much, because an LWP client may still continue it.
   struct evicted_fetch {
     std::vector<wire::wanted_partition> partitions;
     fetch_limits limits;

@@ -50,7 +50,7 @@ class reply_queue {
   [[nodiscard]] std::size_t pending_bytes() const noexcept {
     return size() * sizeof(reply_slot) + whole_bytes_;
   }
-  /// The same with the unused part of the ring.
+  /// Returns the memory of the queue, the unused part of its ring included.
   [[nodiscard]] std::size_t memory_bytes() const noexcept {
     return ring_.size() * sizeof(reply_slot) + whole_bytes_;
   }

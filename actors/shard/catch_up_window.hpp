@@ -22,7 +22,7 @@ namespace lance::actors {
 /// The window asks its shard for these facts and actions.
 class catch_up_host {
  public:
-  /// As peer_lines::backlog_queued().
+  /// Returns the bytes that must leave for this node until the last catch-up message has left.
   [[nodiscard]] virtual std::uint64_t backlog_queued(node_id to) = 0;
   /// Returns whether the batches before `end` were sent and are not durable on the follower yet.
   [[nodiscard]] virtual bool in_flight(log_id log, node_id to, batch_number end) = 0;

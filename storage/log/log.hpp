@@ -166,7 +166,7 @@ class log {
   /// The first such lookup reads the indexes up to that batch, 64 bytes for each batch, a part with
   /// each call. A further error: incomplete (call again, when others have had their turn).
   [[nodiscard]] result<located_batch> find_record_time(std::uint64_t time_ms);
-  /// Of the batches in [from, end): the first and the last one whose newest record lies in the
+  /// Returns the first and the last batch in [from, end) whose newest record lies in the
   /// latest second. If no record has a time, both are the first batch. Errors as above.
   [[nodiscard]] result<std::pair<located_batch, located_batch>>
   find_newest_records(batch_number from, batch_number end);
