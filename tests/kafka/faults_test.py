@@ -178,14 +178,13 @@ class Faults(harness.Test):
             sys.path.insert(0, tools.python_packages())
         except tools.Missing as missing:
             raise unittest.SkipTest(str(missing)) from missing
-        from confluent_kafka.admin import AdminClient, NewTopic
+        from confluent_kafka.admin import NewTopic
 
         self.rng = random.Random(harness.seed())
         self.broker = brokers.chosen(nodes=3, session_ms=int(1000 * SESSION_S))
         self.addCleanup(self.broker.kill)
         self.broker.start()
-        self.admin = AdminClient({"bootstrap.servers": self.broker.servers,
-                                  "log_level": LOG_LEVEL} | tools.KEEP_BROKERS)
+        self.admin = self.new_admin()
         made = self.admin.create_topics([NewTopic(TOPIC, PARTITIONS, self.broker.replicas)])
         made[TOPIC].result(PATIENCE)
         self.strategy = os.environ.get("KAFKA_STRATEGY") or self.rng.choice(STRATEGIES)
@@ -193,6 +192,12 @@ class Faults(harness.Test):
                         for number in range(PRODUCERS)]
         self.members, self.ended, self.outages, self.changes = [], [], [], collections.Counter()
         self.addCleanup(lambda: [each.process.kill() for each in self.members])
+
+    def new_admin(self):
+        from confluent_kafka.admin import AdminClient
+
+        return AdminClient({"bootstrap.servers": self.broker.servers,
+                            "log_level": LOG_LEVEL} | tools.KEEP_BROKERS)
 
     # --- what happens --------------------------------------------------------------------------
 
@@ -219,7 +224,12 @@ class Faults(harness.Test):
 
     def kill_coordinator(self):
         def coordinator():
-            told = self.admin.describe_consumer_groups([GROUP], request_timeout=ANSWER_SECONDS)
+            # librdkafka ends the thread of a broker that Metadata no longer lists, but keeps that
+            # broker in its cache of coordinators. Later requests for the group wait for the ended
+            # thread and send nothing (confluentinc/librdkafka#5511). KEEP_BROKERS does not prevent
+            # this, so each attempt uses a new client.
+            admin = self.new_admin()
+            told = admin.describe_consumer_groups([GROUP], request_timeout=ANSWER_SECONDS)
             return told[GROUP].result().coordinator.id
 
         self.kill([self.node_that(coordinator)])

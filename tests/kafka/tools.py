@@ -20,6 +20,8 @@ PYTHON_PACKAGES = ("confluent-kafka==2.16.2", "kafka-python==3.0.13", "aiokafka=
                    "python-snappy==0.7.3", "lz4==4.4.5", "zstandard==0.26.0", "cramjam==2.15.0")
 # After all nodes were away, librdkafka 2.16 waits for ever for a coordinator that it has just
 # forgotten (confluentinc/librdkafka#5511), whatever the broker. This keeps it from forgetting.
+# The client still forgets a single broker that Metadata omits, so a test must not keep an
+# AdminClient for requests about groups while it stops nodes.
 KEEP_BROKERS = {"metadata.recovery.strategy": "none"}
 KAFKAJS = "kafkajs@2.2.4"
 LONGEST_SECONDS = 900  # for what is fetched and built first
