@@ -1,17 +1,13 @@
-"""What people run around Kafka, against LANCE: Kafka Streams, Kafka Connect, MirrorMaker 2 and a
-schema registry. Each must continue its work while one node after the other dies, and after it was
-killed itself."""
+"""What people run around Kafka, against LANCE: Kafka Streams, Kafka Connect, MirrorMaker 2, a
+schema registry, Debezium and Spring. Each must continue its work while one node after the other
+dies, and after it was killed itself."""
 
 import glob
-import itertools
 import json
 import os
 import re
-import subprocess
 import sys
 import time
-import urllib.error
-import urllib.request
 
 import brokers
 import clusters
@@ -19,94 +15,15 @@ import harness
 import tools
 import topic_requests
 from every_setting import EVERY_SETTING
+from frameworks_base import HERE, LOG, SECONDS, Framework, answer, jars, java
+from frameworks_debezium import Debezium
+from frameworks_spring import Spring
+from frameworks_worker import Worker, worker_jars
 
-HERE = os.path.join(tools.HERE, "frameworks")
-LOG = "org.apache.logging.log4j:log4j-slf4j-impl:2.25.5"
 MIRROR = "4.3.2"
 MIRROR_CLASSES = "org.apache.kafka.connect.mirror"
 REGISTRY = "3.3.3"
-SECONDS = 90
 LINES = [f"word{number} and more" for number in range(20)]
-
-
-def java(newest=False):
-    """Apicurio needs a newer one than Kafka."""
-    found = sorted(glob.glob("/usr/lib/jvm/*25*/bin/java"))
-    if newest and not found:
-        raise tools.Missing("Java 25 is missing in /usr/lib/jvm")
-    return found[-1] if newest else "java"
-
-
-def jars(name, *artifacts):
-    def install(place):
-        tools.jars(place, *artifacts)
-        with open(os.path.join(place, "log4j2.properties"), "w", encoding="ascii") as file:
-            file.write(tools.LOG4J.replace("error", "warn", 1))
-
-    return tools.installed(name, " ".join(artifacts), install)
-
-
-def answer(url, data=None, method=None):
-    """JSON, or None when there is no good answer yet."""
-    request = urllib.request.Request(
-        url, json.dumps(data).encode() if data is not None else None, method=method,
-        headers={"Content-Type": "application/json"})
-    try:
-        with urllib.request.urlopen(request, timeout=10) as response:
-            return json.load(response)
-    except (urllib.error.URLError, OSError, json.JSONDecodeError):
-        return None
-
-
-class Framework:
-    """A program that is killed and started again."""
-
-    def __init__(self, broker):
-        self.broker, self.directory = broker, harness.temp_dir()
-        self.process = None
-
-    def path(self, name):
-        return os.path.join(self.directory, name)
-
-    def start(self, words, **environment):
-        with open(self.path("log"), "ab") as log:
-            self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            cwd=self.directory, env=os.environ | environment)
-
-    def kill(self):
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait()
-
-    def until(self, what, condition):
-        if not harness.wait_until(condition, SECONDS, 0.5):
-            with open(self.path("log"), encoding="utf-8", errors="replace") as log:
-                tail = "".join(log.readlines()[-15:])
-            raise AssertionError(f"{what}: not within {SECONDS} s\n{tail}")
-
-    def close(self):
-        """What else it started."""
-
-    def run(self):
-        """work(turn) gives it something new to do, and waits for the results of all turns."""
-        turns = itertools.count(1)
-        try:
-            self.begin()
-            self.work(next(turns))
-            for node in self.broker.numbers:  # so each leader and coordinator dies
-                self.broker.kill([node])
-                if self.broker.replicas > 1:
-                    self.work(next(turns))
-                self.broker.start([node])
-                if self.broker.replicas > 1:
-                    self.broker.cluster.wait_whole()
-            self.work(next(turns))
-            self.kill()
-            self.begin()
-            self.work(next(turns))
-        finally:
-            self.kill()
-            self.close()
 
 
 class Streams(Framework):
@@ -136,39 +53,23 @@ class Streams(Framework):
         self.until(f"counts of {wanted}", counted)
 
 
-class Connect(Framework):
+class Connect(Worker):
     """A distributed worker with a source and a sink."""
 
-    def __init__(self, broker):
-        super().__init__(broker)
-        (self.port,) = clusters.free_ports(1)
-        self.url = f"http://127.0.0.1:{self.port}/connectors"
-
     def begin(self):
-        place = jars("connect", f"org.apache.kafka:connect-runtime:{tools.KAFKA}",
-                     f"org.apache.kafka:connect-json:{tools.KAFKA}", LOG)
         plugins = self.path("plugins")
         if self.process is None:
-            tools.run("javac", "-cp", f"{place}/*", "-d", plugins, os.path.join(HERE, "Lines.java"))
+            tools.run("javac", "-cp", f"{worker_jars()}/*", "-d", plugins,
+                      os.path.join(HERE, "Lines.java"))
             services = os.path.join(plugins, "META-INF", "services")
             os.makedirs(services)
             for kind in ("Source", "Sink"):
                 name = f"org.apache.kafka.connect.{kind.lower()}.{kind}Connector"
                 with open(os.path.join(services, name), "w", encoding="ascii") as file:
                     file.write(f"Lines${kind}\n")
-        kinds = ("config", "offset", "status")
-        with open(self.path("worker.properties"), "w", encoding="ascii") as file:
-            file.write("\n".join([
-                f"bootstrap.servers={self.broker.servers}", "group.id=connect",
-                *(f"{kind}.storage.topic=connect.{kind}" for kind in kinds),
-                *(f"{kind}.storage.replication.factor={self.broker.replicas}" for kind in kinds),
-                "key.converter=org.apache.kafka.connect.storage.StringConverter",
-                "value.converter=org.apache.kafka.connect.storage.StringConverter",
-                f"listeners=http://127.0.0.1:{self.port}", "offset.flush.interval.ms=500",
-                "scheduled.rebalance.max.delay.ms=0", "plugin.discovery=service_load", ""]))
-        self.start([java(), "-cp", f"{place}/*:{place}:{plugins}",
-                    "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"])
-        self.until("the worker answers", lambda: answer(self.url) is not None)
+        self.start_worker("key.converter=org.apache.kafka.connect.storage.StringConverter",
+                          "value.converter=org.apache.kafka.connect.storage.StringConverter",
+                          class_path=[plugins])
 
     def piped(self, lines):
         with open(self.path("in"), "a", encoding="ascii") as file:
@@ -188,9 +89,7 @@ class Connect(Framework):
             pass  # the source does not wait for it
         for name, more in (("Source", {"topic": "piped", "file": self.path("in")}),
                            ("Sink", {"topics": "piped", "file": self.path("out")})):
-            settings = {"connector.class": f"Lines${name}", "tasks.max": "1"} | more
-            self.until(f"{name} is taken", lambda name=name, settings=settings: answer(
-                f"{self.url}/{name}/config", settings, "PUT") is not None)
+            self.add_connector(name, {"connector.class": f"Lines${name}", "tasks.max": "1"} | more)
 
     def work(self, turn):
         if turn == 1:
@@ -342,7 +241,8 @@ class Registry(Framework):
             answer(f"{artifacts}/order{each}") for each in range(1, turn + 1)))
 
 
-ALL = {"streams": Streams, "connect": Connect, "mirror": Mirror, "registry": Registry}
+ALL = {"streams": Streams, "connect": Connect, "mirror": Mirror, "registry": Registry,
+       "debezium": Debezium, "spring": Spring}
 
 
 def run(nodes, names):

@@ -5,7 +5,7 @@
     run.py <bindir> --bootstrap HOST:PORT ...                      against a broker that runs
     run.py <bindir> --faults [--minutes N] [--seed S]              under kills and restarts
     run.py <bindir> --delay [--reference [JARS]]                   behind 10 ms each way
-    run.py <bindir> --frameworks [NAMES] [--nodes 3]               Streams, Connect and others
+    run.py <bindir> --frameworks [NAMES] [--nodes 3]               Streams, Debezium and others
     run.py <bindir> --speed                                        Kafka's performance tools
     run.py <bindir> --churn [MEMBERS]                              groups that change all the time
     run.py <bindir> --differences [SCENES]                         answers that differ from Kafka's

@@ -1,0 +1,42 @@
+"""This module runs a distributed Connect worker, for the frameworks that are connectors."""
+
+from collections.abc import Sequence
+
+import brokers
+import clusters
+import tools
+from frameworks_base import LOG, Framework, answer, jars, java
+
+
+def worker_jars() -> str:
+    return jars("connect", f"org.apache.kafka:connect-runtime:{tools.KAFKA}",
+                f"org.apache.kafka:connect-json:{tools.KAFKA}", LOG)
+
+
+class Worker(Framework):
+    """The worker keeps connectors and offsets in topics, so it resumes them after a restart."""
+
+    def __init__(self, broker: brokers.Lance) -> None:
+        super().__init__(broker)
+        (self.port,) = clusters.free_ports(1)
+        self.url = f"http://127.0.0.1:{self.port}/connectors"
+
+    def start_worker(self, *properties: str, class_path: Sequence[str] = ()) -> None:
+        """Starts the worker with these additional properties, and waits for its REST API."""
+        place = worker_jars()
+        kinds = ("config", "offset", "status")
+        with open(self.path("worker.properties"), "w", encoding="utf-8") as file:
+            file.write("\n".join([
+                f"bootstrap.servers={self.broker.servers}", "group.id=connect",
+                *(f"{kind}.storage.topic=connect.{kind}" for kind in kinds),
+                *(f"{kind}.storage.replication.factor={self.broker.replicas}" for kind in kinds),
+                f"listeners=http://127.0.0.1:{self.port}", "offset.flush.interval.ms=500",
+                "scheduled.rebalance.max.delay.ms=0", "plugin.discovery=service_load",
+                *properties, ""]))
+        self.start([java(), "-cp", ":".join([f"{place}/*", place, *class_path]),
+                    "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"])
+        self.until("the worker answers", lambda: answer(self.url) is not None)
+
+    def add_connector(self, name: str, settings: dict[str, str]) -> None:
+        self.until(f"the worker accepts {name}",
+                   lambda: answer(f"{self.url}/{name}/config", settings, "PUT") is not None)
