@@ -10,17 +10,24 @@ APPLICATIONS = 100
 RECORDS_PER_SECOND = 500
 PARTITIONS = ((2, 18), (10, 10), (4, 16), (8, 12))  # The two topics of an application have 20.
 PASSWORD = "the password of {}"
+RECORD_BYTES = 300
+START_SECONDS = 0.1  # This time passes between the starts of two clients of a process.
 SESSION_SECONDS = 10
 FETCH_WAIT_MS = 2000
-REST_SECONDS = 3  # A consumer with assign() ends, and starts again after this time.
+LIFE_SECONDS = 12  # A consumer with assign() starts so often that some meet a node that starts.
+REST_SECONDS = 3  # A consumer with assign() starts again after this time.
+POLL_SECONDS = 5
+ANSWER_SECONDS = 15  # A poller gives up its round after this time.
 BACKLOG_BYTES = 8 << 20
 BACKLOG_RECORD_BYTES = 4096
-# The library and the way of reading of ten applications in a row.
-CONSUMERS = (("librdkafka", "consumer"), ("aiokafka", "classic"), ("librdkafka", "assign"),
-             ("kafka-python", "classic"), ("librdkafka", "cooperative-sticky"),
-             ("librdkafka", "consumer"), ("librdkafka", "range"), ("librdkafka", "assign"),
-             ("aiokafka", "classic"), ("librdkafka", "consumer"))
-PRODUCERS = ("librdkafka", "librdkafka", "aiokafka", "librdkafka", "kafka-python")
+# These are the library and the way of reading of ten applications in a row. Only the first ten of
+# each fifty use these libraries. The others use franz-go, which leaves a small machine's CPUs to
+# the nodes.
+CONSUMERS = (("librdkafka", "consumer"), ("aiokafka", "range"), ("librdkafka", "assign"),
+             ("kafka-python", "range"), ("librdkafka", "cooperative-sticky"),
+             ("librdkafka", "consumer"), ("librdkafka", "range"), ("franz-go", "assign"),
+             ("franz-go", "cooperative-sticky"), ("franz-go", "consumer"))
+PRODUCERS = ("librdkafka", "franz-go", "aiokafka", "librdkafka", "kafka-python")
 CODECS = ("none", "lz4", "zstd", "gzip")
 
 
@@ -34,6 +41,10 @@ class Client:
     group: str = ""
     how: str = ""  # A producer has a codec here, and a consumer its way of reading.
     rate: float = 0.0
+    password: str = ""
+
+    def __post_init__(self):
+        self.password = PASSWORD.format(self.user)
 
 
 @dataclasses.dataclass
@@ -56,19 +67,19 @@ class Plan:
                       zip(("orders", "events"), PARTITIONS[number % len(PARTITIONS)], strict=True)}
             group = f"{user}.readers"
             library, how = CONSUMERS[number % len(CONSUMERS)]
-            if library == "kafka-python" and count == len(CONSUMERS):
-                library = "aiokafka"  # README.md says why the smallest scale leaves it out.
+            writer = PRODUCERS[number % len(PRODUCERS)]
+            if number % 50 >= len(CONSUMERS):
+                library = writer = "franz-go"
             self.applications.append(Application(user, topics, group, backlog=number % 3 == 0))
-            self.clients.append(Client(f"{user}.producer", PRODUCERS[number % len(PRODUCERS)],
-                                       "produce", user, topics, how=CODECS[number % len(CODECS)],
-                                       rate=rate))
+            self.clients.append(Client(f"{user}.producer", writer, "produce", user, topics,
+                                       how=CODECS[number % len(CODECS)], rate=rate))
             members = [Client(f"{user}.consumer{each}", library, "consume", user, topics, group, how)
                        for each in range(1 if how == "assign" else 2)]
             if number % 50 in (4, 5):
                 self.vanishing.append(members.pop())
             self.clients += members
             if number % 10 == 0:
-                self.clients.append(Client(f"exporter{number}", "librdkafka", "poll", "monitor", {}))
+                self.clients.append(Client(f"exporter{number}", "franz-go", "poll", "monitor", {}))
                 self.clients.append(Client(f"{user}.deaf", "socket", "never_read", "deaf", topics))
 
     @property

@@ -17,7 +17,9 @@ import plan
 import tools
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-CLIENTS_IN_A_PROCESS = 40
+TIMES = {"start": plan.START_SECONDS, "session": plan.SESSION_SECONDS, "life": plan.LIFE_SECONDS,
+         "rest": plan.REST_SECONDS, "poll": plan.POLL_SECONDS, "answer": plan.ANSWER_SECONDS,
+         "fetch_wait": plan.FETCH_WAIT_MS / 1000}
 PATIENCE = 300  # These seconds end a wait that has no promise of its own.
 NOTICE_SECONDS = 30  # Within them health and Metadata show a node that is down.
 
@@ -27,15 +29,19 @@ class Broken(AssertionError):
 
 
 class Worker:
-    """A process of worker.py."""
+    """A process of worker.py, or of its twin in Go."""
 
     def __init__(self, clients, site, book):
         self.clients, self.produced = clients, threading.Event()
-        self.process = subprocess.Popen(
-            [sys.executable, "-B", os.path.join(HERE, "worker.py")], text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            env=os.environ | {"PYTHONPATH": os.pathsep.join((tools.HERE, tools.python_packages()))})
+        if clients[0].library == "franz-go":
+            words, environment = tools.go_program("soak")
+        else:
+            words = [sys.executable, "-B", os.path.join(HERE, "worker.py")]
+            environment = {"PYTHONPATH": os.pathsep.join((tools.HERE, tools.python_packages()))}
+        self.process = subprocess.Popen(words, text=True, stdin=subprocess.PIPE,
+                                        stdout=subprocess.PIPE, env=os.environ | environment)
         self.say({"servers": site.cluster.servers, "ca": site.ca, "tokens": site.tokens,
+                  "times": TIMES, "record_bytes": plan.RECORD_BYTES,
                   "clients": [dataclasses.asdict(each) for each in clients]})
         threading.Thread(target=self.listen, args=(book,), daemon=True).start()
 
@@ -60,7 +66,7 @@ class Soak:
         self.site = installation.Installation(planned, cores)
         self.cluster = self.site.cluster
         self.book = ledger.Ledger()
-        self.workers, self.pollers, self.vanishing = [], [], None
+        self.workers, self.vanishing = [], None
         self.faults, self.slowest = 0, 0.0
         self.late = []  # Progress that came too late is reported at the end.
         self.began = time.monotonic()
@@ -74,29 +80,20 @@ class Soak:
 
     def start_clients(self):
         for library in sorted({each.library for each in self.plan.clients}):
-            some = [each for each in self.plan.clients
-                    if each.library == library and each.role != "poll"]
-            self.workers += [Worker(some[at:at + CLIENTS_IN_A_PROCESS], self.site, self.book)
-                             for at in range(0, len(some), CLIENTS_IN_A_PROCESS)]
-        self.pollers = [Worker([each], self.site, self.book) for each in self.plan.clients
-                        if each.role == "poll"]
+            some = [each for each in self.plan.clients if each.library == library]
+            self.workers.append(Worker(some, self.site, self.book))
         self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
 
     def supervise(self):
-        """The admin client of librdkafka 2.16 crashes when OffsetFetch tells it to look for another
-        coordinator, and when a request for one times out. So a poller starts again, as its pod would; no other process may end."""
-        for at, each in enumerate(self.pollers):
-            if each.process.poll() in (-signal.SIGSEGV, -signal.SIGABRT):
-                self.say(f"{each.clients[0].name} has crashed, and starts again")
-                self.pollers[at] = Worker(each.clients, self.site, self.book)
         for each in self.workers:
             if (code := each.process.poll()) is not None:
                 raise Broken(f"the process of {each.clients[0].name} has ended with {code}")
 
-    def await_progress(self, since, allowed, absent=()):
-        """Each client succeeds in something after `since`. The deaf ones only have to log in once."""
+    def await_progress(self, allowed, absent=(), deaf=False):
+        """Each client succeeds in something from now on. The deaf ones only have to log in once."""
+        since = time.monotonic()
         names = [each.name for each in self.plan.clients + self.plan.vanishing
-                 if each not in absent and (each.role != "never_read" or self.faults == 0)]
+                 if each not in absent and (deaf or each.role != "never_read")]
 
         def waiting():
             self.supervise()
@@ -106,7 +103,7 @@ class Soak:
             return f"no progress of {len(waiting())} clients: " + "; ".join(
                 f"{name} ({self.book.last_error.get(name, 'no error')})" for name in waiting()[:5])
 
-        if not harness.wait_up_to(lambda: not waiting(), since + allowed - time.monotonic(), 0.2):
+        if not harness.wait_up_to(lambda: not waiting(), allowed, 0.2):
             self.late.append(f"{allowed} s after fault {self.faults}: {complaint()}")
             self.say(self.late[-1])
             self.wait(lambda: not waiting(), PATIENCE, complaint)
@@ -122,7 +119,7 @@ class Soak:
 
     def fault_ended(self, what):
         self.faults += 1
-        took = self.await_progress(time.monotonic(), self.progress_seconds)
+        took = self.await_progress(self.progress_seconds)
         self.slowest = max(self.slowest, took)
         self.say(f"{what}: all clients have made progress after {took:.1f} s")
         self.await_in_sync(set(self.cluster.nodes), PATIENCE)
@@ -163,7 +160,7 @@ class Soak:
         """Their connections stay open and silent, as after a power cut of their machine."""
         self.vanishing.process.send_signal(signal.SIGSTOP)
         time.sleep(plan.SESSION_SECONDS)
-        self.await_progress(time.monotonic(), self.progress_seconds, absent=self.plan.vanishing)
+        self.await_progress(self.progress_seconds, absent=self.plan.vanishing)
         self.vanishing.kill()
         self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
         self.fault_ended("members of groups vanished")
@@ -201,13 +198,13 @@ class Soak:
                      f"partitions; {len(self.plan.clients + self.plan.vanishing)} clients start")
             self.start_clients()
             ends = time.monotonic() + seconds
-            self.await_progress(time.monotonic(), PATIENCE)
+            self.await_progress(PATIENCE, deaf=True)
             while self.faults < len(kinds) or time.monotonic() < ends:
                 if self.faults % len(kinds) == 0:
                     self.rng.shuffle(kinds)
                 kinds[self.faults % len(kinds)]()
             self.judge()
         finally:
-            for each in filter(None, [*self.workers, *self.pollers, self.vanishing]):
+            for each in filter(None, [*self.workers, self.vanishing]):
                 each.kill()
             self.cluster.kill()

@@ -60,6 +60,7 @@ class Installation(harness.Test):
     def test_it_keeps_its_promises(self):
         try:
             sys.path.insert(0, tools.python_packages())
+            tools.go_program("soak")
         except tools.Missing as missing:
             raise unittest.SkipTest(str(missing)) from missing
         import soak

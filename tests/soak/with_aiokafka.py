@@ -16,7 +16,7 @@ def settings(reporter, client):
     return {"bootstrap_servers": reporter.servers, "client_id": client.name,
             "security_protocol": "SASL_SSL", "ssl_context": create_ssl_context(cafile=reporter.ca),
             "sasl_mechanism": "SCRAM-SHA-512", "sasl_plain_username": client.user,
-            "sasl_plain_password": plan.PASSWORD.format(client.user)}
+            "sasl_plain_password": client.password}
 
 
 async def send_all(reporter, client):

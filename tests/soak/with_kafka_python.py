@@ -6,16 +6,32 @@ import time
 
 import plan
 from kafka import KafkaConsumer, KafkaProducer
-from kafka.errors import KafkaError
+from kafka.errors import KafkaConnectionError, KafkaError
+from kafka.net.transport import KafkaSSLTransport
 
 logging.disable()  # Refused connections are expected.
+
+
+def with_kafka_errors(begin_tls):
+    """In kafka-python 3.0.13 a connection that is reset before its TLS handshake raises an OSError,
+    which ends the client's refresh of metadata for good, whatever the broker."""
+    @functools.wraps(begin_tls)
+    def begin(*arguments, **options):
+        try:
+            begin_tls(*arguments, **options)
+        except OSError as error:
+            raise KafkaConnectionError(error) from error
+    return begin
+
+
+KafkaSSLTransport.__init__ = with_kafka_errors(KafkaSSLTransport.__init__)
 
 
 def settings(reporter, client):
     return {"bootstrap_servers": reporter.servers.split(","), "client_id": client.name,
             "security_protocol": "SASL_SSL", "ssl_cafile": reporter.ca,
             "sasl_mechanism": "SCRAM-SHA-256", "sasl_plain_username": client.user,
-            "sasl_plain_password": plan.PASSWORD.format(client.user),
+            "sasl_plain_password": client.password,
             "reconnect_backoff_max_ms": 1000, "metrics_enabled": False}
 
 

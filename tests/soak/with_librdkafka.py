@@ -4,12 +4,7 @@ import time
 
 import plan
 import tools
-from confluent_kafka import (Consumer, ConsumerGroupTopicPartitions, KafkaException, Producer,
-                             TopicPartition)
-from confluent_kafka.admin import AdminClient, OffsetSpec
-
-SECONDS = 15
-LIFE_SECONDS = 12  # A consumer with assign() starts so often that some meet a node that starts.
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 
 def settings(servers, ca, user, password):
@@ -20,7 +15,7 @@ def settings(servers, ca, user, password):
 
 def settings_of(reporter, client):
     return settings(reporter.servers, reporter.ca, client.user,
-                    plan.PASSWORD.format(client.user)) | {"client.id": client.name}
+                    client.password) | {"client.id": client.name}
 
 
 def produce(reporter, client):
@@ -67,7 +62,7 @@ def consume(reporter, client):
         consumer = Consumer(common)
         consumer.assign([TopicPartition(topic, n) for topic, count in client.topics.items()
                          for n in range(count)])
-        read_until(reporter, client, consumer, time.monotonic() + LIFE_SECONDS)
+        read_until(reporter, client, consumer, time.monotonic() + plan.LIFE_SECONDS)
         consumer.close()
         time.sleep(plan.REST_SECONDS)
     consumer = Consumer(common | ({"group.protocol": "consumer"} if client.how == "consumer" else {
@@ -75,27 +70,3 @@ def consume(reporter, client):
         "session.timeout.ms": 1000 * plan.SESSION_SECONDS}))
     consumer.subscribe(list(client.topics))
     read_until(reporter, client, consumer)
-
-
-def poll(reporter, client):
-    """Asks what an exporter of lag and a console ask: topics, groups, offsets and ends."""
-    admin = AdminClient(settings_of(reporter, client))
-    while True:
-        try:
-            topics = admin.list_topics(timeout=SECONDS).topics
-            listed = admin.list_consumer_groups(request_timeout=SECONDS).result()
-            groups = [each.group_id for each in listed.valid]
-            asked = list(admin.list_offsets(
-                {TopicPartition(name, n): OffsetSpec.latest()
-                 for name, topic in topics.items() for n in topic.partitions},
-                request_timeout=SECONDS).values())
-            asked += admin.describe_consumer_groups(groups, request_timeout=SECONDS).values()
-            for group in groups:
-                asked += admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)],
-                                                           request_timeout=SECONDS).values()
-            for each in asked:
-                each.result()
-            reporter.succeeded(client)
-        except (KafkaException, ValueError) as error:  # An empty list is a ValueError.
-            reporter.failed(client, error)
-        time.sleep(5)

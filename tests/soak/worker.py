@@ -17,8 +17,6 @@ import plan
 
 MODULES = {"librdkafka": "with_librdkafka", "aiokafka": "with_aiokafka",
            "kafka-python": "with_kafka_python", "socket": "with_socket"}
-RECORD_BYTES = 300
-START_SECONDS = 0.2  # This time passes between the starts of two clients.
 
 
 class Reporter:
@@ -67,7 +65,8 @@ class Reporter:
         places = [(topic, n) for topic, count in client.topics.items() for n in range(count)]
         began, number = time.monotonic(), 0
         while not self.stop_producing.is_set():
-            value = f"{client.name} {next(self.numbers[client.name])}|".encode().ljust(RECORD_BYTES, b"x")
+            name = f"{client.name} {next(self.numbers[client.name])}|"
+            value = name.encode().ljust(plan.RECORD_BYTES, b"x")
             yield *places[number % len(places)], value, max(
                 0.0, began + number / client.rate - time.monotonic())
             number += 1
@@ -86,9 +85,6 @@ def run_client(reporter, client, role):
 
 
 def main():
-    # Clients have machines of their own in an installation. Here their thousand threads would leave
-    # the few of the nodes next to no CPU time.
-    os.nice(10)
     given = json.loads(sys.stdin.readline())
     reporter = Reporter(given["servers"], given["ca"], given["tokens"])
     producers = []
@@ -96,7 +92,7 @@ def main():
         role = getattr(importlib.import_module(MODULES[client.library]), client.role)
         thread = threading.Thread(target=run_client, args=(reporter, client, role), daemon=True)
         thread.start()
-        time.sleep(START_SECONDS)
+        time.sleep(plan.START_SECONDS)
         producers += [thread] * (client.role == "produce")
 
     def listen():

@@ -1,0 +1,180 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const commitInterval = 5 * time.Second // Kafka's clients commit so often by default.
+
+var codecs = map[string]kgo.CompressionCodec{"none": kgo.NoCompression(),
+	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(), "gzip": kgo.GzipCompression()}
+
+// produce writes to each partition in turn.
+func (w *worker) produce(c client) {
+	producer := w.connect(c, kgo.ProducerBatchCompression(codecs[c.How]),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	var places []kgo.Record
+	for topic, count := range c.Topics {
+		for partition := range count {
+			places = append(places, kgo.Record{Topic: topic, Partition: partition})
+		}
+	}
+	began := time.Now()
+	for number := 0; ; number++ {
+		select {
+		case <-w.stopProducing:
+			_ = producer.Flush(context.Background())
+			return
+		case <-time.After(time.Until(began.Add(seconds(float64(number) / c.Rate)))):
+		}
+		id := fmt.Sprintf("%s %d", c.Name, number)
+		record := places[number%len(places)]
+		record.Value = []byte(id + "|" + strings.Repeat("x", w.RecordBytes-len(id)-1))
+		producer.Produce(context.Background(), &record, func(stored *kgo.Record, err error) {
+			if err != nil {
+				w.failed(c, err)
+				return
+			}
+			// The offset is -1 for a repeated batch whose place the broker does not know any more.
+			if stored.Offset >= 0 {
+				w.add("acknowledged", stored.Topic, stored.Partition, stored.Offset, id)
+			}
+			w.succeeded(c)
+		})
+	}
+}
+
+// read polls once, and reports the records before they can be committed.
+func (w *worker) read(ctx context.Context, c client, consumer *kgo.Client) kgo.Fetches {
+	fetches := consumer.PollFetches(ctx)
+	fetches.EachError(func(_ string, _ int32, err error) {
+		if !errors.Is(err, context.DeadlineExceeded) {
+			w.failed(c, err)
+		}
+	})
+	fetches.EachRecord(func(record *kgo.Record) {
+		w.add("read", c.Group, record.Topic, record.Partition, record.Offset)
+	})
+	if !fetches.Empty() {
+		w.succeeded(c)
+	}
+	return fetches
+}
+
+// reading has the options of all consumers. One that is told "no commit" or "out of range" goes to
+// the end, and so skips records.
+func (w *worker) reading(more ...kgo.Opt) []kgo.Opt {
+	return append(more, kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()),
+		kgo.FetchMaxWait(seconds(w.Times.FetchWait)))
+}
+
+func (w *worker) consumeInGroup(c client) {
+	options := w.reading(kgo.ConsumerGroup(c.Group), kgo.SessionTimeout(seconds(w.Times.Session)),
+		kgo.ConsumeTopics(slices.Collect(maps.Keys(c.Topics))...))
+	switch c.How {
+	case "consumer":
+		options = append(options, kgo.ServerSideBalancer())
+	case "range":
+		options = append(options, kgo.Balancers(kgo.RangeBalancer()))
+	}
+	consumer := w.connect(c, options...)
+	for {
+		w.read(context.Background(), c, consumer)
+	}
+}
+
+func (w *worker) consumeAssigned(c client) {
+	for {
+		if err := w.liveOnce(c); err != nil {
+			w.failed(c, err)
+		}
+		time.Sleep(seconds(w.Times.Rest))
+	}
+}
+
+// liveOnce starts a consumer at its group's offsets, and ends it after its time.
+func (w *worker) liveOnce(c client) error {
+	life, end := context.WithTimeout(context.Background(), seconds(w.Times.Life))
+	defer end()
+	consumer := w.connect(c, w.reading()...)
+	defer consumer.Close()
+	admin := kadm.NewClient(consumer)
+	committed, err := admin.FetchOffsets(life, c.Group)
+	if err = errors.Join(err, committed.Error()); err != nil {
+		return err
+	}
+	starts := map[string]map[int32]kgo.Offset{}
+	for topic, count := range c.Topics {
+		starts[topic] = map[int32]kgo.Offset{}
+		for partition := range count {
+			starts[topic][partition] = kgo.NewOffset().AtEnd()
+			if found, known := committed.Lookup(topic, partition); known && found.At >= 0 {
+				starts[topic][partition] = kgo.NewOffset().At(found.At)
+			}
+		}
+	}
+	consumer.AddConsumePartitions(starts)
+	for life.Err() == nil {
+		interval, cancel := context.WithTimeout(life, commitInterval)
+		var read kgo.Fetches
+		for interval.Err() == nil {
+			read = append(read, w.read(interval, c, consumer)...)
+		}
+		cancel()
+		answer, cancel := context.WithTimeout(context.Background(), commitInterval)
+		err := admin.CommitAllOffsets(answer, c.Group, kadm.OffsetsFromFetches(read))
+		cancel()
+		if err != nil {
+			w.failed(c, err)
+		}
+	}
+	return nil
+}
+
+// poll asks what an exporter of lag and a console ask: topics, groups, offsets and ends.
+func (w *worker) poll(c client) {
+	admin := kadm.NewClient(w.connect(c))
+	for {
+		ctx, cancel := context.WithTimeout(context.Background(), seconds(w.Times.Answer))
+		if err := askAll(ctx, admin); err != nil {
+			w.failed(c, err)
+		} else {
+			w.succeeded(c)
+		}
+		cancel()
+		time.Sleep(seconds(w.Times.Poll))
+	}
+}
+
+func askAll(ctx context.Context, admin *kadm.Client) error {
+	ends, err := admin.ListEndOffsets(ctx)
+	if err = errors.Join(err, ends.Error()); err != nil {
+		return fmt.Errorf("ListOffsets: %w", err)
+	}
+	listed, err := admin.ListGroups(ctx)
+	if err != nil {
+		return fmt.Errorf("ListGroups: %w", err)
+	}
+	groups := listed.Groups()
+	// Each of the two requests refuses the groups of the other protocol, so only a failure of a
+	// whole request counts.
+	if _, err := admin.DescribeGroups(ctx, groups...); err != nil {
+		return fmt.Errorf("DescribeGroups: %w", err)
+	}
+	if _, err := admin.DescribeConsumerGroups(ctx, groups...); err != nil {
+		return fmt.Errorf("ConsumerGroupDescribe: %w", err)
+	}
+	if err := admin.FetchManyOffsets(ctx, groups...).Error(); err != nil {
+		return fmt.Errorf("OffsetFetch: %w", err)
+	}
+	return nil
+}
