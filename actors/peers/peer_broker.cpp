@@ -296,7 +296,9 @@ void peer_broker::look() {
   if (control && now - said_ns_ >= period)
     write(peer_kind::messages, {}); // a sign of life
   flush();
-  look_after(period, {});
+  // Idle Raft groups elect another leader only when this connection ends, so it ends on time.
+  const auto silent_at = heard_ns_ + 3 * call_.election_ns + ms_in_ns;
+  look_after(control && silent_at > now ? std::min(period, silent_at - now) : period, {});
 }
 
 // A broker that has ended keeps its mailbox: what names itself as its sender there would keep the

@@ -35,9 +35,12 @@ void log_replica::begin(const cluster::replica_identity& who, cluster::opened_re
   found.start.eager = !who.promised && found.start.end == batch_number{1} && !placed.empty() &&
                       placed.front() == who.self;
   damaged_ = !found.past_known;
-  replica_ = std::make_unique<cluster::replica>(
-      shard_.replica_places, log_.config.policy, who, std::move(found),
-      static_cast<cluster::replica_owner&>(*this), shard_.now());
+  // Every node applies the entries of the internal logs, and clients wait for that.
+  auto places = shard_.replica_places;
+  places.chosen.sparse_heartbeats = log_.id != meta_log && !is_group_log(log_.id);
+  replica_ =
+      std::make_unique<cluster::replica>(places, log_.config.policy, who, std::move(found),
+                                         static_cast<cluster::replica_owner&>(*this), shard_.now());
   apply_losses();
   replica_->set_may_idle(shard_.peers.know_idle_groups());
   for (const auto node : placed)

@@ -286,6 +286,10 @@ void storage_actor::settle(shard_log& log) {
 }
 
 void storage_actor::tick(shard_log& log, std::uint64_t now_ns) {
+  // What the timer was set for may have happened: followers have answered, or the leader has sent.
+  if (log.waiting.empty() && !log.replica.core().alone())
+    if (const auto later_ns = next_due_ns(log, now_ns); later_ns > now_ns + step_ns())
+      return shard_.due(log, later_ns);
   const auto before = log.replica.idle();
   log.replica.tick(now_ns);
   const auto due_ns = next_due_ns(log, now_ns);
@@ -318,9 +322,12 @@ std::uint64_t storage_actor::next_due_ns(const shard_log& log, std::uint64_t now
       due_ns = std::min(due_ns, soon_ns);
     else
       due_ns = std::min(due_ns, each.received_ns + each.max_wait_ms * ms_in_ns);
-  if (log.ends() || shard_.lifecycle->closes() || log.replica.hands_over() ||
-      (!log.acks.empty() && !log.replica.core().alone()))
+  if (log.ends() || shard_.lifecycle->closes() || log.replica.hands_over())
     due_ns = std::min(due_ns, soon_ns);
+  if (!log.acks.empty() && !log.replica.core().alone()) {
+    const auto expires_ns = log.acks.first().since_ns + shard_.options.groups.quorum_timeout_ns;
+    due_ns = std::min(due_ns, std::max(expires_ns, soon_ns));
+  }
   if (shard_.upkeep->check_interval(log))
     due_ns = std::min(due_ns, std::max(log.next_check_ns, soon_ns));
   return due_ns;

@@ -28,6 +28,11 @@ struct raft_options {
   /// whose leader has gone without a word while its node lives. 0: no group is idle.
   std::uint64_t idle_heartbeat_ns = 30 * s_in_ns;
   static constexpr std::uint64_t idle_heartbeat_max_ns = 60 * s_in_ns;
+  /// Appends take the place of heartbeats while all followers confirm them, and the first heartbeat
+  /// that reports everything committed makes the group idle. Otherwise a group sends every
+  /// heartbeat until nothing was appended for an election timeout: its followers then learn of a
+  /// commit up to one heartbeat earlier. Needs raft::set_may_idle().
+  bool sparse_heartbeats = true;
   /// After so long without progress the leader asks a follower where it stands. Asking too early
   /// costs one probe, and no batch is sent twice. It is never less than three heartbeats, whose
   /// answers tell what has arrived.

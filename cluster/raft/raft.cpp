@@ -1,6 +1,7 @@
 #include "cluster/raft/raft.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
@@ -129,8 +130,9 @@ void raft::appended(moment at, const appended_run& what, raft_output& out) {
   if (what.control && what.control->members)
     log_.members.append({what.from, *what.control->members});
   if (ours) {
-    stir();
+    log_advanced();
     if (what.control) {
+      stir();
       begun_ = true;
       appending_ = false;
     }
@@ -218,7 +220,7 @@ void raft::enter_term(term now, std::optional<node_id> vote, raft_output& out) {
 void raft::become_follower(term now, std::optional<node_id> leader, raft_output& out) {
   if (role_ == role::leader)
     lose_reads(out);
-  if (idle()) // its followers would wait long for it
+  if (std::exchange(announced_idle_, false)) // its followers would wait long for it
     for (const auto& view : followers())
       say(view.node, out, beat{log_.committed_end, ++round_});
   const bool same = role_ == role::follower && now == term_ && leader == leader_;

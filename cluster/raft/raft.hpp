@@ -250,6 +250,8 @@ class raft {
   [[nodiscard]] bool has_backlog() const noexcept;
   void send_beats(raft_output& out);
   [[nodiscard]] std::uint64_t next_beat_ns() const noexcept;
+  [[nodiscard]] bool has_sparse_heartbeats() const noexcept;
+  void postpone_beat(std::uint64_t contact_ns) noexcept;
   void advance_committed(raft_output& out);
   void hand_over(raft_output& out);
   void answer_reads(raft_output& out);
@@ -260,6 +262,8 @@ class raft {
   [[nodiscard]] bool may_be_idle(bool was_idle) const;
   [[nodiscard]] bool has_own_term() const noexcept;
   void stir() noexcept;
+  void log_advanced() noexcept;
+  void leave_idle() noexcept;
   [[nodiscard]] bool confirmed(std::uint64_t round) const;
 
   struct waiting_read {
@@ -308,8 +312,10 @@ class raft {
   replicator replicator_;
   bool begun_ = false; ///< the control batch of the term is in the log, or none is needed
   bool began_settled_ = false;
-  bool appending_ = false; ///< a control batch is asked for and not told yet
-  std::uint64_t beat_ns_ = 0;
+  bool appending_ = false;    ///< a control batch is asked for and not told yet
+  std::uint64_t beat_ns_ = 0; ///< The next heartbeat leaves at the first multiple after this time.
+  bool announced_idle_ = false;      ///< The last heartbeat told the followers to wait longer.
+  std::uint64_t outdated_round_ = 0; ///< Rounds up to this one did not tell the present state.
   bool may_idle_ = false;
   std::uint64_t idle_beat_ns_ = 0;  ///< when the next beat of an idle group leaves; 0: it is not
   std::uint64_t stirred_ns_ = 0;    ///< the last event that followers have to hear of soon

@@ -24,7 +24,7 @@ void raft::lead(raft_output& out) {
   appending_ = !begun_;
   beat_ns_ = stirred_ns_ = roused_ns_ = at_.now_ns;
   idle_beat_ns_ = 0;
-  round_ = stirred_round_ = awaited_round_ = confirmed_ns_ = 0;
+  round_ = stirred_round_ = outdated_round_ = awaited_round_ = confirmed_ns_ = 0;
   transfer_.reset();
   replicator_.begin(term_, log_, at_.now_ns);
   replicator_.set_own_flush(flush_ns_);
@@ -75,15 +75,38 @@ void raft::lead_tick(raft_output& out) {
     send_beats(out);
 }
 
-// At the multiples of the interval, not after it: the beats of all groups meet.
+// Heartbeats leave at the multiples of the interval, so that those of all groups travel together.
+// A follower that has missed the heartbeat with which the group became idle does not know the last
+// commit, and would campaign: it gets another one before that.
 std::uint64_t raft::next_beat_ns() const noexcept {
-  return idle() ? idle_beat_ns_ : (beat_ns_ / chosen_.heartbeat_ns + 1) * chosen_.heartbeat_ns;
+  const auto multiple_after = [this](std::uint64_t ns) {
+    return (ns / chosen_.heartbeat_ns + 1) * chosen_.heartbeat_ns;
+  };
+  if (!idle())
+    return multiple_after(beat_ns_);
+  if (replicator_.all_answered(outdated_round_ + 1))
+    return idle_beat_ns_;
+  return std::min(idle_beat_ns_, multiple_after(beat_ns_ + chosen_.election_ns / 4));
 }
 
+// A follower then hears nothing for up to two intervals, which must be well below its timeout.
+bool raft::has_sparse_heartbeats() const noexcept {
+  return chosen_.sparse_heartbeats && may_idle_ && 4 * chosen_.heartbeat_ns <= chosen_.election_ns;
+}
+
+// Every follower has got a message that left at `contact_ns` or later, or still waits for an idle
+// leader. Reads need a round of heartbeats, which appends do not replace.
+void raft::postpone_beat(std::uint64_t contact_ns) noexcept {
+  if (contact_ns != 0 && has_sparse_heartbeats() && reads_.empty())
+    beat_ns_ = std::max(beat_ns_, contact_ns + chosen_.heartbeat_ns);
+}
+
+// Appends that are under way need no timer. Their answers show which ones were late, and the next
+// heartbeat, which only answers postpone, finds those that were lost.
 std::uint64_t raft::due_ns() const noexcept {
   if (role_ != role::leader)
     return deadline_ns_;
-  if (transfer_ || !replicator_.idle(log_))
+  if (transfer_ || replicator_.has_unsent(log_))
     return at_.now_ns;
   if (followers().empty())
     return ~std::uint64_t{0}; // there is nobody to hear a beat
@@ -112,8 +135,8 @@ bool raft::cut_off() const {
   return is_irreplaceable() && !heard_majority() && !has_backlog();
 }
 
-// Every connected follower has all of the log and knows that it is committed, or waits for the
-// link. On a congested link answers lag behind the beats, so any recent round since the last event
+// All of the log is committed, and every connected follower has it or waits for the link. On a
+// congested link answers lag behind the beats, so any recent round since the last stir()
 // counts. Otherwise the beats of many groups would keep up the congestion that keeps them from
 // being idle.
 bool raft::may_be_idle(bool was_idle) const {
@@ -130,9 +153,26 @@ bool raft::may_be_idle(bool was_idle) const {
          replicator_.all_confirmed(log_, round);
 }
 
+// After an election, a changed connection or a new membership the followers get every heartbeat
+// for an election timeout.
 void raft::stir() noexcept {
   stirred_ns_ = at_.now_ns;
   stirred_round_ = round_;
+  beat_ns_ = std::min(beat_ns_, at_.now_ns);
+  leave_idle();
+}
+
+// The leader has appended or committed batches.
+void raft::log_advanced() noexcept {
+  if (!has_sparse_heartbeats())
+    return stir();
+  if (idle())
+    postpone_beat(at_.now_ns);
+  leave_idle();
+}
+
+void raft::leave_idle() noexcept {
+  outdated_round_ = round_;
   if (idle_beat_ns_ != 0)
     roused_ns_ = at_.now_ns;
   idle_beat_ns_ = 0;
@@ -150,6 +190,7 @@ void raft::send_beats(raft_output& out) {
     stirred_round_ = round_;
     roused_ns_ = at_.now_ns;
   }
+  announced_idle_ = idle();
   beat_ns_ = at_.now_ns;
   replicator_.begin_round(++round_);
   for (const auto& view : followers())
@@ -166,7 +207,10 @@ void raft::send_beats(raft_output& out) {
 void raft::on(const message& what, const append_reply& body, raft_output& out) {
   if (role_ != role::leader)
     return;
+  if (idle()) // A late append has overtaken the heartbeat: the follower expects the next one soon.
+    stir();
   replicator_.received(what.from, body, log_, at_.now_ns, out);
+  postpone_beat(replicator_.oldest_contact_ns());
   advance_committed(out);
   if (role_ == role::leader)
     hand_over(out);
@@ -193,7 +237,7 @@ void raft::advance_committed(raft_output& out) {
     return;
   const bool changes = log_.members.latest().at >= log_.committed_end;
   log_.committed_end = safe;
-  stir();
+  log_advanced();
   answer_reads(out);
   if (changes && log_.members.latest().at < safe && !members().votes(self_)) {
     send_beats(out); // the others learn that this was decided

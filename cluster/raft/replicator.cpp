@@ -1,6 +1,7 @@
 #include "cluster/raft/replicator.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
@@ -68,22 +69,24 @@ batch_number replicator::majority_durable(const replica_log& own) const {
   if (members.voters.size() == 1 && members.voters.front() == self_ &&
       !planted(plant::own_undurable_counted) && !planted(plant::learner_counted))
     return own.durable_end;
-  std::vector<batch_number> ends;
+  std::array<batch_number, members_max> ends;
+  std::size_t counted = 0;
   const auto count = [&](node_id node) {
     if (node == self_) {
-      ends.push_back(planted(plant::own_undurable_counted) ? own.terms.end() : own.durable_end);
+      ends.at(counted++) =
+          planted(plant::own_undurable_counted) ? own.terms.end() : own.durable_end;
       return;
     }
     const auto* view = find(node);
     LANCE_CHECK(view != nullptr, node.value);
     if (planted(plant::eviction_shrinks_quorum) && view->speed.evicted())
       return;
-    ends.push_back(view->durable_end);
+    ends.at(counted++) = view->durable_end;
   };
   std::ranges::for_each(members.voters, count);
   if (planted(plant::learner_counted))
     std::ranges::for_each(members.learners, count);
-  return majority_end(ends);
+  return majority_end(std::span{ends}.first(counted));
 }
 
 // -- the tail ------------------------------------------------------------------------------------
@@ -208,6 +211,7 @@ void replicator::took(follower_view& view, batch_number durable_end, batch_numbe
     const auto done = view.window.front();
     view.window.pop_front();
     view.window_bytes -= done.bytes;
+    view.contact_ns = done.sent_ns;
     if (now_ns - done.sent_ns <= limit_ns) {
       if (view.speed.in_time(chosen_))
         out.events.push_back({view.node, follower_news::returned});
@@ -258,10 +262,11 @@ void replicator::probe_again(follower_view& view, const replica_log& own, std::u
 // -- who is slow, and what was lost --------------------------------------------------------------
 
 std::uint64_t replicator::late_limit() const {
-  std::vector<std::uint64_t> flushes{own_flush_ns_};
-  for (const auto& view : views_)
-    flushes.push_back(view.flush_ns);
-  return late_after_ns(chosen_, flushes);
+  // A leader that has removed itself is not one of the members.
+  std::array<std::uint64_t, members_max + 1> flushes{own_flush_ns_};
+  for (std::size_t i = 0; i < views_.size(); ++i)
+    flushes.at(i + 1) = views_[i].flush_ns;
+  return late_after_ns(chosen_, std::span{flushes}.first(views_.size() + 1));
 }
 
 void replicator::judge_late(follower_view& view, std::uint64_t limit_ns, std::uint64_t now_ns,
@@ -318,6 +323,29 @@ bool replicator::all_confirmed(const replica_log& own, std::uint64_t round) cons
          });
 }
 
+bool replicator::all_answered(std::uint64_t round) const noexcept {
+  return std::ranges::all_of(views_,
+                             [&](const auto& view) { return view.away || view.round >= round; });
+}
+
+bool replicator::has_unsent(const replica_log& own) const noexcept {
+  return std::ranges::any_of(views_, [&](const auto& view) {
+    if (view.away || view.asked || view.how == feed::streaming)
+      return false;
+    return view.how != feed::catching_up || may_fetch(view, own);
+  });
+}
+
+std::uint64_t replicator::oldest_contact_ns() const noexcept {
+  std::uint64_t oldest = views_.empty() ? 0 : views_.front().contact_ns;
+  for (const auto& view : views_) {
+    if (view.away || view.how != feed::streaming || view.round == 0)
+      return 0;
+    oldest = std::min(oldest, view.contact_ns);
+  }
+  return oldest;
+}
+
 void replicator::set_away(node_id node, bool away) {
   std::erase(away_, node);
   if (away)
@@ -362,11 +390,15 @@ void replicator::feed_one(follower_view& view, const replica_log& own, std::uint
     return stream(view, own, now_ns, out);
   }
   view.how = feed::catching_up;
-  if (!view.fetching && view.next < own.durable_end &&
-      view.window.size() < chosen_.catch_up_appends) {
+  if (may_fetch(view, own)) {
     view.fetching = true;
     out.fetch.push_back({view.node, view.next, chosen_.append_bytes, reach(view.next, own)});
   }
+}
+
+bool replicator::may_fetch(const follower_view& view, const replica_log& own) const noexcept {
+  return !view.fetching && view.next < own.durable_end &&
+         view.window.size() < chosen_.catch_up_appends;
 }
 
 bool replicator::room(const follower_view& view, std::uint64_t bytes) const noexcept {

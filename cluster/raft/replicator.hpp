@@ -44,6 +44,7 @@ struct follower_view {
   batch_number received_end{1};
   std::uint64_t heard_ns = 0;    ///< last word in this term
   std::uint64_t moved_ns = 0;    ///< something came back, or the first of the window left
+  std::uint64_t contact_ns = 0;  ///< The newest append that it has confirmed left at this time.
   std::uint64_t round = 0;       ///< of beats, answered
   std::uint64_t received_in = 0; ///< the round that had begun when received_end was told
   std::uint64_t sequence = 0;    ///< of the last append
@@ -99,6 +100,13 @@ class replicator {
   [[nodiscard]] bool idle(const replica_log& own) const noexcept;
   /// Those that are not away have also answered this round of beats, or a later one.
   [[nodiscard]] bool all_confirmed(const replica_log& own, std::uint64_t round) const noexcept;
+  /// Returns whether all followers that are not away have answered this round or a later one.
+  [[nodiscard]] bool all_answered(std::uint64_t round) const noexcept;
+  /// Returns whether tick() would send a probe or request a read now, without any timeout.
+  [[nodiscard]] bool has_unsent(const replica_log& own) const noexcept;
+  /// Returns the time since which every follower has confirmed an append, or 0 if one of them
+  /// needs heartbeats: it is away, is not on the fast path, or has not answered any.
+  [[nodiscard]] std::uint64_t oldest_contact_ns() const noexcept;
   /// Sends to all whatever their windows let through.
   void pump(const replica_log& own, std::uint64_t now_ns, raft_output& out);
 
@@ -141,6 +149,7 @@ class replicator {
   [[nodiscard]] tail_piece piece(const follower_view& view, const replica_log& own) const noexcept;
   [[nodiscard]] bool room(const follower_view& view, std::uint64_t bytes) const noexcept;
   [[nodiscard]] std::uint64_t late_limit() const;
+  [[nodiscard]] bool may_fetch(const follower_view& view, const replica_log& own) const noexcept;
 
   log_id log_;
   node_id self_;

@@ -122,6 +122,11 @@ void replica::make_room() {
 }
 
 void replica::unlinked(moment at, node_id node) {
+  // A waiting heartbeat of an idle group would make the core wait long for a leader that is gone.
+  std::erase_if(waiting_, [node](const waiting_message& each) {
+    return each.what.from == node && std::holds_alternative<beat>(each.what.body) &&
+           each.beside.empty();
+  });
   if (core_)
     core_->unlinked(at, node);
 }

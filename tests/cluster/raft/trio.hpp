@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -19,7 +20,7 @@ inline constexpr std::uint16_t trio_size = 3;
 
 // Three members whose messages arrive at once; a node that is cut off hears and says nothing.
 struct trio {
-  explicit trio(bool may_idle = true) {
+  explicit trio(bool may_idle = true, const raft_options& options = {}) : chosen(options) {
     for (std::uint16_t i = 1; i <= trio_size; ++i) {
       raft_start start;
       start.log = log_id{7};
@@ -64,7 +65,8 @@ struct trio {
     const bool wrote = out.write.has_value();
     for (auto& each : out.send) {
       campaigns += std::holds_alternative<vote_request>(each.body) ? 1 : 0;
-      if (each.from != cut_off && each.to != cut_off)
+      beats += std::holds_alternative<beat>(each.body) ? 1 : 0;
+      if (each.from != cut_off && each.to != cut_off && !(loses && loses(each)))
         post.push_back(std::move(each));
     }
     if (wrote)
@@ -100,9 +102,11 @@ struct trio {
   raft_output out;
   std::deque<message> post;
   std::optional<node_id> cut_off;
+  std::function<bool(const message&)> loses; ///< The network loses these messages.
   bool defers_fetches = false;
   std::size_t ticks = 0;
   std::size_t campaigns = 0;
+  std::size_t beats = 0;
 };
 
 } // namespace lance::cluster

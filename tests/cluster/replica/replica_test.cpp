@@ -466,6 +466,20 @@ TEST_CASE("an idle follower has nothing to do until it misses a beat, an only re
   CHECK(leads.one->due_ns() > leads.now().now_ns + 2 * leads.chosen.heartbeat_ns);
 }
 
+TEST_CASE("an idle heartbeat that still waits when its connection breaks delays no election") {
+  replica_bench here{both};
+  here.start();
+  here.hold_votes = true;
+  here.receive(beat{batch_number{1}, 1}, 9);
+  REQUIRE_FALSE(here.one->settled());
+  here.receive(beat{batch_number{1}, 2, here.chosen.idle_heartbeat_ns}, 9);
+  here.one->unlinked(here.now(), node_id{2});
+  here.one->persisted(here.asked, {});
+  here.settle();
+  REQUIRE(here.one->settled());
+  CHECK(here.one->core().due_ns() < here.now().now_ns + here.chosen.election_ns);
+}
+
 TEST_CASE("batches that do not verify are refused, and counted") {
   other_leader leader;
   leader.node.append(3000);

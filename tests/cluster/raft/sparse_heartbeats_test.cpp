@@ -1,0 +1,159 @@
+// A batch costs its Raft group at most one round of heartbeats and no timer of its own, and the
+// followers still learn of every commit and of a leader that is gone.
+#include <catch2/catch.hpp>
+
+#include "tests/cluster/raft/trio.hpp"
+
+namespace lance::cluster {
+namespace {
+
+struct idle_trio : trio {
+  explicit idle_trio(const raft_options& options = {}) : trio(true, options) {
+    append();
+    pass(2 * chosen.election_ns);
+    REQUIRE(leader().idle());
+    ticks = beats = campaigns = 0;
+  }
+  void append_every(std::uint64_t interval_ns, std::size_t batches) {
+    for (std::size_t i = 0; i < batches; ++i) {
+      append();
+      pass(interval_ns);
+    }
+  }
+  [[nodiscard]] bool all_know_the_commit() {
+    const auto end = leader().log().terms.end();
+    return member(2).log().committed_end == end && member(3).log().committed_end == end;
+  }
+  [[nodiscard]] bool has_another_leader() {
+    return member(2).now() == role::leader || member(3).now() == role::leader;
+  }
+  template <class Body>
+  void lose(std::optional<node_id> to = {}) {
+    loses = [to](const message& what) {
+      return std::holds_alternative<Body>(what.body) && (!to || what.to == *to);
+    };
+  }
+};
+
+} // namespace
+
+TEST_CASE("heartbeats: a single batch costs one round, which makes the group idle") {
+  idle_trio group;
+  group.append();
+  CHECK_FALSE(group.leader().idle());
+  group.pass(2 * group.chosen.heartbeat_ns + 1);
+  CHECK(group.leader().idle());
+  CHECK(group.member(2).follows_idle());
+  CHECK(group.all_know_the_commit());
+  group.pass(3 * group.chosen.election_ns);
+  CHECK(group.beats == 2);
+  CHECK(group.ticks == 1);
+  CHECK(group.campaigns == 0);
+}
+
+TEST_CASE("heartbeats: none leave beside appends that the followers confirm") {
+  idle_trio group;
+  group.append_every(group.chosen.heartbeat_ns / 2, 200);
+  CHECK(group.beats == 0);
+  CHECK(group.ticks == 0);
+  CHECK(group.campaigns == 0);
+  group.pass(2 * group.chosen.heartbeat_ns);
+  CHECK(group.all_know_the_commit());
+}
+
+TEST_CASE("heartbeats: a busy leader that falls silent is replaced within two election timeouts") {
+  idle_trio group;
+  group.append_every(group.chosen.heartbeat_ns / 2, 10);
+  group.cut_off = node_id{1};
+  group.pass(2 * group.chosen.election_ns);
+  CHECK(group.has_another_leader());
+}
+
+TEST_CASE("heartbeats: a follower whose appends wait in a congested link gets them") {
+  idle_trio group;
+  group.append_every(group.chosen.heartbeat_ns / 2, 10);
+  group.lose<append>(node_id{3});
+  group.append_every(group.chosen.heartbeat_ns / 2, 200);
+  CHECK(group.campaigns == 0);
+  group.loses = nullptr;
+  group.pass(2 * group.chosen.election_ns);
+  CHECK(group.all_know_the_commit());
+}
+
+TEST_CASE("heartbeats: an append that is under way needs no timer, and is sent again when lost") {
+  idle_trio group;
+  group.lose<append>();
+  group.append();
+  CHECK(group.leader().due_ns() > group.now_ns + group.chosen.heartbeat_ns);
+  group.loses = nullptr;
+  group.pass(group.chosen.resend_ns + 3 * group.chosen.heartbeat_ns);
+  CHECK(group.all_know_the_commit());
+}
+
+TEST_CASE("heartbeats: the one that makes a group idle is repeated before a follower campaigns") {
+  idle_trio group;
+  group.lose<beat>();
+  group.append();
+  group.pass(2 * group.chosen.heartbeat_ns + 1);
+  REQUIRE(group.leader().idle());
+  REQUIRE_FALSE(group.all_know_the_commit());
+  group.loses = nullptr;
+  group.pass(3 * group.chosen.election_ns);
+  CHECK(group.all_know_the_commit());
+  CHECK(group.campaigns == 0);
+  CHECK(group.leader().idle());
+}
+
+TEST_CASE("heartbeats: a probe that arrives after the idle heartbeat causes no election") {
+  idle_trio group;
+  append probe;
+  probe.from = probe.end = group.leader().log().terms.end();
+  probe.previous_term = group.leader().current_term();
+  group.member(3).receive(
+      group.at(3), {log_id{7}, node_id{1}, node_id{3}, probe.previous_term, probe}, group.out);
+  group.perform(3);
+  group.pass(3 * group.chosen.election_ns);
+  CHECK(group.campaigns == 0);
+  CHECK(group.member(3).follows_idle());
+}
+
+TEST_CASE("heartbeats: a read whose round was lost is answered while appends continue") {
+  idle_trio group;
+  group.append_every(group.chosen.heartbeat_ns / 2, 10);
+  group.lose<beat>();
+  const auto asked_ns = group.now_ns;
+  REQUIRE(group.leader().read(group.at(1), 1, group.out));
+  group.perform(1);
+  group.loses = nullptr;
+  group.append_every(group.chosen.heartbeat_ns / 2, 4);
+  CHECK(group.leader().confirmed_ns() >= asked_ns);
+}
+
+TEST_CASE("heartbeats: a leader that steps down before its append arrives is not waited for") {
+  idle_trio group;
+  group.lose<append>();
+  group.append();
+  group.leader().set_fit(group.at(1), false, group.out);
+  group.perform(1);
+  group.loses = nullptr;
+  group.pass(3 * group.chosen.election_ns);
+  CHECK(group.has_another_leader());
+}
+
+TEST_CASE("heartbeats: all are sent where sparse ones are turned off or would come too late") {
+  raft_options chosen;
+  SECTION("the internal logs") {
+    chosen.sparse_heartbeats = false;
+  }
+  SECTION("an interval of nearly half the election timeout") {
+    chosen.heartbeat_ns = 400 * ms_in_ns;
+  }
+  idle_trio group{chosen};
+  group.append_every(chosen.heartbeat_ns / 2, 20);
+  CHECK(group.beats >= 20);
+  group.append();
+  group.pass(chosen.heartbeat_ns + 1);
+  CHECK(group.all_know_the_commit());
+}
+
+} // namespace lance::cluster
