@@ -119,8 +119,10 @@ void world::choose_options() {
   chosen_.lazy_flush_ns = shape_.between(5, 100) * ms_in_ns;
   recycle_bytes_ = shape_.below(3) * 160 * KiB;
   cached_bytes_ = shape_.below(3) * storage::image_cache::extent_bytes;
+  // Every fourth seed has an append pool that a few batches fill.
+  const std::uint32_t appends = report_.seed % 4 == 0 ? 6 : 64;
   append_pool_ = *runtime::buffer_pool::make(
-      {.count = 64, .buffer_bytes = shape_.coin() ? 8 * KiB : 16 * KiB, .huge_pages = false});
+      {.count = appends, .buffer_bytes = shape_.coin() ? 8 * KiB : 16 * KiB, .huge_pages = false});
   // One buffer holds the largest batch, so that all that is read is verified.
   read_pool_ = *runtime::buffer_pool::make(
       {.count = chosen_.read_depth, .buffer_bytes = 32 * KiB, .huge_pages = false});
