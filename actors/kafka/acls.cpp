@@ -191,6 +191,7 @@ task<describe_acls_response> handle_describe_acls(request_context& node,
       acls->insert(each.acl);
   const acl* previous = nullptr;
   for (const auto& each : *acls) {
+    co_await node.share_lane(each.name.size() + each.principal.size());
     if (previous == nullptr || std::tie(previous->resource, previous->pattern, previous->name) !=
                                    std::tie(each.resource, each.pattern, each.name))
       response.resources.push_back({.resource_type = protocol_number(each.resource),

@@ -8,6 +8,7 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/group_logs.hpp"
+#include "actors/messages/limits.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "cluster/metadata/metadata.hpp"
 #include "wire/control_json.hpp"
@@ -265,7 +266,11 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
     if (described.insert(id).second)
       answer.topics.push_back(describe(host, id));
   };
+  constexpr std::size_t entries_per_step = 256;
+  std::size_t entries = 0;
   for (const auto& each : *request.topics) {
+    if (++entries % entries_per_step == 0)
+      co_await host.share_lane(clock_check_bytes);
     // Java's admin client sends an empty name beside an id, other clients send none.
     if (!each.name || each.topic_id != uuid{}) {
       if (const auto id = visible_topic(host, each.topic_id))

@@ -8,6 +8,7 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/request_metrics.hpp"
 #include "actors/kafka/response_errors.hpp"
+#include "actors/messages/limits.hpp"
 
 namespace lance::actors::kafka {
 
@@ -54,9 +55,17 @@ task<encoded_response> decode_and_handle(request_context& node, request_guard& g
     co_return std::nullopt;
   normalize(node, head, *request);
   decltype(call_handler<Handler>(node, *request, head.version).await_resume()) refusals;
+  // Other connections may run between the steps of a long request.
+  const bool is_long = body.size() >= clock_check_bytes;
+  if (is_long)
+    co_await node.share_lane(body.size());
   if (!guard.screen(*request, refusals))
     co_return encode_response(node, head, refusals);
+  if (is_long)
+    co_await node.share_lane(body.size());
   auto response = co_await call_handler<Handler>(node, *request, head.version);
+  if (is_long)
+    co_await node.share_lane(body.size());
   guard.complete(*request, response, refusals);
   co_return encode_response(node, head, response);
 }
