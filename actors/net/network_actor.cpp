@@ -181,9 +181,31 @@ bool network_actor::ready() const {
          ((!hungry_.empty() || !thirsty_.empty()) && fed_.load(std::memory_order_acquire));
 }
 
+namespace {
+
+/// Resumes the streams that are in their handshake, the oldest first, for half a turn of the lane.
+/// Hundreds of clients that connect at once would otherwise hold the lane for a second.
+void continue_handshakes(std::vector<secure_stream*>& waiting, const runtime::clock& clock) {
+  std::optional<std::uint64_t> until_ns;
+  for (auto left = waiting.size(); left > 0; --left) {
+    const auto next = std::ranges::find_if(waiting, &secure_stream::shaking_hands);
+    if (next == waiting.end() || (until_ns && clock.steady_ns() >= *until_ns))
+      return;
+    if (!until_ns)
+      until_ns = clock.steady_ns() + turn_limit_ns / 2;
+    auto& stream = **next;
+    waiting.erase(next);
+    stream.listed = false;
+    stream.resume();
+  }
+}
+
+} // namespace
+
 bool network_actor::poll() {
   now_ns_ = home_lane().time().steady_ns();
-  if (turn_.number != home_lane().turns())
+  const bool new_turn = turn_.number != home_lane().turns();
+  if (new_turn)
     turn_ = {home_lane().turns(), now_ns_};
   const bool may_work = now_ns_ - turn_.began_ns <= turn_limit_ns && !turn_.over;
   const auto got = take_messages();
@@ -203,6 +225,8 @@ bool network_actor::poll() {
       activate(*each);
     }
   }
+  if (new_turn)
+    continue_handshakes(resuming_, home_lane().time());
   bool worked = !secure_.empty() && resume_secure(fed);
   worked = worked || !active_.empty();
   if (may_work && !active_.empty())
@@ -422,6 +446,10 @@ bool network_actor::resume_secure(bool fed) {
     return false;
   resumed_.swap(resuming_);
   for (auto* each : resumed_) {
+    if (each->shaking_hands()) { // It waits for continue_handshakes().
+      resuming_.push_back(each);
+      continue;
+    }
     each->listed = false;
     each->resume();
   }

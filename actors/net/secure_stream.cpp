@@ -269,6 +269,8 @@ void secure_stream::received(runtime::buffer_ref buffer, std::uint32_t size) {
     return;
   const byte_view bytes{buffer.data(), size};
   inputs_.push_back({std::move(buffer), bytes});
+  if (shaking_hands()) // A handshake takes milliseconds of CPU time, so the host schedules it.
+    return host_.again(*this);
   pump();
 }
 

@@ -6,6 +6,7 @@ import gzip
 import os
 import resource
 import select
+import signal
 import socket
 import ssl
 import struct
@@ -238,6 +239,47 @@ class Produce(Limits):
             answered += 1
         self.assertGreater(answered, 8)
         self.assertEqual(self.stored(), 30)
+
+
+class Turns(Limits):
+    def test_others_are_served_between_the_topics_of_a_metadata_request(self):
+        self.start()
+        hog, other = self.connect(), self.connect()
+        names = raw.listed([raw.text(f"n{each}") for each in range(199_000)])
+        hog.sendall(request(3, 7, names + b"\0"))
+        answered = 0
+        while not select.select([hog], [], [], 0)[0]:
+            other.sendall(request(18, 0, b""))
+            self.assertTrue(other.recv(4096))
+            answered += 1
+        self.assertGreater(answered, 4)
+
+    def test_others_are_served_between_tls_handshakes(self):
+        made = certificates.Certificates(harness.temp_dir())
+        made.make("server", made.authority("ca"))
+        self.start()
+        with open(self.broker.config_path, "a", encoding="utf-8") as file:
+            file.write(f'[tls]\ncert = "{made.path("server.crt")}"\n'
+                       f'key = "{made.path("server.key")}"\n')
+        self.broker.restart()
+        context = ssl.create_default_context(cafile=made.path("ca.crt"))
+        hello = ssl.MemoryBIO()
+        with self.assertRaises(ssl.SSLWantReadError):
+            context.wrap_bio(ssl.MemoryBIO(), hello, server_hostname="localhost").do_handshake()
+        hello = hello.read()
+        waiting = [self.connect() for _ in range(200)]
+        other = context.wrap_socket(self.connect(), server_hostname="localhost")
+        self.addCleanup(other.close)
+        self.broker.process.send_signal(signal.SIGSTOP)  # All hellos arrive in one turn.
+        for line in waiting:
+            line.sendall(hello)
+        self.broker.process.send_signal(signal.SIGCONT)
+        answered = 0
+        while len(select.select(waiting, [], [], 0)[0]) < len(waiting):
+            other.sendall(request(18, 0, b""))
+            self.assertTrue(other.recv(4096))
+            answered += 1
+        self.assertGreater(answered, 4)
 
 
 class Cores(Limits):
