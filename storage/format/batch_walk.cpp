@@ -1,5 +1,7 @@
 #include "storage/format/batch_walk.hpp"
 
+#include <algorithm>
+
 #include "runtime/plant.hpp"
 
 namespace lance::storage {
@@ -7,6 +9,7 @@ namespace lance::storage {
 namespace {
 
 constexpr std::uint64_t no_bound = ~std::uint64_t{0}; // reading finds where the file ends
+constexpr std::size_t first_read_bytes = 16 * KiB;
 
 } // namespace
 
@@ -52,7 +55,9 @@ result<std::optional<sealed_batch>> batch_walk::next() {
 // Some bytes from `position` on; none where the file ends.
 result<byte_view> batch_walk::read(std::uint64_t position) {
   if (position < buffer_begin_ || position >= buffer_begin_ + buffer_size_) {
-    const auto got = data_.read_now(position, {buffer_.get(), buffer_capacity_});
+    // The reads begin small and double, because the walk at an opening mostly finds nothing.
+    const auto wanted = std::clamp(2 * buffer_size_, first_read_bytes, buffer_capacity_);
+    const auto got = data_.read_now(position, {buffer_.get(), wanted});
     if (!got)
       return tl::unexpected(got.error());
     buffer_begin_ = position;

@@ -60,7 +60,10 @@ result<> remove_if_there(disk& door, const std::string& directory, std::string_v
 
 class header_reader {
  public:
-  explicit header_reader(file& data) : data_(data), piece_(read_at_once) {}
+  /// No read passes `end`, behind which the space of an active segment is only allocated.
+  header_reader(file& data, std::uint64_t end)
+      : data_(data), end_(end),
+        piece_(std::clamp<std::uint64_t>(end, batch_header_bytes, read_at_once)) {}
 
   /// Errors: io_failed; corrupt: it is not what its place and its checksum say, however often it is
   /// read (a bit may turn over on the way).
@@ -80,8 +83,10 @@ class header_reader {
  private:
   result<byte_view> bytes_of(const index_entry& entry) {
     if (entry.position < begin_ || entry.position + batch_header_bytes > begin_ + size_) {
-      const auto wanted =
-          entry.payload_length < small_payload_bytes ? read_at_once : batch_header_bytes;
+      const auto left = end_ - std::min<std::uint64_t>(end_, entry.position);
+      const auto wanted = entry.payload_length < small_payload_bytes
+                              ? std::clamp<std::uint64_t>(left, batch_header_bytes, piece_.size())
+                              : batch_header_bytes;
       const auto got = data_.read_now(entry.position, {piece_.data(), wanted});
       if (!got)
         return tl::unexpected(got.error());
@@ -93,6 +98,7 @@ class header_reader {
   }
 
   file& data_;
+  std::uint64_t end_;
   std::vector<std::byte> piece_;
   std::uint64_t begin_ = 0;
   std::size_t size_ = 0;
@@ -230,7 +236,7 @@ result<> recovering::take_closed(const segment_facts& facts) {
 }
 
 result<> recovering::take(file& data, const segment_facts& facts, const index_view& index) {
-  header_reader headers{data};
+  header_reader headers{data, facts.file_bytes};
   const auto first = facts.id.first.value;
   for (auto at = std::max(known_.value, first) - first; at < index.size(); ++at) {
     const auto entry = index.entry(at);

@@ -1,6 +1,7 @@
 #include "storage/recovery/quarantine.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <vector>
 
 #include "storage/disk/paths.hpp"
@@ -12,25 +13,41 @@ namespace {
 
 constexpr std::size_t copied_at_once = 256 * KiB;
 
+// Returns the length of the next piece, which ends with a block that holds data. A longer one would
+// bring allocated space into memory, and each opening of the log would read more than the last.
+std::size_t piece_bytes(file& data, std::uint64_t at) {
+  const auto first_block = align_down(at, block_bytes);
+  auto bytes = copied_at_once;
+  for (; bytes > block_bytes; bytes /= 2) {
+    const auto last_byte = first_block + bytes - 1;
+    if (const auto next = data.next_data(last_byte); !next || *next == last_byte)
+      break;
+  }
+  return bytes - (at - first_block);
+}
+
 // The position behind the last byte at or after `from` that is not zero; `from` when there is none.
 //
 // The kernel reports space that was only allocated as data once it has read it into memory. So
 // pieces end with a block, and an active segment is opened without read-ahead. Otherwise all of
 // that space, tens of megabytes, would be read for every log.
 result<std::uint64_t> end_of_data(file& data, std::uint64_t from) {
-  std::vector<std::byte> piece(copied_at_once);
+  std::vector<std::byte> piece;
   auto last = from;
   for (auto at = from;;) {
     const auto next = data.next_data(at);
     if (!next)
       return tl::unexpected(next.error());
     at = *next;
-    const auto got = data.read_now(at, byte_span{piece}.first(piece.size() - at % block_bytes));
+    piece.resize(piece_bytes(data, at));
+    const auto got = data.read_now(at, piece);
     if (!got)
       return tl::unexpected(got.error());
     if (*got == 0)
       return last;
-    for (auto i = *got; i-- > 0;)
+    const bool only_zeros =
+        piece[0] == std::byte{0} && std::memcmp(piece.data(), piece.data() + 1, *got - 1) == 0;
+    for (auto i = only_zeros ? 0 : *got; i-- > 0;)
       if (piece[i] != std::byte{0}) {
         last = at + i + 1;
         break;
