@@ -88,6 +88,12 @@ void replica::tick(moment at) {
 }
 
 std::uint64_t replica::due_ns() const noexcept {
+  // A saved vote and a reopened log wake the owner. After a node's failure a thousand replicas wait
+  // for them, and polling would take the CPU from the threads that do this work.
+  const bool is_woken =
+      (at_step_ == step::persist && asked_ && !answer_) || (job_ == deed::reopen && !job_done_);
+  if (is_woken && !ending_)
+    return at_.now_ns + shared_.environment->chosen.tick_ns;
   if (!settled() || ending_ || log_ == nullptr || !waiting_.empty() || !appended_.empty())
     return at_.now_ns;
   return log_rests() ? core_->due_ns()

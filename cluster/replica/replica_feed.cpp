@@ -6,6 +6,23 @@
 
 namespace lance::cluster {
 
+namespace {
+
+// Returns the size of a buffer that holds the log from this batch on. After a restart thousands of
+// logs lack a few batches each, and a buffer of full size would cost more than their reads. Offsets
+// do not count control batches, and the log may grow until the read begins: hence the margin.
+std::uint64_t backlog_room(storage::log& log, const fetch_request& what) {
+  constexpr std::uint64_t margin_bytes = 16 * KiB;
+  const auto first = log.find_number(what.from);
+  if (!first || what.from >= log.durable_next())
+    return what.bytes_max;
+  const auto payloads = log.durable_end().value - first->entry.offset.value;
+  const auto headers = (log.durable_next().value - what.from.value) * storage::batch_header_bytes;
+  return std::min<std::uint64_t>(what.bytes_max, 2 * (payloads + headers) + margin_bytes);
+}
+
+} // namespace
+
 class replica_feed::reading final : public storage::read_operation {
  public:
   reading(replica_feed& owner, storage::log& from) : home(owner), log(from) {}
@@ -123,7 +140,7 @@ bool replica_feed::read_late(storage::log& log, const message& what) {
 }
 
 void replica_feed::fetch(storage::log& log, const fetch_request& what, read_permit permit) {
-  auto& one = begin(log, what.from, what.limit, what.bytes_max);
+  auto& one = begin(log, what.from, what.limit, backlog_room(log, what));
   one.to = what.to;
   one.permit = std::move(permit);
   one.start();
