@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
@@ -216,7 +217,7 @@ void replicator::took(follower_view& view, batch_number durable_end, batch_numbe
       if (view.speed.in_time(chosen_))
         out.events.push_back({view.node, follower_news::returned});
     } else if (!done.late && (!view.recovering || view.speed.evicted()) &&
-               view.speed.late(chosen_)) {
+               count_late(view, done.sent_ns)) {
       return evict(view, now_ns, out);
     }
   }
@@ -269,13 +270,23 @@ std::uint64_t replicator::late_limit() const {
   return late_after_ns(chosen_, std::span{flushes}.first(views_.size() + 1));
 }
 
+// Late appends count together only if they left soon after each other. A log with a batch now and
+// then holds nothing that an eviction would free, and on a busy machine a thousand of them would
+// add their reads and heartbeats to the load that made them late.
+bool replicator::count_late(follower_view& view, std::uint64_t sent_ns) noexcept {
+  const auto previous_ns = std::exchange(view.late_sent_ns, sent_ns);
+  if (!view.speed.evicted() && sent_ns > previous_ns + chosen_.election_ns)
+    view.speed = {};
+  return view.speed.late(chosen_);
+}
+
 void replicator::judge_late(follower_view& view, std::uint64_t limit_ns, std::uint64_t now_ns,
                             raft_output& out) {
   for (auto& each : view.window) {
     if (each.late || now_ns - each.sent_ns <= limit_ns)
       continue;
     each.late = true;
-    if (view.speed.late(chosen_))
+    if (count_late(view, each.sent_ns))
       return evict(view, now_ns, out);
   }
 }

@@ -42,13 +42,14 @@ struct follower_view {
   batch_number next;           ///< what it gets next
   batch_number durable_end{1}; ///< the same as our log and durable there
   batch_number received_end{1};
-  std::uint64_t heard_ns = 0;    ///< last word in this term
-  std::uint64_t moved_ns = 0;    ///< something came back, or the first of the window left
-  std::uint64_t contact_ns = 0;  ///< The newest append that it has confirmed left at this time.
-  std::uint64_t round = 0;       ///< of beats, answered
-  std::uint64_t received_in = 0; ///< the round that had begun when received_end was told
-  std::uint64_t sequence = 0;    ///< of the last append
-  std::uint64_t asked_from = 1;  ///< refusals of earlier appends are out of date
+  std::uint64_t heard_ns = 0;     ///< last word in this term
+  std::uint64_t moved_ns = 0;     ///< something came back, or the first of the window left
+  std::uint64_t contact_ns = 0;   ///< The newest append that it has confirmed left at this time.
+  std::uint64_t late_sent_ns = 0; ///< The newest append that was late left at this time.
+  std::uint64_t round = 0;        ///< of beats, answered
+  std::uint64_t received_in = 0;  ///< the round that had begun when received_end was told
+  std::uint64_t sequence = 0;     ///< of the last append
+  std::uint64_t asked_from = 1;   ///< refusals of earlier appends are out of date
   std::uint64_t flush_ns = 0;
   std::uint64_t evicted_ns = 0; ///< when, if it is
   bool asked = false;           ///< a probe or a rebase is on its way
@@ -134,6 +135,8 @@ class replicator {
   void start_over(follower_view& view, batch_number next) noexcept;
   void probe_again(follower_view& view, const replica_log& own, std::uint64_t now_ns,
                    raft_output& out);
+  /// Returns whether the follower is evicted by this late append.
+  [[nodiscard]] bool count_late(follower_view& view, std::uint64_t sent_ns) noexcept;
   void judge_late(follower_view& view, std::uint64_t limit_ns, std::uint64_t now_ns,
                   raft_output& out);
   void evict(follower_view& view, std::uint64_t now_ns, raft_output& out);

@@ -232,6 +232,23 @@ TEST_CASE("an evicted follower keeps its vote, gets no window, and returns") {
   CHECK(one.appends() == 1);
 }
 
+TEST_CASE("late appends evict a follower only if they follow each other closely") {
+  const raft_options chosen;
+  feeding_bench one{chosen};
+  const auto answer_late = [&](std::uint64_t pause_ns) {
+    for (std::uint32_t i = 0; i < chosen.evict_after; ++i) {
+      one.now_ns += pause_ns;
+      one.append_one(10);
+      one.now_ns += chosen.evict_ns + 1;
+      one.answer(one.own.terms.end());
+    }
+  };
+  answer_late(chosen.election_ns);
+  CHECK_FALSE(one.view().speed.evicted());
+  answer_late(0);
+  CHECK(one.view().speed.evicted());
+}
+
 TEST_CASE("where nothing is appended an evicted follower returns by its answers to beats") {
   const raft_options chosen;
   feeding_bench one{chosen};
