@@ -1,6 +1,7 @@
 #include "cluster/metadata/duties.hpp"
 
 #include <algorithm>
+#include <map>
 
 namespace lance::cluster {
 
@@ -130,6 +131,31 @@ std::optional<topology_entry> node_to_give_up(const topology& places, node_id go
 
 namespace {
 
+// Counts the logs of which each node is the preferred leader. A node that lost its disk has lost
+// these places, too; without new ones the other nodes would lead everything.
+class leader_shares {
+ public:
+  leader_shares(const topology& places, std::size_t nodes) : places_(places), nodes_(nodes) {}
+
+  /// Returns whether `to` becomes the preferred leader of a log in the place of `from`.
+  bool take_over(node_id from, node_id to) {
+    if (led_.empty())
+      for (const auto& [log, placed] : places_.logs())
+        ++led_[placed.replicas.front()];
+    const auto share = places_.logs().size() / nodes_;
+    if (led_[from] <= share || led_[to] >= share)
+      return false;
+    --led_[from];
+    ++led_[to];
+    return true;
+  }
+
+ private:
+  const topology& places_;
+  std::size_t nodes_;
+  std::map<node_id, std::size_t> led_;
+};
+
 bool enough_on_their_way(const topology& places, std::span<const node_id> away) {
   const auto moving = std::ranges::count_if(places.logs(), [&](const auto& each) {
     const auto& row = each.second;
@@ -208,6 +234,7 @@ std::vector<topology_entry> logs_to_spread(const metadata& topics, const topolog
     if (takes_logs(row))
       active.push_back(id);
   const auto is_active = [&](node_id node) { return std::ranges::count(active, node) > 0; };
+  leader_shares shares{places, active.size()};
   std::vector<topology_entry> planned;
   for (const auto& [log, placed] : places.logs()) {
     if (planned.size() == most)
@@ -220,8 +247,11 @@ std::vector<topology_entry> logs_to_spread(const metadata& topics, const topolog
       continue;
     auto replicas = placed.replicas;
     for (const auto node : active)
-      if (!holds(placed, node) && std::ranges::count(away, node) == 0)
-        replicas.push_back(node);
+      if (!holds(placed, node) && std::ranges::count(away, node) == 0) {
+        // The logs of a node that ran alone keep their leader while the cluster grows.
+        const bool leads = placed.created.size() > 1 && shares.take_over(replicas.front(), node);
+        replicas.insert(leads ? replicas.begin() : replicas.end(), node);
+      }
     if (replicas.size() > placed.replicas.size())
       planned.emplace_back(log_placed{with_replicas(placed, std::move(replicas))});
   }

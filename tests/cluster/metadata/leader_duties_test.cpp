@@ -263,4 +263,9 @@ TEST_CASE("a disk with a thousand partitions is replaced in a few commits") {
     return each.second.topic != done->row.id ||
            (each.second.replicas.size() == 3 && each.second.leaving.empty());
   }));
+  for (const auto id : one.founders) {
+    const auto led = std::ranges::count_if(
+        one.places.logs(), [&](const auto& each) { return each.second.replicas.front() == id; });
+    CHECK(led >= 330);
+  }
 }
