@@ -1,6 +1,7 @@
 // What a replica does while it leads, beside taking batches: hands over the leadership, and brings
 // its Raft group to where the placement of the log has it.
 #include <algorithm>
+#include <utility>
 
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
@@ -155,6 +156,8 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
                     {"step", static_cast<std::uint64_t>(change->step)},
                     {"node", change->node.value}});
   } else if (const auto* leader = std::get_if<node_id>(&next)) {
+    if (!std::exchange(leads_->wished, false) && !shard_.handovers.take(now_ns))
+      return;
     leads_->since_ns = now_ns; // the next attempt, if this one fails
     hand_over(*leader);
   }

@@ -60,6 +60,10 @@ void log_replica::tick(std::uint64_t now_ns) {
 void log_replica::settle() {
   replica_->settle(shard_.now());
   report_counts();
+  // The round that was under way had begun too early for a reader. The next one begins now: a
+  // request for the ends of many logs would otherwise wait for one round after the other.
+  if (leads_ && !leads_->asking && core().confirmed_ns() < leads_->wanted_ns)
+    (void)led_at(leads_->wanted_ns);
   if (confirmation_)
     report_confirmation();
   if (!log_.config.group.losses.lost.empty())
@@ -156,8 +160,10 @@ void log_replica::configure(const open_log& wanted) {
   const auto& now_placed = wanted.group.wanted;
   if (leads_) {
     leads_->reported = false; // the node that changed it hears when the change holds
-    if (!placed.empty() && !now_placed.empty() && placed.front() != now_placed.front())
+    if (!placed.empty() && !now_placed.empty() && placed.front() != now_placed.front()) {
       leads_->since_ns = 0; // an operator's wish is not kept waiting
+      leads_->wished = std::ranges::count(placed, now_placed.front()) > 0;
+    }
   }
   log_.config = wanted;
   replica_->set_policy(wanted.policy);
@@ -272,10 +278,12 @@ bool log_replica::tells_the_end(const read_request& asked) const noexcept {
 bool log_replica::led_at(std::uint64_t ns) {
   if (core().leads_alone())
     return true;
+  if (leads_)
+    leads_->wanted_ns = std::max(leads_->wanted_ns, ns);
   if (leads_ && core().confirmed_ns() < ns && !std::exchange(leads_->asking, true)) {
     const bool asked = replica_->read(shard_.now(), 0).has_value();
-    if (leads_)
-      leads_->asking = asked && core().confirmed_ns() < ns;
+    if (leads_ && !asked) // Otherwise the answer ends the question, and it may have come already.
+      leads_->asking = false;
   }
   return leads_ && core().confirmed_ns() >= ns;
 }

@@ -29,10 +29,12 @@ struct shard_log;
 struct leadership {
   term in_term;
   std::uint64_t since_ns = 0;
-  bool alone = false;    ///< ingestion knows it: no other replica could lead
-  bool cut_off = false;  ///< ingestion rejects batches, because no other replica answers
-  bool asking = false;   ///< the followers whether this node still leads
-  bool reported = false; ///< metadata knows that it takes batches
+  bool alone = false;          ///< ingestion knows it: no other replica could lead
+  bool cut_off = false;        ///< ingestion rejects batches, because no other replica answers
+  bool asking = false;         ///< the followers whether this node still leads
+  std::uint64_t wanted_ns = 0; ///< Readers want the leadership confirmed for this time.
+  bool reported = false;       ///< metadata knows that it takes batches
+  bool wished = false; ///< An operator has chosen another of the replicas as the preferred leader.
   std::optional<leader_handover> handover{};
 };
 

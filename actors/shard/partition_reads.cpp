@@ -101,10 +101,13 @@ void log_readers::read(read_logs& wanted) {
   fetch->now.began_ns = shard_.now_ns();
   // Each leader that may have to say that there is no more asks its followers now, not when its
   // turn comes.
-  for (const auto& each : fetch->now.wanted.logs)
-    if (auto* log = shard_.find(fetch->logs[each.at].log);
-        fetch->logs[each.at].bytes == 0 && log != nullptr && log->replica.leads())
-      (void)log->replica.led_at(fetch->since_ns);
+  for (const auto& each : fetch->now.wanted.logs) {
+    const auto& place = fetch->logs[each.at];
+    auto* log = shard_.find(place.log);
+    if (place.bytes == 0 && log != nullptr && log->replica.leads())
+      (void)log->replica.led_at(place.looked_in == fetch->fetches ? fetch->since_ns
+                                                                  : fetch->now.began_ns);
+  }
   read_on(*fetch);
 }
 

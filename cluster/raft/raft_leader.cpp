@@ -146,8 +146,9 @@ bool raft::may_be_idle(bool was_idle) const {
       followers(), [&](const auto& view) { return members().votes(view.node) && !view.away; });
   if (static_cast<std::size_t>(present) + (members().votes(self_) ? 1 : 0) < members().majority())
     return false;
-  return may_idle_ && chosen_.idle_heartbeat_ns != 0 && !transfer_ && !appending_ &&
-         reads_.empty() && log_.committed_end == log_.terms.end() && settled() &&
+  const bool read_waits = !reads_.empty() && !(was_idle && reads_.front().round > round_);
+  return may_idle_ && chosen_.idle_heartbeat_ns != 0 && !transfer_ && !appending_ && !read_waits &&
+         log_.committed_end == log_.terms.end() && settled() &&
          (at_.now_ns - stirred_ns_ >= chosen_.election_ns ||
           log_.terms.start() == log_.terms.end()) &&
          replicator_.all_confirmed(log_, round);
@@ -337,8 +338,13 @@ result<> raft::read(moment at, std::uint64_t token, raft_output& out) {
     return fail(errc::not_leader);
   if (reads_.size() >= chosen_.reads_max)
     return fail(errc::throttled);
-  reads_.push_back({token, ++round_});
+  // An idle group stays idle if its followers answer soon, because an exporter of lag asks for the
+  // ends of all logs.
+  const auto answered_round = round_;
+  reads_.push_back({token, round_ + 1});
   send_beats(out);
+  if (idle())
+    outdated_round_ = answered_round;
   answer_reads(out);
   return {};
 }

@@ -5,6 +5,7 @@ die, are paused, have no majority, or belong to no cluster.
 """
 
 import collections
+import concurrent.futures
 import contextlib
 import os
 import signal
@@ -20,7 +21,8 @@ sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import raw  # noqa: E402  (the path first)
 
 SECONDS = 20.0
-METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, ELECT_LEADERS = 3, 8, 9, 10, 43
+LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 2, 3, 8, 9, 10
+ELECT_LEADERS = 43
 UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER, LOAD_IN_PROGRESS = 3, 5, 6, 14
 ELECTION_NOT_NEEDED = 84
 
@@ -142,6 +144,25 @@ class Replicas(State):
             for row in told.partitions["orders"]:
                 self.assertGreater(row.epoch, 0)
                 self.assertEqual(row.offline, [4] if 4 in row.replicas else [])
+
+    def test_exporters_that_ask_at_the_same_time_get_all_ends(self):
+        """Each end is confirmed by the followers, and the rounds of the requests overlap."""
+        self.begin(clusters.Cluster(3, more=clusters.PATIENT))
+        self.lnc("topic", "create", "wide", "--partitions", "900")
+        node = self.cluster[1]
+        told = self.wait_partitions(node, "wide", lambda row: len(row.in_sync) == 3)
+        ends = [struct.pack(">iq", number, -1)
+                for number, row in enumerate(told.partitions["wide"]) if row.leader == 1]
+        body = struct.pack(">i", -1) + raw.listed([raw.text("wide") + raw.listed(ends)])
+
+        def errors(_):
+            answer = ask(node, LIST_OFFSETS, 1, body)
+            answer.take("i")
+            answer.text()
+            return {row[1] for row in answer.listed(lambda: answer.take("ihqq"))}
+
+        with concurrent.futures.ThreadPoolExecutor(4) as exporters:
+            self.eventually(lambda: all(each == {0} for each in [*exporters.map(errors, range(16))]))
 
     def test_a_restarted_replica_is_in_sync_when_it_has_the_records(self):
         self.begin(clusters.Cluster(3))

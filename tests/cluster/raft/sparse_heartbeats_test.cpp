@@ -129,6 +129,26 @@ TEST_CASE("heartbeats: a read whose round was lost is answered while appends con
   CHECK(group.leader().confirmed_ns() >= asked_ns);
 }
 
+TEST_CASE("heartbeats: a read of an idle group costs one round") {
+  idle_trio group;
+  const auto asked_ns = group.now_ns;
+  REQUIRE(group.leader().read(group.at(1), 1, group.out));
+  group.perform(1);
+  group.pass(3 * group.chosen.election_ns);
+  CHECK(group.leader().confirmed_ns() >= asked_ns);
+  CHECK(group.beats == 2);
+  CHECK(group.leader().idle());
+}
+
+TEST_CASE("heartbeats: an idle leader that is cut off steps down soon after a read") {
+  idle_trio group;
+  group.cut_off = node_id{1};
+  REQUIRE(group.leader().read(group.at(1), 1, group.out));
+  group.perform(1);
+  group.pass(2 * group.chosen.election_ns);
+  CHECK(group.leader().now() != role::leader);
+}
+
 TEST_CASE("heartbeats: a leader that steps down before its append arrives is not waited for") {
   idle_trio group;
   group.lose<append>();
