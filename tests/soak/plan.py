@@ -74,11 +74,11 @@ class Plan:
             self.clients.append(Client(f"{user}.producer", writer, "produce", user, topics,
                                        how=CODECS[number % len(CODECS)], rate=rate))
             members = [Client(f"{user}.consumer{each}", library, "consume", user, topics, group, how)
-                       for each in range(1 if how == "assign" else 2)]
+                       for each in range(1 if how == "assign" else 3 if number % 10 == 9 else 2)]
             if number % 50 in (4, 5):
                 self.vanishing.append(members.pop())
             self.clients += members
-            if number % 10 == 0:
+            if number % 20 == 0:
                 self.clients.append(Client(f"exporter{number}", "franz-go", "poll", "monitor", {}))
                 self.clients.append(Client(f"{user}.deaf", "socket", "never_read", "deaf", topics))
 

@@ -101,7 +101,7 @@ class Soak:
 
         def complaint():
             return f"no progress of {len(waiting())} clients: " + "; ".join(
-                f"{name} ({self.book.last_error.get(name, 'no error')})" for name in waiting()[:5])
+                f"{name} ({self.book.last_error.get(name, 'no error')!r})" for name in waiting()[:5])
 
         if not harness.wait_up_to(lambda: not waiting(), allowed, 0.2):
             self.late.append(f"{allowed} s after fault {self.faults}: {complaint()}")
