@@ -35,6 +35,7 @@ class Worker:
         self.clients, self.produced = clients, threading.Event()
         if clients[0].library == "franz-go":
             words, environment = tools.go_program("soak")
+            environment |= {"GOMAXPROCS": "1", "GOGC": "400"}  # The nodes need the CPUs.
         else:
             words = [sys.executable, "-B", os.path.join(HERE, "worker.py")]
             environment = {"PYTHONPATH": os.pathsep.join((tools.HERE, tools.python_packages()))}
@@ -42,6 +43,7 @@ class Worker:
                                         stdout=subprocess.PIPE, env=os.environ | environment)
         self.say({"servers": site.cluster.servers, "ca": site.ca, "tokens": site.tokens,
                   "times": TIMES, "record_bytes": plan.RECORD_BYTES,
+                  "partitions": sum(site.plan.topics.values()),
                   "clients": [dataclasses.asdict(each) for each in clients]})
         threading.Thread(target=self.listen, args=(book,), daemon=True).start()
 

@@ -36,6 +36,7 @@ type times struct {
 type worker struct {
 	Servers, CA string
 	RecordBytes int `json:"record_bytes"`
+	Partitions  int
 	Times       times
 	Clients     []client
 

@@ -140,26 +140,43 @@ func (w *worker) liveOnce(c client) error {
 	return nil
 }
 
-// poll asks what an exporter of lag and a console ask: topics, groups, offsets and ends.
+type place struct {
+	topic     string
+	partition int32
+}
+
+// poll asks what an exporter of lag and a console ask: topics, ends, groups and offsets. While
+// leaders move, some of 2,000 ends are missing in every round. So its progress is the time since
+// which it has got the end of each partition, in whichever round.
 func (w *worker) poll(c client) {
-	admin := kadm.NewClient(w.connect(c))
+	admin := kadm.NewClient(w.connect(c, kgo.RequestRetries(1))) // The next round asks again.
+	answered := map[place]float64{}
 	for {
 		ctx, cancel := context.WithTimeout(context.Background(), seconds(w.Times.Answer))
-		if err := askAll(ctx, admin); err != nil {
-			w.failed(c, err)
-		} else {
-			w.succeeded(c)
-		}
+		ends, endsError := admin.ListEndOffsets(ctx)
 		cancel()
-		time.Sleep(seconds(w.Times.Poll))
+		now := monotonic()
+		ends.Each(func(end kadm.ListedOffset) {
+			if end.Err == nil {
+				answered[place{end.Topic, end.Partition}] = now
+			}
+		})
+		groupsError := w.askGroups(admin)
+		if groupsError == nil && len(answered) >= w.Partitions {
+			w.succeededAt(c, slices.Min(slices.Collect(maps.Values(answered))))
+		}
+		pause := seconds(w.Times.Poll)
+		if err := errors.Join(endsError, ends.Error(), groupsError); err != nil {
+			w.failed(c, err)
+			pause = time.Second
+		}
+		time.Sleep(pause)
 	}
 }
 
-func askAll(ctx context.Context, admin *kadm.Client) error {
-	ends, err := admin.ListEndOffsets(ctx)
-	if err = errors.Join(err, ends.Error()); err != nil {
-		return fmt.Errorf("ListOffsets: %w", err)
-	}
+func (w *worker) askGroups(admin *kadm.Client) error {
+	ctx, cancel := context.WithTimeout(context.Background(), seconds(w.Times.Answer))
+	defer cancel()
 	listed, err := admin.ListGroups(ctx)
 	if err != nil {
 		return fmt.Errorf("ListGroups: %w", err)
