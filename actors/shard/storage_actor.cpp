@@ -287,7 +287,8 @@ void storage_actor::settle(shard_log& log) {
 
 void storage_actor::tick(shard_log& log, std::uint64_t now_ns) {
   // What the timer was set for may have happened: followers have answered, or the leader has sent.
-  if (log.waiting.empty() && !log.replica.core().alone())
+  // next_due_ns() alone does not tell, because it rounds the time of an overdue idle log up.
+  if (log.waiting.empty() && !log.replica.core().alone() && log.replica.due_ns() > now_ns)
     if (const auto later_ns = next_due_ns(log, now_ns); later_ns > now_ns + step_ns())
       return shard_.due(log, later_ns);
   const auto before = log.replica.idle();
