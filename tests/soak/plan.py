@@ -17,7 +17,7 @@ FETCH_WAIT_MS = 2000
 LIFE_SECONDS = 12  # A consumer with assign() starts so often that some meet a node that starts.
 REST_SECONDS = 3  # A consumer with assign() starts again after this time.
 POLL_SECONDS = 5
-ANSWER_SECONDS = 5  # A poller gives up its round after this time.
+ANSWER_SECONDS = 5  # A poller or a consumer with assign() gives up a request after this time.
 BACKLOG_BYTES = 8 << 20
 BACKLOG_RECORD_BYTES = 4096
 # These are the library and the way of reading of ten applications in a row. Only the first ten of

@@ -39,7 +39,9 @@ class Worker:
         else:
             words = [sys.executable, "-B", os.path.join(HERE, "worker.py")]
             environment = {"PYTHONPATH": os.pathsep.join((tools.HERE, tools.python_packages()))}
-        self.process = subprocess.Popen(words, text=True, stdin=subprocess.PIPE,
+        # Clients have machines of their own in an installation. Here their hundreds of threads would
+        # leave the few of the nodes little CPU time.
+        self.process = subprocess.Popen(["nice", "-n", "5", *words], text=True, stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, env=os.environ | environment)
         self.say({"servers": site.cluster.servers, "ca": site.ca, "tokens": site.tokens,
                   "times": TIMES, "record_bytes": plan.RECORD_BYTES,
@@ -96,14 +98,17 @@ class Soak:
         since = time.monotonic()
         names = [each.name for each in self.plan.clients + self.plan.vanishing
                  if each not in absent and (deaf or each.role != "never_read")]
+        return self.await_success(names, since, allowed)
 
+    def await_success(self, names, since, allowed):
         def waiting():
             self.supervise()
             return self.book.without_progress(names, since)
 
         def complaint():
             return f"no progress of {len(waiting())} clients: " + "; ".join(
-                f"{name} ({self.book.last_error.get(name, 'no error')!r})" for name in waiting()[:5])
+                f"{name} ({self.book.last_error.get(name.removesuffix('.complete'))!r})"
+                for name in waiting()[:5])
 
         if not harness.wait_up_to(lambda: not waiting(), allowed, 0.2):
             self.late.append(f"{allowed} s after fault {self.faults}: {complaint()}")
@@ -121,11 +126,14 @@ class Soak:
 
     def fault_ended(self, what):
         self.faults += 1
+        ended = time.monotonic()
         took = self.await_progress(self.progress_seconds)
         self.slowest = max(self.slowest, took)
         self.say(f"{what}: all clients have made progress after {took:.1f} s")
         self.await_in_sync(set(self.cluster.nodes), PATIENCE)
         self.await_health(installation.HEALTHY, PATIENCE)
+        pollers = [f"{each.name}.complete" for each in self.plan.clients if each.role == "poll"]
+        self.await_success(pollers, ended, self.progress_seconds)
         self.site.note_memory()
         if (peak := max(self.site.peak_bytes.values())) > installation.MEMORY_BYTES:
             raise Broken(f"a node has taken {peak} bytes of memory")

@@ -25,9 +25,9 @@ TEST_CASE("pools: more torn frames than assembly buffers are all assembled") {
   int waits = 0;
   for (int run = 0; run < 20; ++run) {
     INFO("run " << run);
-    const auto buffers = static_cast<std::uint32_t>(3 + random.up_to(5));
-    const auto pool = test::pool_of(buffers, small_frame_bytes);
-    assembly_budget budget{*pool, buffers};
+    const auto count = static_cast<std::uint32_t>(3 + random.up_to(5));
+    const auto pool = test::pool_of(count, small_frame_bytes);
+    assembly_budget budget{*pool, count};
     std::deque<torn_sender> senders(20);
     for (auto& each : senders) {
       each.assembler.emplace(std::uint32_t{16 * MiB}, budget);

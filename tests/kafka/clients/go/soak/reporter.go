@@ -35,16 +35,16 @@ func (r *reporter) add(kind string, entry ...any) {
 }
 
 func (r *reporter) succeeded(c client) {
-	r.succeededAt(c, monotonic())
+	r.succeededAt(c.Name, monotonic())
 }
 
-func (r *reporter) succeededAt(c client, when float64) {
+func (r *reporter) succeededAt(name string, when float64) {
 	r.guard.Lock()
 	defer r.guard.Unlock()
 	if r.progress == nil {
 		r.progress = map[string]float64{}
 	}
-	r.progress[c.Name] = when
+	r.progress[name] = when
 }
 
 func (r *reporter) failed(c client, err error) {

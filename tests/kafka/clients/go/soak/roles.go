@@ -94,10 +94,12 @@ func (w *worker) consumeInGroup(c client) {
 
 func (w *worker) consumeAssigned(c client) {
 	for {
+		pause := seconds(w.Times.Rest)
 		if err := w.liveOnce(c); err != nil {
 			w.failed(c, err)
+			pause = time.Second
 		}
-		time.Sleep(seconds(w.Times.Rest))
+		time.Sleep(pause)
 	}
 }
 
@@ -108,7 +110,9 @@ func (w *worker) liveOnce(c client) error {
 	consumer := w.connect(c, w.reading()...)
 	defer consumer.Close()
 	admin := kadm.NewClient(consumer)
-	committed, err := admin.FetchOffsets(life, c.Group)
+	start, started := context.WithTimeout(life, seconds(w.Times.Answer))
+	defer started()
+	committed, err := admin.FetchOffsets(start, c.Group)
 	if err = errors.Join(err, committed.Error()); err != nil {
 		return err
 	}
@@ -145,9 +149,9 @@ type place struct {
 	partition int32
 }
 
-// poll asks what an exporter of lag and a console ask: topics, ends, groups and offsets. While
-// leaders move, some of 2,000 ends are missing in every round. So its progress is the time since
-// which it has got the end of each partition, in whichever round.
+// poll asks what an exporter of lag and a console ask: topics, ends, groups and offsets. Any end
+// is progress, as any record is for a consumer. Under a name of its own it also reports since when
+// it has got all groups and the end of each partition, in whichever round.
 func (w *worker) poll(c client) {
 	admin := kadm.NewClient(w.connect(c, kgo.RequestRetries(1))) // The next round asks again.
 	answered := map[place]float64{}
@@ -159,16 +163,17 @@ func (w *worker) poll(c client) {
 		ends.Each(func(end kadm.ListedOffset) {
 			if end.Err == nil {
 				answered[place{end.Topic, end.Partition}] = now
+				w.succeededAt(c.Name, now)
 			}
 		})
 		groupsError := w.askGroups(admin)
 		if groupsError == nil && len(answered) >= w.Partitions {
-			w.succeededAt(c, slices.Min(slices.Collect(maps.Values(answered))))
+			w.succeededAt(c.Name+".complete", slices.Min(slices.Collect(maps.Values(answered))))
 		}
 		pause := seconds(w.Times.Poll)
 		if err := errors.Join(endsError, ends.Error(), groupsError); err != nil {
 			w.failed(c, err)
-			pause = time.Second
+			pause /= 2
 		}
 		time.Sleep(pause)
 	}
