@@ -58,7 +58,7 @@ TEST_CASE("pools: more torn frames than assembly buffers are all assembled") {
     REQUIRE(left == 0);
     at_shard.clear();
     CHECK(pool->lent() == 0);
-    CHECK(budget.left() == buffers);
+    CHECK(budget.left() == count);
   }
   CHECK(waits > 20);
 }
