@@ -198,8 +198,8 @@ void cluster_history::tick(cluster_node& node) {
 // A leader that has heard no majority for two election times, and an idle one for two of its
 // heartbeats more, has stepped down, unless it is still at a deed and has not been told the time.
 // It decides by the members it has when it is told: those of a change that came after that count
-// from the next tick on. After a stall of its own it waits for a heartbeat. Of two voters none is
-// elected without the other.
+// from its next heartbeat on. After a stall of its own it waits for a heartbeat. Of two voters none
+// is elected without the other.
 void cluster_history::judge_contact(cluster_node& node, std::size_t log) {
   auto& slot = node.logs[log];
   const auto& member = *slot.member;
@@ -214,8 +214,10 @@ void cluster_history::judge_contact(cluster_node& node, std::size_t log) {
   if (core.idle())
     report_.counts.note(cluster_event::idle_ticks);
   const auto members_at = core.log().members.latest().at;
-  if (std::exchange(slot.members_since, members_at) != members_at)
+  if (std::exchange(slot.members_since, members_at) != members_at) {
+    slot.stalled_ns = node.latest_ns;
     return;
+  }
   const auto patience_ns = 2 * (options_.election_ns + options_.idle_heartbeat_ns);
   if (core.now() != role::leader || node.latest_ns - slot.leads_since < patience_ns)
     return;
