@@ -341,10 +341,13 @@ result<> raft::read(moment at, std::uint64_t token, raft_output& out) {
   // An idle group stays idle if its followers answer soon, because an exporter of lag asks for the
   // ends of all logs.
   const auto answered_round = round_;
+  const auto previous_beat_ns = idle() ? at_.now_ns : beat_ns_;
   reads_.push_back({token, round_ + 1});
   send_beats(out);
   if (idle())
     outdated_round_ = answered_round;
+  else // A tick that is overdue stays due, because only ticks notice a lost majority.
+    beat_ns_ = std::min(beat_ns_, previous_beat_ns);
   answer_reads(out);
   return {};
 }
