@@ -587,10 +587,12 @@ outcome<> group_consumer::commit(const std::vector<group_position>& done) {
   auto sorted = done;
   std::ranges::sort(sorted, {}, &group_position::of);
   for (auto& [at, one] : places_) {
-    const auto said = std::ranges::equal_range(sorted, one.name, {}, &group_position::of);
-    if (one.read && !said.empty())
-      for (const auto& each : said)
-        named.emplace_back(&one, mark{each.next, each.record});
+    // Clang 14, which Debian 12 has, cannot compile the subrange that equal_range returns.
+    const auto first = std::ranges::lower_bound(sorted, one.name, {}, &group_position::of);
+    const auto last = std::ranges::upper_bound(sorted, one.name, {}, &group_position::of);
+    if (one.read && first != last)
+      for (auto each = first; each != last; ++each)
+        named.emplace_back(&one, mark{each->next, each->record});
     else if (one.reader != nullptr && !one.committed)
       marks.emplace_back(&one, one.start);
   }
