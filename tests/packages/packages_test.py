@@ -261,7 +261,7 @@ class Service(Stories):
         archive = self.machine.take(one("lance-*.tar.gz"))
         with open(os.path.join(SOURCE, "docs", "operation.md"), encoding="utf-8") as file:
             section = file.read().partition("\n## Start a node\n")[2]
-        commands = re.search("^```\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)[1]
+        commands = re.search("^```(?:sh)?\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)[1]
         self.assertIn("systemctl enable --now lance\n", commands)
         self.booted(f"tar -C /usr/local --strip-components=1 -xf {archive}\n{commands}lnc topic list | grep orders\n")
 
