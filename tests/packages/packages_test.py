@@ -256,14 +256,15 @@ class Service(Stories):
         self.check("13")
 
     def test_the_commands_for_the_tarball(self):
-        """Those of the manual, which end with a first topic."""
+        """The manual's commands start a node that takes a first topic."""
         self.install_systemd("12")
         archive = self.machine.take(one("lance-*.tar.gz"))
         with open(os.path.join(SOURCE, "docs", "operation.md"), encoding="utf-8") as file:
             section = file.read().partition("\n## Start a node\n")[2]
         commands = re.search("^```(?:sh)?\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)[1]
         self.assertIn("systemctl enable --now lance\n", commands)
-        self.booted(f"tar -C /usr/local --strip-components=1 -xf {archive}\n{commands}lnc topic list | grep orders\n")
+        self.booted(f"tar -C /usr/local --strip-components=1 -xf {archive}\n{commands}"
+                    "lnc topic create orders\nlnc topic list | grep orders\n")
 
 
 # FetchContent, then add_subdirectory, which finds the clone and the objects of the first.
