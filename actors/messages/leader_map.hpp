@@ -35,7 +35,7 @@ struct leaders_reported {
   bool unlinked = false; ///< The connection to the node has ended, and so have its reports.
 };
 
-/// This is the last report of a log's newest leader.
+/// A log's newest leader has reported its term and the replicas that are in sync.
 struct reported_leader {
   node_id leader;
   term in_term;

@@ -446,7 +446,7 @@ bool network_actor::resume_secure(bool fed) {
     return false;
   resumed_.swap(resuming_);
   for (auto* each : resumed_) {
-    if (each->shaking_hands()) { // It waits for continue_handshakes().
+    if (each->shaking_hands()) { // Handshakes are resumed by continue_handshakes() only.
       resuming_.push_back(each);
       continue;
     }

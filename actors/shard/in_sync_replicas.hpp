@@ -23,7 +23,7 @@ class in_sync_replicas {
   /// under load, and would make alerts flap.
   static constexpr std::uint64_t lag_max_ns = 10 * s_in_ns;
 
-  /// These facts are the leader's view of its Raft group.
+  /// The leader passes this state of its Raft group to update().
   struct group_facts {
     node_id self;
     term in_term;

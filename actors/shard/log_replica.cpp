@@ -35,7 +35,7 @@ void log_replica::begin(const cluster::replica_identity& who, cluster::opened_re
   found.start.eager = !who.promised && found.start.end == batch_number{1} && !placed.empty() &&
                       placed.front() == who.self;
   damaged_ = !found.past_known;
-  // Every node applies the entries of the internal logs, and clients wait for that.
+  // The internal logs keep all heartbeats, because clients wait until each node knows a commit.
   auto places = shard_.replica_places;
   places.chosen.sparse_heartbeats = log_.id != meta_log && !is_group_log(log_.id);
   replica_ =
@@ -60,7 +60,7 @@ void log_replica::tick(std::uint64_t now_ns) {
 void log_replica::settle() {
   replica_->settle(shard_.now());
   report_counts();
-  // The round that was under way had begun too early for a reader. The next one begins now: a
+  // A reader that came during a round of heartbeats needs another round, which begins now. A
   // request for the ends of many logs would otherwise wait for one round after the other.
   if (leads_ && !leads_->asking && core().confirmed_ns() < leads_->wanted_ns)
     (void)led_at(leads_->wanted_ns);
@@ -282,7 +282,7 @@ bool log_replica::led_at(std::uint64_t ns) {
     leads_->wanted_ns = std::max(leads_->wanted_ns, ns);
   if (leads_ && core().confirmed_ns() < ns && !std::exchange(leads_->asking, true)) {
     const bool asked = replica_->read(shard_.now(), 0).has_value();
-    if (leads_ && !asked) // Otherwise the answer ends the question, and it may have come already.
+    if (leads_ && !asked) // told() clears the flag when an accepted read is answered.
       leads_->asking = false;
   }
   return leads_ && core().confirmed_ns() >= ns;

@@ -286,8 +286,8 @@ void storage_actor::settle(shard_log& log) {
 }
 
 void storage_actor::tick(shard_log& log, std::uint64_t now_ns) {
-  // What the timer was set for may have happened: followers have answered, or the leader has sent.
-  // next_due_ns() alone does not tell, because it rounds the time of an overdue idle log up.
+  // A message may have moved the replica's deadline since the timer was set; the timer is then only
+  // set again. The replica is asked too, because next_due_ns() postpones an overdue idle log.
   if (log.waiting.empty() && !log.replica.core().alone() && log.replica.due_ns() > now_ns)
     if (const auto later_ns = next_due_ns(log, now_ns); later_ns > now_ns + step_ns())
       return shard_.due(log, later_ns);

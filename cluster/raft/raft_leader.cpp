@@ -89,13 +89,13 @@ std::uint64_t raft::next_beat_ns() const noexcept {
   return std::min(idle_beat_ns_, multiple_after(beat_ns_ + chosen_.election_ns / 4));
 }
 
-// A follower then hears nothing for up to two intervals, which must be well below its timeout.
+// Sparse heartbeats leave gaps of two intervals, which must be well below the election timeout.
 bool raft::has_sparse_heartbeats() const noexcept {
   return chosen_.sparse_heartbeats && may_idle_ && 4 * chosen_.heartbeat_ns <= chosen_.election_ns;
 }
 
-// Every follower has got a message that left at `contact_ns` or later, or still waits for an idle
-// leader. Reads need a round of heartbeats, which appends do not replace.
+// The next heartbeat can wait, because no follower has been without contact since `contact_ns`.
+// Reads need a round of heartbeats, which appends do not replace.
 void raft::postpone_beat(std::uint64_t contact_ns) noexcept {
   if (contact_ns != 0 && has_sparse_heartbeats() && reads_.empty())
     beat_ns_ = std::max(beat_ns_, contact_ns + chosen_.heartbeat_ns);
@@ -135,10 +135,10 @@ bool raft::cut_off() const {
   return is_irreplaceable() && !heard_majority() && !has_backlog();
 }
 
-// All of the log is committed, and every connected follower has it or waits for the link. On a
-// congested link answers lag behind the beats, so any recent round since the last stir()
-// counts. Otherwise the beats of many groups would keep up the congestion that keeps them from
-// being idle.
+// A group may be idle when its log is committed, and every connected follower has the log or waits
+// for the link. On a congested link answers lag behind the beats, so any recent round since the
+// last stir() counts. Otherwise the beats of many groups would keep up the congestion that keeps
+// them from being idle.
 bool raft::may_be_idle(bool was_idle) const {
   const auto recent = round_ - std::min(round_, chosen_.election_ns / chosen_.heartbeat_ns);
   const auto round = was_idle ? round_ : std::min(round_, std::max(stirred_round_ + 1, recent));

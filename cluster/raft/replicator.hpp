@@ -44,7 +44,7 @@ struct follower_view {
   batch_number received_end{1};
   std::uint64_t heard_ns = 0;     ///< last word in this term
   std::uint64_t moved_ns = 0;     ///< something came back, or the first of the window left
-  std::uint64_t contact_ns = 0;   ///< The newest append that it has confirmed left at this time.
+  std::uint64_t contact_ns = 0;   ///< The newest confirmed append was sent at this time.
   std::uint64_t late_sent_ns = 0; ///< The newest append that was late left at this time.
   std::uint64_t round = 0;        ///< of beats, answered
   std::uint64_t received_in = 0;  ///< the round that had begun when received_end was told

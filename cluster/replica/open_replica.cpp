@@ -339,7 +339,7 @@ result<std::optional<control_batch>> opening::control_of(const storage::located_
   auto data = door_.open(path_in(policy_.directory, name), {.read_only = true});
   if (!data)
     return tl::unexpected(data.error());
-  (*data)->set_read_ahead(false); // The reason is at end_of_data() in quarantine.cpp.
+  (*data)->set_read_ahead(false); // Read-ahead would cache allocated space: see quarantine.cpp.
   std::array<std::byte, storage::batch_header_bytes + control_entry_bytes_max> room{};
   const auto bytes = storage::batch_header_bytes + found.entry.payload_length;
   if (bytes > room.size())

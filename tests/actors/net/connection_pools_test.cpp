@@ -11,7 +11,7 @@ namespace {
 
 /// A client that sends one large frame in pieces.
 struct torn_sender {
-  std::optional<frame_assembler> assembler; ///< It is empty when the client has left.
+  std::optional<frame_assembler> assembler; ///< A client that has left has no assembler.
   byte_view unsent;
   std::size_t leaves_at = 0; ///< The client vanishes when fewer bytes than these are unsent.
 };

@@ -153,7 +153,7 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
 
 enum class habit : std::uint8_t {
   reads,
-  reads_onward, ///< It asks for more while it holds an answer, as a Kafka session does.
+  reads_onward, ///< The client asks for more while it holds an answer, as Kafka sessions do.
   never_reads,
   vanishes,
 };
