@@ -66,6 +66,16 @@ def produce(broker, batches):
     return told.listed(lambda: (*told.take("ihqqqi")[1:3], told.text()))
 
 
+def answers_meanwhile(hog, other):
+    """Returns how many requests of `other` are answered before the request of `hog` is."""
+    answered = 0
+    while not select.select([hog], [], [], 0)[0]:
+        other.sendall(request(18, 0, b""))
+        assert other.recv(4096), "the node has closed the connection"
+        answered += 1
+    return answered
+
+
 class Limits(harness.Test):
     def start(self, config="", partitions=1, **options):
         self.broker = harness.Broker(config=harness.SMALL_SEGMENTS + config, **options)
@@ -232,12 +242,7 @@ class Produce(Limits):
         self.start()
         hog, other = self.connect(), self.connect()
         hog.sendall(request(0, 3, produce_body([(0, batch(bytes(32 * MIB), compressed=True))] * 30)))
-        answered = 0
-        while not select.select([hog], [], [], 0)[0]:
-            other.sendall(request(18, 0, b""))
-            self.assertTrue(other.recv(4096))
-            answered += 1
-        self.assertGreater(answered, 8)
+        self.assertGreater(answers_meanwhile(hog, other), 8)
         self.assertEqual(self.stored(), 30)
 
 
@@ -247,12 +252,7 @@ class Turns(Limits):
         hog, other = self.connect(), self.connect()
         names = raw.listed([raw.text(f"n{each}") for each in range(199_000)])
         hog.sendall(request(3, 7, names + b"\0"))
-        answered = 0
-        while not select.select([hog], [], [], 0)[0]:
-            other.sendall(request(18, 0, b""))
-            self.assertTrue(other.recv(4096))
-            answered += 1
-        self.assertGreater(answered, 4)
+        self.assertGreater(answers_meanwhile(hog, other), 4)
 
     def test_others_are_served_between_tls_handshakes(self):
         made = certificates.Certificates(harness.temp_dir())
