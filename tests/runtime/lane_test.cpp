@@ -656,6 +656,9 @@ TEST_CASE("a steady stream of owned messages allocates nothing", "[lane][caf]") 
   CAPTURE(lanes);
   auto memory = buffers(16);
   parcels pool{32};
+  // A pool makes each message when it is first needed. How many are under way at a time depends on
+  // the threads' timing, so a warm-up may leave some unmade. Taking all of them makes them now.
+  REQUIRE(takeable(pool) == 32);
   source::order order;
   std::atomic<std::uint64_t> received{0};
   std::atomic<bool> in_order{true};
