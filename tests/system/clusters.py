@@ -3,6 +3,7 @@ port for the others that was free before, and a client port of the kernel's choi
 as long as the cluster lives, so that clients may know all addresses beforehand.
 """
 
+import errno
 import hashlib
 import json
 import os
@@ -16,6 +17,7 @@ import harness
 
 META = 0xFFFF_FFFF  # the log of topics and nodes
 FORM_SECONDS = 30.0
+RELEASE_SECONDS = 20.0  # The kernel closes the sockets of an ended process within this time.
 REPORT_SECONDS = 1.0  # how often a node tells what it leads
 INSECURE = "[cluster]\ninsecure = true\n"
 # Several nodes share a machine that tests share with others.
@@ -54,6 +56,18 @@ def free_ports(count):
     return ports
 
 
+def _has_listener(host, port):
+    """Returns whether a socket listens there, without a connection that a node would count or log.
+    An address of another network namespace cannot be bound, and counts as free."""
+    with socket.socket() as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            probe.bind((host, port))
+        except OSError as error:
+            return error.errno == errno.EADDRINUSE
+    return False
+
+
 class Node(harness.Broker):
     """One of a cluster. `number` is its id, peer_address where the others find it."""
 
@@ -73,6 +87,16 @@ class Node(harness.Broker):
             text += (f"peer_bind = \"{self.peer_address}\"\n[replication]\n"
                      f"peers = [{named}]\n")
         return text + self.more
+
+    def launch(self):
+        """Waits first until the previous process's sockets are closed. The kernel releases those of
+        an io_uring some time after the process has ended, and until then they take connections that
+        a test would attribute to the new process. A node reports a port that stays taken."""
+        if self.ended_at:
+            host, _, peer_port = self.peer_address.rpartition(":")
+            harness.wait_up_to(lambda: not _has_listener(*self.client_address) and
+                               not _has_listener(host, int(peer_port)), RELEASE_SECONDS, 0.005)
+        return super().launch()
 
     def configure(self, alone):
         """For the next start: with its peers, or as a node that knows of no others."""
