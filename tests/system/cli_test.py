@@ -12,6 +12,7 @@ import subprocess
 import threading
 import time
 
+import clusters
 import harness
 
 DONE, FAILED, USAGE, NOT_FOUND, REFUSED, UNAVAILABLE, DAMAGED = 0, 1, 2, 3, 4, 5, 10
@@ -563,11 +564,6 @@ class Losses(Tool):
 
 
 class Usage(harness.Test):
-    def free_port(self):
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            return probe.getsockname()[1]
-
     def test_help_and_version(self):
         for words in (("-h",), ("--help",), ("produce", "-h"), ("topic", "create", "--help")):
             outcome = harness.lnc(*words)
@@ -587,7 +583,7 @@ class Usage(harness.Test):
             self.assertTrue(outcome.err.strip())
 
     def test_a_broker_that_is_not_there_is_unavailable(self):
-        server = f"127.0.0.1:{self.free_port()}"
+        server = f"127.0.0.1:{clusters.free_ports(1)[0]}"
         for words in (("topic", "list"), ("produce", "--topic", "x", "--data", "y"),
                       ("consume", "--topic", "x")):
             started = time.monotonic()

@@ -30,29 +30,47 @@ PATIENT = "election_ms = 10000\n" + SMALL_NODES
 # topic.
 ENDING_BYTES = 4096
 _LED = re.compile(r"event=(leadership_gained|leadership_lost) log=(\d+) term=(\d+)")
+_BLOCK_PORTS = 32  # One descriptor reserves this many ports.
+
+_port_locks = []
+_unused_ports = []
+
+
+def _reserve_ports():
+    """Returns a block of ports that no other test program gets while this one runs. The lock is an
+    abstract socket, which belongs to the network namespace as ports do, and ends with the
+    process."""
+    with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
+        lowest = int(file.read().split()[0])
+    firsts = list(range(10_000, max(lowest, 12_000) - _BLOCK_PORTS + 1, _BLOCK_PORTS))
+    random.SystemRandom().shuffle(firsts)
+    lock = socket.socket(socket.AF_UNIX)
+    for first in firsts:
+        try:
+            lock.bind(f"\0lance-test-ports-{first}")
+        except OSError as error:
+            if error.errno != errno.EADDRINUSE:
+                raise
+            continue
+        _port_locks.append(lock)
+        return range(first, first + _BLOCK_PORTS)
+    raise AssertionError("the running test programs have reserved all ports")
 
 
 def free_ports(count):
-    """Ports that nobody has now. They are held together, so that none is named twice; below the
-    range that the kernel gives to those who ask for none, so that no connection takes one
-    meanwhile."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
-        lowest = int(file.read().split()[0])
-    held, ports = [], []
-    try:
-        while len(ports) < count:
-            port = random.SystemRandom().randrange(10_000, max(lowest, 10_100))
-            one = socket.socket()
+    """Returns ports that are free now, and that no test program is given again while this one runs.
+    They lie below the range from which the kernel chooses, so no connection takes one either."""
+    ports = []
+    while len(ports) < count:
+        if not _unused_ports:
+            _unused_ports.extend(_reserve_ports())
+        port = _unused_ports.pop()
+        with socket.socket() as probe:
             try:
-                one.bind(("127.0.0.1", port))
+                probe.bind(("127.0.0.1", port))
             except OSError:
-                one.close()
                 continue
-            held.append(one)
-            ports.append(port)
-    finally:
-        for one in held:
-            one.close()
+        ports.append(port)
     return ports
 
 

@@ -7,13 +7,13 @@ whole way through our client while the broker is killed again and again.
 import json
 import os
 import random
-import socket
 import struct
 import subprocess
 import threading
 import time
 import unittest
 
+import clusters
 import harness
 import lwp
 
@@ -165,16 +165,7 @@ class Numbers(harness.Test):
 def lasting_address():
     """A free port that the kernel gives to nobody: of its own range, a client that keeps calling
     while the broker is away is given that very port in the end, and answers itself."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
-        lowest = int(file.read().split()[0])
-    while True:
-        port = random.SystemRandom().randrange(lowest // 2, lowest)
-        with socket.socket() as tried:
-            try:
-                tried.bind(("127.0.0.1", port))
-                return f"127.0.0.1:{port}"
-            except OSError:
-                continue
+    return f"127.0.0.1:{clusters.free_ports(1)[0]}"
 
 
 class Tool(harness.Test):
