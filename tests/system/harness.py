@@ -369,9 +369,12 @@ def freeze(process):
     def stands_still():
         below = f"/proc/{process.pid}/task"
         for thread in os.listdir(below):
-            with open(f"{below}/{thread}/stat", encoding="utf-8") as file:
-                if file.read().rpartition(")")[2].split()[0] not in "Tt":
-                    return False
+            try:
+                with open(f"{below}/{thread}/stat", encoding="utf-8") as file:
+                    if file.read().rpartition(")")[2].split()[0] not in "Tt":
+                        return False
+            except (FileNotFoundError, ProcessLookupError):  # The thread has just ended.
+                return False
         return True
 
     if not wait_until(stands_still, 10, 0.001):

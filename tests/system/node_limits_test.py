@@ -270,7 +270,7 @@ class Turns(Limits):
         waiting = [self.connect() for _ in range(200)]
         other = context.wrap_socket(self.connect(), server_hostname="localhost")
         self.addCleanup(other.close)
-        self.broker.process.send_signal(signal.SIGSTOP)  # All hellos arrive in one turn.
+        harness.freeze(self.broker.process)  # All hellos arrive in one turn.
         for line in waiting:
             line.sendall(hello)
         self.broker.process.send_signal(signal.SIGCONT)

@@ -188,7 +188,7 @@ class SecondDisk(Repair):
         # While node 3 is refused, a file takes the place of each directory that it will need. So it
         # gets its vote in __meta only, and the repair of the other logs stays unfinished.
         for other in (1, 2):
-            self.cluster[other].process.send_signal(signal.SIGSTOP)
+            harness.freeze(self.cluster[other].process)
         third.launch()
         segments = os.path.join(third.data_dir, "segments")
         self.assertTrue(harness.wait_until(
