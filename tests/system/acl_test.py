@@ -343,7 +343,8 @@ class Forwarded(Node):
             elsewhere = self.line("root", node)
             self.assertTrue(harness.wait_until(
                 lambda line=elsewhere: line.create_acls([ROOT[1]])[0][0] == 31))
-            self.assertIn(only_there, self.line("root", node, source="127.0.0.5").acls())
+            allowed = self.line("root", node, source="127.0.0.5")
+            self.assertTrue(harness.wait_until(lambda line=allowed: only_there in line.acls()))
 
 
 class RulesOfOneNode(Node):
@@ -374,8 +375,14 @@ class RulesOfOneNode(Node):
 
         group = harness.wait_until(
             lambda: next(filter(is_coordinated_elsewhere, "abcdefghijkl"), None), 30)
-        told = shop.ask(9, 1, text(group) + one_partition("orders", ""))
-        self.assertEqual(told.one_partition("iq"), (0, 0))
+
+        def committed():
+            """Returns None while the coordinator changes, which a client retries."""
+            told = shop.ask(9, 1, text(group) + one_partition("orders", ""))
+            found = told.one_partition("iq")
+            return None if after(told, "s") in (14, 15, 16) else found
+
+        self.assertEqual(harness.wait_until(committed), (0, 0))
 
 
 if __name__ == "__main__":

@@ -123,6 +123,14 @@ class State(clusters.Test):
     def commit(self, node, topic, offset):
         self.eventually(lambda: raw.commit(node.client_address, "shop", topic, offset, -1) == 0)
 
+    def coordinator(self):
+        """Returns the number of the node that node 1 names as the group's coordinator."""
+        def named():
+            error, number = ask(self.cluster[1], FIND_COORDINATOR, 0, raw.text("shop")).take("hi")
+            return 0 if error else number
+
+        return self.eventually(named)
+
 
 class Replicas(State):
     def test_every_node_shows_leaders_replicas_and_brokers(self):
@@ -138,8 +146,10 @@ class Replicas(State):
 
         self.cluster.kill([4])
         for node in self.cluster.running():
+            # A leader's report may arrive before this node sees its connection to node 4 end.
             told = self.wait_partitions(node, "orders", lambda row: row.leader in row.in_sync and
-                                        row.in_sync == [one for one in row.replicas if one != 4])
+                                        row.in_sync == [one for one in row.replicas if one != 4] and
+                                        (4 in row.offline or 4 not in row.replicas))
             self.assertEqual(sorted(told.racks), [1, 2, 3])
             for row in told.partitions["orders"]:
                 self.assertGreater(row.epoch, 0)
@@ -214,12 +224,7 @@ class Tables(State):
         self.begin(clusters.Cluster(3))
         self.lnc("topic", "create", "orders")
         self.commit(self.cluster[1], "orders", 1)
-
-        def coordinator(node):
-            error, number = ask(node, FIND_COORDINATOR, 0, raw.text("shop")).take("hi")
-            return 0 if error else number
-
-        paused = self.cluster[self.eventually(lambda: coordinator(self.cluster[1]))]
+        paused = self.cluster[self.coordinator()]
         other = self.cluster[paused.number % 3 + 1]
         with contextlib.ExitStack() as stack:
             offsets, named, listed = (
@@ -253,7 +258,7 @@ class Tables(State):
         self.begin(clusters.Cluster(3))
         self.lnc("topic", "create", "orders")
         self.commit(self.cluster[1], "orders", 1)
-        _, number = ask(self.cluster[1], FIND_COORDINATOR, 0, raw.text("shop")).take("hi")
+        number = self.coordinator()
         for node in self.cluster:
             if node.number != number:
                 harness.freeze(node.process)
@@ -270,8 +275,10 @@ class Tables(State):
         self.cluster.kill([number for number in (1, 2, 3) if number != node.number])
         self.eventually(lambda: metadata(node, ["none"]).errors == [("none", LEADER_NOT_AVAILABLE)])
 
-        told = metadata(node)
-        self.assertEqual(sorted(told.racks), [1, 2, 3])  # It may be the one that is cut off.
+        # The node lists all brokers once it misses both others: it may be the one that is cut off.
+        told = self.eventually(
+            lambda: (now := metadata(node)) and sorted(now.racks) == [1, 2, 3] and now,
+            lambda: metadata(node))
         self.assertEqual(told.partitions["orders"][0].in_sync, [node.number])
         with node.client() as client:
             (topic,) = client.list()

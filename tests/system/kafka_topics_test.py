@@ -188,7 +188,7 @@ class ThreeNodes(Topics):
     def test_two_replicas_become_three(self):
         self.assertIn("3 replicas instead of 2", self.create("two", replicas=2))
         self.assertEqual(sorted(self.replicas("two")[0]), [1, 2, 3])
-        self.assertIn("topic_replicas_raised", self.broker.cluster[1].log())
+        self.assert_logged("topic_replicas_raised", self.broker.cluster[1])
         self.create("two-assigned", assigned=[[3, 1]])
         self.assertEqual(kafka.create_partitions(self.address, "two-assigned", 2, [[2, 3]]), 0)
         self.assertEqual(self.replicas("two-assigned"), [[3, 1, 2], [2, 3, 1]])

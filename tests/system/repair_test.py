@@ -203,7 +203,9 @@ class SecondDisk(Repair):
         self.assertTrue(harness.wait_until(lambda: (self.cluster.status(third) or {}).get(
             "cluster", {}).get("journal", {}).get("voters") == [1, 2, 3], 60, 0.2))
         self.lnc("topic", "create", "pair", "--partitions", "3", "--replicas", "2")
-        self.assertIn("two replicas: pair takes", self.lnc("cluster", "health", code=None).text)
+        self.assertTrue(harness.wait_until(
+            lambda: "two replicas: pair takes" in self.lnc("cluster", "health", code=None).text,
+            20, 0.2))
         self.cluster.kill([1, 3])
         for path in obstacles:
             if os.path.islink(path):
