@@ -51,14 +51,15 @@ class Broker:
 
 class Lance(Broker):
     """secure: SASL PLAIN over TLS; session_ms: of groups whose partitions the broker assigns; way:
-    a function from a node's address to the one that clients are given instead."""
+    a function from a node's address to the one that clients are given instead; patient: a node that
+    stands still for some seconds causes no election."""
 
     def __init__(self, nodes=1, secure=False, way=lambda address: address, session_ms=30_000,
-                 more=""):
+                 more="", patient=False):
         self.replicas = nodes
         self.environment = {"KAFKA_REPLICAS": str(nodes)}
         self._for_lnc = {}
-        config = clusters.SMALL_NODES + (
+        config = (clusters.PATIENT if patient else clusters.SMALL_NODES) + (
             f"[groups]\nsession_timeout_ms = {session_ms}\nheartbeat_ms = {session_ms // 10}\n") + more
         if secure:
             made = node_certificate()

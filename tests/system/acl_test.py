@@ -326,7 +326,7 @@ class Plain(Node):
 
 class Forwarded(Node):
     def start(self):
-        self.cluster = clusters.Cluster(more=self.access.config(False, segments=clusters.SMALL_NODES))
+        self.cluster = clusters.Cluster(more=self.access.config(False, segments=clusters.PATIENT))
         self.addCleanup(self.cluster.kill)
         self.cluster.start()
         leader = self.cluster.wait_leader(clusters.META)

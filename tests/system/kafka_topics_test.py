@@ -31,7 +31,7 @@ class Topics(harness.Test):
 
     @classmethod
     def setUpClass(cls):
-        cls.broker = brokers.Lance(cls.NODES)
+        cls.broker = brokers.Lance(cls.NODES, patient=cls.NODES > 1)
         cls.addClassCleanup(cls.broker.kill)
         cls.broker.start()
         cls.addresses = [(host, int(port)) for host, port in
