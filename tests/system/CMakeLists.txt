@@ -117,4 +117,4 @@ lance_system_test("a cluster of nine" SCRIPT cluster_test.py ARGS Nine)
 lance_system_test("published client through a follower" SCRIPT cluster_test.py
   ARGS IngestThroughAFollower CompressedIngestThroughAFollower PipeliningThroughAFollower
   RecordCounts)
-lance_system_test("limits of a node" SCRIPT node_limits_test.py)
+lance_system_test("limits of a node" SCRIPT node_limits_test.py ALONE)
