@@ -6,13 +6,14 @@ namespace lance::cluster {
 
 void held_partitions::report(std::span<const topic_partition> owned) {
   held_ = {owned.begin(), owned.end()};
+  reported_.emplace(held_.begin(), held_.end());
   held_.insert(assigned_.begin(), assigned_.end());
 }
 
 bool held_partitions::assign(std::vector<topic_partition> assigned) {
   held_.insert(assigned.begin(), assigned.end());
   if (std::exchange(told_, true) && assigned == assigned_)
-    return false;
+    return reported_ != assigned_;
   assigned_ = std::move(assigned);
   return true;
 }

@@ -5,6 +5,7 @@
 // Plain; one owner.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <span>
 #include <vector>
@@ -21,7 +22,9 @@ class held_partitions {
 
   /// The member says what it reads. It may not have seen the last response.
   void report(std::span<const topic_partition> owned);
-  /// The next response assigns these. False: as the last one.
+  /// The next response assigns these. Returns whether the response has to list them: they differ
+  /// from those of the last response, or from those that the member reported last. A response may
+  /// be lost, and librdkafka sends an ordinary heartbeat after one has timed out.
   bool assign(std::vector<topic_partition> assigned);
 
   /// Ascending.
@@ -29,8 +32,9 @@ class held_partitions {
 
  private:
   std::set<topic_partition> held_;
-  std::vector<topic_partition> assigned_; ///< by the last response
-  bool told_ = false;                     ///< there was one
+  std::vector<topic_partition> assigned_;                ///< by the last response
+  bool told_ = false;                                    ///< there was one
+  std::optional<std::vector<topic_partition>> reported_; ///< The last report, in ascending order.
 };
 
 } // namespace lance::cluster

@@ -173,7 +173,27 @@ TEST_CASE_METHOD(led_group,
   (void)b.beat();
   CHECK(b.reads.size() == 1);
   CHECK(a.reads != b.reads);
-  CHECK_FALSE(b.beat().assigned); // it is told once
+  CHECK_FALSE(b.beat().assigned); // It has reported its assignment.
+}
+
+TEST_CASE_METHOD(led_group, "consumer protocol: an assignment is repeated until it is reported") {
+  (void)a.join();
+  (void)a.beat();
+  (void)b.join();
+  (void)b.beat();
+  // The copy of a member hears a response in its place, so the member never gets that response.
+  const auto lost_revocation = consumer{a}.beat().assigned;
+  REQUIRE(lost_revocation);
+  REQUIRE(lost_revocation->size() == 1);
+  CHECK(a.beat().assigned == lost_revocation);
+  CHECK_FALSE(a.beat().assigned);
+
+  const auto lost_assignment = consumer{b}.beat().assigned;
+  REQUIRE(lost_assignment);
+  REQUIRE(lost_assignment->size() == 1);
+  CHECK(b.beat().assigned == lost_assignment);
+  CHECK_FALSE(b.beat().assigned);
+  CHECK(a.reads != b.reads);
 }
 
 TEST_CASE_METHOD(
