@@ -470,6 +470,13 @@ void group_log::hear_consumer(const reply_address& to, const wire::classic_group
     }
     return refuse(to, status.error().code);
   }
+  // The member may have reported its release to the previous coordinator only. Clients repeat their
+  // report after this error. Every other response is a usual one, and carries the assignment.
+  const bool lacks_report = loses && !member.held.has_report();
+  if (std::exchange(member.report_due, false) && lacks_report)
+    return refuse_consumer(to, error_code::coordinator_not_available,
+                           "the coordinator of the consumer group has changed; try again");
+  member.report_due = lacks_report;
   const bool whole = told.subscribed_topic_names && told.topic_partitions;
   reply_consumer(to, group, one, id, whole);
   if (before && !before->revoke.empty() && is_batching(group, one))

@@ -39,9 +39,10 @@ struct consumer_member {
   /// The member joined at another coordinator, and is asked so many more times to repeat what it
   /// subscribed to there.
   std::uint8_t subscription_requests = 0;
-  bool awaits_seat = false;                 ///< its subscription enters the row with the next batch
-  bool seat_refused = false;                ///< that failed, and its next heartbeat gets the reason
-  std::uint32_t epoch = 0;                  ///< of the last response
+  bool report_due = false;   ///< The next heartbeat has to say which partitions the member reads.
+  bool awaits_seat = false;  ///< its subscription enters the row with the next batch
+  bool seat_refused = false; ///< that failed, and its next heartbeat gets the reason
+  std::uint32_t epoch = 0;   ///< of the last response
   std::shared_ptr<topic_pattern> pattern{}; ///< shared with the members that have the same one
   std::vector<topic_id> matches{};          ///< those of the pattern that it may describe
   std::uint64_t matches_version = 0;        ///< as topic_pattern::version(); 0: not known yet

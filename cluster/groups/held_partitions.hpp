@@ -27,6 +27,7 @@ class held_partitions {
   /// be lost, and librdkafka sends an ordinary heartbeat after one has timed out.
   bool assign(std::vector<topic_partition> assigned);
 
+  [[nodiscard]] bool has_report() const noexcept { return reported_.has_value(); }
   /// Ascending.
   [[nodiscard]] std::vector<topic_partition> all() const { return {held_.begin(), held_.end()}; }
 

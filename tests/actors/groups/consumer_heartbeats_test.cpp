@@ -277,6 +277,28 @@ TEST_CASE("consumer protocol: another coordinator continues with the members") {
   CHECK(stranger.beat().error == error_code::unknown_member_id);
 }
 
+TEST_CASE_METHOD(led_group, "consumer protocol: another coordinator asks for a missing release") {
+  (void)a.join();
+  (void)b.join();
+  (void)a.beat();
+  REQUIRE(a.reads.size() == 1);
+  a.said = true; // The previous coordinator heard of the release, but did not store it.
+  node.core.give_up_charge();
+  lead(node);
+  for (auto* each : {&a, &b})
+    for (int i = 0; i < 2; ++i) // These two requests to repeat everything get lost.
+      REQUIRE(each->beat().error != error_code::none);
+
+  CHECK(a.beat().assigned == a.reads);
+  CHECK(b.beat().assigned == partitions{});
+  CHECK(a.beat().error == error_code::coordinator_not_available);
+  CHECK(a.beat().error == error_code::none);
+  a.said = false;
+  CHECK(a.beat().error == error_code::none);
+  (void)b.beat();
+  CHECK(b.reads.size() == 1);
+}
+
 TEST_CASE_METHOD(led_group, "consumer protocol: a topic may be made after its consumers came") {
   a.topics = {"later"};
   const auto joined = a.join();
