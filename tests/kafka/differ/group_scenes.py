@@ -328,6 +328,7 @@ def consumer(s):
     join("join: empty group name", "X", group_id="")
     join("first member", "A", rack_id="r")
     s.until(lambda: has("A") == 2)
+    has("A")  # The last response may have changed the assignment, which the member now reports.
     beat("nothing new", "A", keep=counted)
     describe("stable")
     describe("authorized operations", include_authorized_operations=True)
