@@ -1,10 +1,12 @@
-// Simulates more connections than assembly and send buffers, in an order that the seed decides.
+// Simulates more connections than assembly buffers, send buffers and room for relayed answers, in
+// an order that the seed decides.
 #include <deque>
 
 #include <catch2/catch.hpp>
 
 #include "actors/net/frame_assembler.hpp"
 #include "tests/actors/net/connection_bench.hpp"
+#include "tests/sim/random_stream.hpp"
 
 namespace lance::actors {
 namespace {
@@ -101,6 +103,100 @@ TEST_CASE("pools: more connections than send buffers are all answered, if they r
     CHECK(pool->lent() == 0);
   }
   CHECK(waits > 10);
+}
+
+/// Simulates clients whose fetches another node answers. The test keeps the share's account.
+struct relaying_lane {
+  static constexpr int answers_each = 2;
+
+  explicit relaying_lane(std::size_t answers_that_fit) : limit(answers_that_fit * answer.size()) {}
+
+  static test::bytes frame_of(wire::command code, std::size_t payload_bytes) {
+    test::bytes frame(wire::frame_header_bytes + payload_bytes);
+    wire::encode_frame(wire::control_header(code), test::connection_bench::sums,
+                       test::bytes(payload_bytes), frame);
+    return frame;
+  }
+  /// The other clients read refusals only: they vanish with their first answer, or leave it unread.
+  static bool reads(std::size_t client) { return client % 3 != 0; }
+
+  [[nodiscard]] std::size_t used() const {
+    std::size_t sum = 0;
+    for (const auto& each : benches)
+      sum += each.kept_bytes;
+    return sum;
+  }
+  [[nodiscard]] bool all_served() const {
+    for (std::size_t at = 0; at < benches.size(); ++at)
+      if (reads(at) && (relayed[at] < answers_each || benches[at].kept_bytes > 0))
+        return false;
+    return true;
+  }
+  void turn(std::size_t at, bool slow) {
+    auto& one = benches[at];
+    if (!one.client.open())
+      return;
+    if (one.client.replies().empty() && relayed[at] < answers_each) {
+      one.feed(fetch);
+      REQUIRE(one.requests.size() == 1);
+      one.room_for_answers = used() + answer.size() <= limit;
+      ++(one.client.protocol().relay(one.requests.back().from.ticket, answer) ? relayed[at]
+                                                                              : refusals);
+      one.requests.clear();
+    }
+    one.stuck = one.kept_bytes > 0 && (slow || !reads(at));
+    if (at == 0 && one.stuck)
+      one.client.receive_ended(-ECONNRESET);
+    one.run();
+    REQUIRE((one.stuck || one.client.replies().empty())); // No request waits for the share.
+    REQUIRE(used() <= limit);
+  }
+
+  test::bytes fetch = frame_of(wire::command::fetch, 8);
+  test::bytes answer = frame_of(wire::command::fetch_response, send_buffer_bytes);
+  std::size_t limit;
+  std::deque<test::connection_bench> benches = std::deque<test::connection_bench>(12);
+  std::vector<int> relayed = std::vector<int>(benches.size());
+  int refusals = 0;
+};
+
+TEST_CASE("pools: more clients than room for relayed answers are all answered, if they read") {
+  constexpr auto round_ns = 100 * ms_in_ns;
+  int refusals = 0;
+  int evictions = 0;
+  for (std::uint64_t seed = 0; seed < 6; ++seed) {
+    INFO("seed " << seed);
+    sim::random_stream random{seed, 0};
+    relaying_lane lane{1 + seed % 2};
+    const auto clients = lane.benches.size();
+    // The run ends before a client that does not read is closed without contention.
+    for (std::uint64_t round = 1; round * round_ns < stalled_peer_ns && !lane.all_served();
+         ++round) {
+      const auto refused_before = lane.refusals;
+      const auto first = random.below(clients);
+      for (std::size_t step = 0; step < clients; ++step)
+        lane.turn((first + step) % clients, round % 4 != 0 && random.coin());
+      for (auto& each : lane.benches) {
+        each.now += round_ns;
+        evictions +=
+            each.client.sweep(each.now, 0, {.answers = lane.refusals > refused_before}) ? 1 : 0;
+        each.run();
+      }
+    }
+    CHECK(lane.all_served());
+    for (std::size_t at = 0; at < clients; ++at) {
+      auto& one = lane.benches[at];
+      const auto is_answer = [](const std::string& word) { return word.starts_with("reply "); };
+      if (relaying_lane::reads(at))
+        CHECK(std::ranges::count_if(one.heard(), is_answer) == relaying_lane::answers_each);
+      one.client.close();
+      one.run();
+    }
+    CHECK(lane.used() == 0);
+    refusals += lane.refusals;
+  }
+  CHECK(refusals > 0);
+  CHECK(evictions > 0);
 }
 
 } // namespace
