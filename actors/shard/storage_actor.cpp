@@ -367,8 +367,8 @@ void storage_actor::tick_shard(std::uint64_t now_ns) {
   images_.share(*shard_.options.cache_memory, now_ns);
   shard_.lifecycle->tick(now_ns);
   shard_.upkeep->tick(now_ns);
-  const auto& copies = *shard_.memory.copies;
-  if (became_idle || copies.lent() > copies.count() / 2) // there may be more logs than buffers
+  if (became_idle ||
+      cluster::copies_are_scarce(*shard_.memory.copies, shard_.options.storage.payload_bytes_max))
     for (auto& [id, log] : shard_.logs)
       log.replica.make_room();
   if (became_idle) {

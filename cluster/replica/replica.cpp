@@ -122,6 +122,15 @@ bool replica::log_rests() const noexcept {
   return ticked_end_ == log_->durable_next() && !log_->needs_ticks();
 }
 
+bool copies_are_scarce(const runtime::buffer_pool& copies,
+                       std::uint64_t payload_bytes_max) noexcept {
+  const auto lent = copies.lent();
+  // A batch begins anywhere in a block, and its first buffer takes that block from the start.
+  const auto largest = storage::block_bytes + storage::batch_header_bytes + payload_bytes_max;
+  return lent > copies.count() / 2 ||
+         (lent > 0 && (copies.count() - lent) * copies.buffer_bytes() < largest);
+}
+
 void replica::make_room() {
   if (copies_ && log_rests())
     (void)copies_->release_idle();

@@ -82,6 +82,11 @@ struct replica_places {
   std::uint8_t actor = 0; ///< in sort keys
 };
 
+/// Returns true if the owner must call make_room() of its replicas: more than half of the
+/// followers' buffers are lent, or the remaining ones cannot take the largest batch.
+[[nodiscard]] bool copies_are_scarce(const runtime::buffer_pool& copies,
+                                     std::uint64_t payload_bytes_max) noexcept;
+
 /// For the metrics; since the beginning. What was not done:
 struct replica_counts {
   std::uint64_t messages_dropped = 0; ///< while the replica was busy
