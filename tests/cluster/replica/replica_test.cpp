@@ -2,6 +2,9 @@
 // disks die in the middle of it, is the simulated cluster's (tests/sim).
 #include "cluster/replica/replica.hpp"
 
+#include <algorithm>
+#include <array>
+#include <deque>
 #include <string>
 
 #include <catch2/catch.hpp>
@@ -12,6 +15,7 @@
 #include "storage/format/layout.hpp"
 #include "storage/node/data_dir.hpp"
 #include "storage/recovery/cut_log.hpp"
+#include "tests/sim/random_stream.hpp"
 #include "tests/sim/sim_disk.hpp"
 
 using namespace lance;
@@ -274,6 +278,51 @@ struct other_leader {
   replica_bench node;
 };
 
+// Simulates a shard that follows more logs than it has copy buffers. Each log has its own disk.
+class crowded_shard {
+ public:
+  static constexpr std::size_t buffer_bytes = 16 * KiB;
+  static constexpr std::size_t largest_payload = 16'000; ///< Such a batch takes two buffers.
+
+  /// As in a node, the tail cache leaves room for the largest batch.
+  explicit crowded_shard(std::uint32_t buffers)
+      : pool(*runtime::buffer_pool::make(
+            {.count = buffers, .buffer_bytes = buffer_bytes, .huge_pages = false})),
+        cache((buffers - 2) * buffer_bytes) {
+    for (int log = 0; log < 16; ++log) {
+      auto& added = followers.emplace_back(both);
+      added.environment.cache = &cache;
+      std::swap(added.pool, pool);
+      added.start();
+      std::swap(added.pool, pool);
+    }
+  }
+
+  /// Completes the disks' work, and then does what the storage actor does with each tick.
+  void tick() {
+    for (auto& each : followers) {
+      each.clock.advance_ns(each.environment.chosen.tick_ns);
+      each.one->tick(each.now());
+      for (int steps = 0; steps < 100 && each.door.step(); ++steps)
+        each.one->settle(each.now());
+      waits += each.one->settled() ? 0 : 1;
+    }
+    if (copies_are_scarce(*pool, largest_payload))
+      for (auto& each : followers)
+        each.one->make_room();
+  }
+  [[nodiscard]] bool all_durable(batch_number end) const {
+    return std::ranges::all_of(followers, [end](const replica_bench& each) {
+      return each.one->core().log().durable_end == end;
+    });
+  }
+
+  std::unique_ptr<runtime::buffer_pool> pool;
+  storage::tail_cache cache;
+  std::deque<replica_bench> followers;
+  int waits = 0; ///< Counts the ticks after which a follower still waited.
+};
+
 } // namespace
 
 TEST_CASE("alone, it leads, commits what is durable, and starts again where it was") {
@@ -448,6 +497,52 @@ TEST_CASE("a follower gives its buffer back when others need it, and goes on") {
   const auto [more, more_bytes] = leader.batches(3, 5, 2);
   here.receive(more, 9, more_bytes);
   CHECK(here.last<append_reply>()->durable_end == batch_number{5});
+}
+
+TEST_CASE("copy buffers are scarce when half are lent, or when the largest batch does not fit") {
+  const auto pool =
+      *runtime::buffer_pool::make({.count = 8, .buffer_bytes = 16 * KiB, .huge_pages = false});
+  CHECK_FALSE(copies_are_scarce(*pool, 1 * MiB)); // No follower has a buffer to return.
+  const std::array held{pool->take(), pool->take(), pool->take(), pool->take()};
+  CHECK_FALSE(copies_are_scarce(*pool, 48 * KiB));
+  CHECK(copies_are_scarce(*pool, 64 * KiB));
+  const auto fifth = pool->take();
+  CHECK(copies_are_scarce(*pool, 1));
+}
+
+TEST_CASE("pools: more followers than copy buffers all append their batches") {
+  other_leader leader;
+  constexpr auto largest = crowded_shard::largest_payload;
+  for (const auto size : std::array<std::size_t, 4>{3000, largest, 200, largest})
+    leader.node.append(size);
+  constexpr batch_number end{6};
+  std::vector<std::pair<append, std::vector<std::byte>>> appends;
+  for (std::uint64_t batch = 1; batch < end.value; ++batch)
+    appends.push_back(leader.batches(batch, batch + 1, batch));
+
+  for (std::uint32_t seed = 0; seed < 3; ++seed) {
+    INFO("seed " << seed);
+    sim::random_stream random{seed, 0};
+    crowded_shard shard{2 + seed}; // A memory plan has at least two buffers.
+    std::vector<std::size_t> received(shard.followers.size());
+    for (int ticks = 0; ticks < 2000 && !shard.all_durable(end); ++ticks) {
+      for (int steps = 0; steps < 32; ++steps) {
+        const auto at = random.below(shard.followers.size());
+        auto& follower = shard.followers[at];
+        if (received[at] < appends.size() && random.coin()) {
+          const auto& [body, bytes] = appends[received[at]++];
+          follower.one->receive(follower.now(), {log_id{7}, node_id{2}, node_id{1}, term{9}, body},
+                                bytes);
+        } else {
+          follower.door.step();
+          follower.one->settle(follower.now());
+        }
+      }
+      shard.tick();
+    }
+    CHECK(shard.all_durable(end));
+    CHECK(shard.waits > 0);
+  }
 }
 
 TEST_CASE("an idle follower has nothing to do until it misses a beat, an only replica nothing") {
