@@ -185,19 +185,27 @@ namespace {
 
 /// Resumes the streams that are in their handshake, the oldest first, for half a turn of the lane.
 /// Hundreds of clients that connect at once would otherwise hold the lane for a second.
-void continue_handshakes(std::vector<secure_stream*>& waiting, const runtime::clock& clock) {
+/// `taken` is an empty list that lends its memory.
+void continue_handshakes(std::vector<secure_stream*>& waiting, std::vector<secure_stream*>& taken,
+                         const runtime::clock& clock) {
+  taken.swap(waiting); // A stream that is resumed may add itself to `waiting`.
   std::optional<std::uint64_t> until_ns;
-  for (auto left = waiting.size(); left > 0; --left) {
-    const auto next = std::ranges::find_if(waiting, &secure_stream::shaking_hands);
-    if (next == waiting.end() || (until_ns && clock.steady_ns() >= *until_ns))
-      return;
+  bool has_time = true;
+  std::size_t kept = 0;
+  for (auto* each : taken) {
+    if (!has_time || !each->shaking_hands()) {
+      taken[kept++] = each;
+      continue;
+    }
     if (!until_ns)
       until_ns = clock.steady_ns() + turn_limit_ns / 2;
-    auto& stream = **next;
-    waiting.erase(next);
-    stream.listed = false;
-    stream.resume();
+    each->listed = false;
+    each->resume();
+    has_time = clock.steady_ns() < *until_ns;
   }
+  taken.resize(kept);
+  waiting.insert(waiting.begin(), taken.begin(), taken.end());
+  taken.clear();
 }
 
 } // namespace
@@ -225,8 +233,8 @@ bool network_actor::poll() {
       activate(*each);
     }
   }
-  if (new_turn)
-    continue_handshakes(resuming_, home_lane().time());
+  if (new_turn && !resuming_.empty())
+    continue_handshakes(resuming_, resumed_, home_lane().time());
   bool worked = !secure_.empty() && resume_secure(fed);
   worked = worked || !active_.empty();
   if (may_work && !active_.empty())
