@@ -60,13 +60,11 @@ resource_key resource_key_of(const acl& entry) noexcept {
 /// Visits the prefixed ACLs whose names are prefixes of `name`. Each search skips all names that
 /// have less in common with `name` than the previous one, so the cost does not grow with the list.
 template <class Visit>
-void each_prefix_of(std::span<const acl> list, acl_resource resource, std::string_view name,
+void each_prefix_of(const acl_list& list, acl_resource resource, std::string_view name,
                     Visit visit) {
-  auto end = list.end();
   while (!name.empty()) {
-    end = std::ranges::upper_bound(list.begin(), end,
-                                   resource_key{resource, acl_pattern::prefixed, name}, {},
-                                   resource_key_of);
+    const resource_key key{resource, acl_pattern::prefixed, name};
+    auto end = list.partition_point([&](const acl& each) { return resource_key_of(each) <= key; });
     for (; end != list.begin(); --end) {
       const auto& previous = *std::prev(end);
       if (previous.resource != resource || previous.pattern != acl_pattern::prefixed)
@@ -108,51 +106,65 @@ std::string principal_of(std::string_view identity) {
 
 // --- changes -----------------------------------------------------------------------------------
 
-bool acl_table::contains(const acl& entry) const {
-  const auto list = lists_.find(list_key(entry));
-  return list != lists_.end() && std::ranges::binary_search(*list->second, entry);
+acl_table::acls_by_identity acl_table::select(std::span<const acl> acls, bool stored) const {
+  acls_by_identity selected;
+  for (const auto& each : acls) {
+    const auto key = list_key(each);
+    const auto list = lists_.find(key);
+    if ((list != lists_.end() && list->second->contains(each)) == stored)
+      selected[key].insert(each);
+  }
+  return selected;
+}
+
+bool acl_table::fits(const acls_by_identity& added) const {
+  auto size = size_;
+  auto bytes = bytes_;
+  for (const auto& [key, acls] : added) {
+    size += acls.size();
+    for (const auto& each : acls)
+      bytes += stored_bytes(each);
+  }
+  return size <= acls_max && bytes <= acls_bytes_max;
+}
+
+void acl_table::toggle(const std::string& key, const std::set<acl>& acls) {
+  auto& list = lists_[key];
+  auto changed = list != nullptr ? *list : acl_list{};
+  changed.toggle(acls);
+  if (changed.empty())
+    lists_.erase(key);
+  else
+    list = std::make_shared<const acl_list>(std::move(changed));
+}
+
+bool acl_table::has_room_for(std::span<const acl> acls) const {
+  return fits(select(acls, false));
 }
 
 result<> acl_table::add(std::span<const acl> acls) {
-  std::map<std::string, std::set<acl>> fresh;
-  auto size = size_;
-  auto bytes = bytes_;
-  auto denials = denials_;
-  for (const auto& each : acls)
-    if (!contains(each) && fresh[list_key(each)].insert(each).second) {
-      ++size;
-      bytes += stored_bytes(each);
-      denials += is_denial(each) ? 1 : 0;
-    }
-  if (size > acls_max || bytes > acls_bytes_max)
+  const auto fresh = select(acls, false);
+  if (!fits(fresh))
     return fail(errc::throttled);
-  std::tie(size_, bytes_, denials_) = std::tie(size, bytes, denials);
   for (const auto& [key, added] : fresh) {
-    auto& list = lists_[key];
-    const auto before = list != nullptr ? std::span{*list} : std::span<const acl>{};
-    sorted_acls merged;
-    merged.reserve(before.size() + added.size());
-    std::ranges::merge(before, added, std::back_inserter(merged));
-    list = std::make_shared<const sorted_acls>(std::move(merged));
+    for (const auto& each : added) {
+      ++size_;
+      bytes_ += stored_bytes(each);
+      denials_ += is_denial(each) ? 1 : 0;
+    }
+    toggle(key, added);
   }
   return {};
 }
 
 void acl_table::remove(std::span<const acl> acls) {
-  std::map<std::string, std::set<acl>> stored;
-  for (const auto& each : acls)
-    if (contains(each) && stored[list_key(each)].insert(each).second) {
+  for (const auto& [key, removed] : select(acls, true)) {
+    for (const auto& each : removed) {
       --size_;
       bytes_ -= stored_bytes(each);
       denials_ -= is_denial(each) ? 1 : 0;
     }
-  for (const auto& [key, removed] : stored) {
-    sorted_acls left;
-    std::ranges::set_difference(*lists_[key], removed, std::back_inserter(left));
-    if (left.empty())
-      lists_.erase(key);
-    else
-      lists_[key] = std::make_shared<const sorted_acls>(std::move(left));
+    toggle(key, removed);
   }
 }
 
@@ -180,14 +192,16 @@ acl_verdict acl_table::judge(const acl_client& client, acl_operation operation,
                              acl_resource resource, std::string_view name,
                              acl_pattern pattern) const noexcept {
   auto verdict = acl_verdict::no_match;
-  each_list(client, [&](const sorted_acls& list, const auto& applies) {
+  each_list(client, [&](const acl_list& list, const auto& applies) {
     const auto take = [&](const acl& entry) {
       if (verdict != acl_verdict::denied && applies(entry, operation))
         verdict = is_denial(entry) ? acl_verdict::denied : acl_verdict::allowed;
     };
     const auto take_literal = [&](std::string_view literal) {
       const resource_key key{resource, acl_pattern::literal, literal};
-      std::ranges::for_each(std::ranges::equal_range(list, key, {}, resource_key_of), take);
+      auto at = list.partition_point([&](const acl& each) { return resource_key_of(each) < key; });
+      for (; at != list.end() && resource_key_of(*at) == key; ++at)
+        take(*at);
     };
     take_literal(acl_wildcard);
     if (pattern == acl_pattern::literal)
@@ -205,7 +219,7 @@ acl_verdict acl_table::judge(const acl_client& client, acl_operation operation,
 bool acl_table::allows_some(const acl_client& client, acl_operation operation,
                             acl_resource resource) const noexcept {
   bool found = false;
-  each_list(client, [&](const sorted_acls& list, const auto& applies) {
+  each_list(client, [&](const acl_list& list, const auto& applies) {
     found = found || std::ranges::any_of(list, [&](const acl& entry) {
               return entry.resource == resource && !is_denial(entry) && applies(entry, operation) &&
                      judge(client, operation, resource, entry.name, entry.pattern) ==
@@ -218,7 +232,7 @@ bool acl_table::allows_some(const acl_client& client, acl_operation operation,
 bool acl_table::denies_some(const acl_client& client, acl_operation operation,
                             acl_resource resource) const noexcept {
   bool found = false;
-  each_list(client, [&](const sorted_acls& list, const auto& applies) {
+  each_list(client, [&](const acl_list& list, const auto& applies) {
     found = found || std::ranges::any_of(list, [&](const acl& entry) {
               return entry.resource == resource && is_denial(entry) && applies(entry, operation);
             });
@@ -237,8 +251,9 @@ std::vector<acl> acl_table::find(const wire::acl_filter& filter, const std::opti
   const auto first_key = after ? list_key(*after) : std::string{};
   for (auto list = lists_.lower_bound(first_key); list != lists_.end(); ++list) {
     const auto& acls = *list->second;
-    auto at =
-        after && list->first == first_key ? std::ranges::upper_bound(acls, *after) : acls.begin();
+    auto at = after && list->first == first_key
+                  ? acls.partition_point([&](const acl& each) { return each <= *after; })
+                  : acls.begin();
     for (; at != acls.end(); ++at) {
       if (found.size() == count)
         return found;
@@ -251,7 +266,7 @@ std::vector<acl> acl_table::find(const wire::acl_filter& filter, const std::opti
 
 bool operator==(const acl_table& a, const acl_table& b) {
   return std::ranges::equal(a.lists_, b.lists_, [](const auto& one, const auto& other) {
-    return *one.second == *other.second;
+    return std::ranges::equal(*one.second, *other.second);
   });
 }
 

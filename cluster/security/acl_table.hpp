@@ -10,11 +10,13 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "cluster/security/acl_list.hpp"
 #include "runtime/result.hpp"
 #include "wire/acl.hpp"
 
@@ -42,6 +44,8 @@ class acl_table {
   /// Adds the ACLs that are not stored yet. The error is throttled, beyond acls_max or
   /// acls_bytes_max, and it leaves the table unchanged.
   result<> add(std::span<const wire::acl> acls);
+  /// Tells whether add() would succeed.
+  [[nodiscard]] bool has_room_for(std::span<const wire::acl> acls) const;
   /// Removes those of the ACLs that are stored.
   void remove(std::span<const wire::acl> acls);
 
@@ -70,17 +74,22 @@ class acl_table {
   friend bool operator==(const acl_table& a, const acl_table& b);
 
  private:
-  using sorted_acls = std::vector<wire::acl>;
+  /// The keys are those of `lists_`.
+  using acls_by_identity = std::map<std::string, std::set<wire::acl>>;
 
   template <class Visit>
   void each_list(const acl_client& client, Visit visit) const;
   [[nodiscard]] acl_verdict judge(const acl_client& client, wire::acl_operation operation,
                                   wire::acl_resource resource, std::string_view name,
                                   wire::acl_pattern pattern) const noexcept;
-  [[nodiscard]] bool contains(const wire::acl& entry) const;
+  /// Returns those of the ACLs that are stored, or those that are not.
+  [[nodiscard]] acls_by_identity select(std::span<const wire::acl> acls, bool stored) const;
+  [[nodiscard]] bool fits(const acls_by_identity& added) const;
+  /// Adds those of the ACLs that are not stored, and removes those that are.
+  void toggle(const std::string& key, const std::set<wire::acl>& acls);
 
   /// The key is the identity that the principal names.
-  std::map<std::string, std::shared_ptr<const sorted_acls>, std::less<>> lists_;
+  std::map<std::string, std::shared_ptr<const acl_list>, std::less<>> lists_;
   std::size_t size_ = 0;
   std::size_t bytes_ = 0;
   std::size_t denials_ = 0;

@@ -246,7 +246,7 @@ result<security_entry> security::plan_add_acls(const std::vector<wire::acl>& acl
                                                std::string& why) const {
   if (why = why_no_batch(acls); !why.empty())
     return fail(errc::bad_format);
-  if (auto after = acls_; !after.add(acls)) {
+  if (!acls_.has_room_for(acls)) {
     why = "the maximum is 100,000 ACLs, and 8 MiB of them";
     return fail(errc::throttled);
   }

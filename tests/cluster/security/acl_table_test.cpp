@@ -66,6 +66,20 @@ TEST_CASE("acl_table: the search for prefixes finds what a scan of all ACLs find
   }
 }
 
+TEST_CASE("acl_table: a name and its prefixes are found among thousands of ACLs") {
+  std::vector<acl> acls{
+      topic_acl("t", acl_operation::read, acl_permission::allow, acl_pattern::prefixed)};
+  for (int at = 1000; at < 3000; ++at)
+    acls.push_back(topic_acl("t" + std::to_string(at), acl_operation::read, acl_permission::deny,
+                             at % 2 == 0 ? acl_pattern::prefixed : acl_pattern::literal));
+  const auto table = table_with(acls);
+  for (int at = 1000; at < 3000; ++at) {
+    const auto name = "t" + std::to_string(at);
+    REQUIRE(reads(table, name) == acl_verdict::denied);
+    REQUIRE(reads(table, name + "x") == (at % 2 == 0 ? acl_verdict::denied : acl_verdict::allowed));
+  }
+}
+
 TEST_CASE("acl_table: hosts match in any spelling, and an unknown address is denied") {
   auto allowed = topic_acl("orders");
   allowed.host = "0:0:0:0:0:0:0:1";
@@ -113,6 +127,8 @@ TEST_CASE("acl_table: beyond its bytes nothing is added") {
   for (std::size_t at = 0; at < acls_bytes_max / 1000; ++at)
     acls.push_back(topic_acl(std::to_string(at) + std::string(1000, 'x')));
   acl_table table;
+  CHECK(table.has_room_for(std::span{acls}.first(10)));
+  CHECK_FALSE(table.has_room_for(acls));
   CHECK(table.add(acls).error().code == errc::throttled);
   CHECK(table.empty());
 }
