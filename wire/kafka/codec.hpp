@@ -118,6 +118,17 @@ class reader {
       T::layout(to.emplace(T{}), *this);
   }
 
+  /// Reads the length of a list whose elements the caller reads. A null list has no length.
+  [[nodiscard]] std::optional<std::size_t> begin_list(bool may_be_null) {
+    const auto count = length<std::int32_t>();
+    if (count ? *count > std::min(left_.size(), elements_) : !may_be_null) {
+      fail();
+      return std::nullopt;
+    }
+    elements_ -= count.value_or(0);
+    return count;
+  }
+
   /// The end of a structure: its tagged fields. Unknown ones are of later versions.
   template <class... Tag>
   void end(Tag... known) {

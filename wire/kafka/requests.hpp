@@ -37,10 +37,12 @@ struct request_head {
 [[nodiscard]] const api_range* find_api(std::int16_t key) noexcept;
 
 /// Ignores what follows the message, as Kafka does: librdkafka sends four more bytes when it asks
-/// for all topics. Errors: invalid_request when bytes are missing or out of range.
+/// for all topics. Errors: invalid_request when bytes are missing or out of range, or when the
+/// lists have more than `elements` elements.
 template <class Message>
-[[nodiscard]] result<Message> read_message(const request_head& head, byte_view body) {
-  reader io{body, head.version, head.version >= Message::api.flexible};
+[[nodiscard]] result<Message> read_message(const request_head& head, byte_view body,
+                                           std::size_t elements = elements_max) {
+  reader io{body, head.version, head.version >= Message::api.flexible, elements};
   result<Message> message{Message{}};
   Message::layout(*message, io);
   if (io.failed())
