@@ -211,6 +211,7 @@ task<create_acls_response> handle_create_acls(request_context& node,
   acl_errors errors;
   std::vector<acl> valid;
   for (const auto& each : request.creations) {
+    co_await node.share_lane();
     auto entry = acl_of(each);
     if (const auto why = why_invalid(entry); !why.empty())
       errors.emplace(std::move(entry), refused_command{errc::invalid_request, std::string{why}});
@@ -228,6 +229,7 @@ task<create_acls_response> handle_create_acls(request_context& node,
   }
   create_acls_response response;
   for (const auto& each : request.creations) {
+    co_await node.share_lane();
     auto& result = response.results.emplace_back();
     if (const auto failed = errors.find(acl_of(each)); failed != errors.end())
       set_access_error(node, failed->second, result);

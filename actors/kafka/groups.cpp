@@ -307,6 +307,7 @@ task<delete_groups_response> handle_delete_groups(request_context& host,
                                                   const delete_groups_request& asked) {
   delete_groups_response answer;
   for (const auto group : asked.groups_names) {
+    co_await host.share_lane();
     auto& to = answer.results.emplace_back();
     to.group_id = group;
     if (!fits(group)) {

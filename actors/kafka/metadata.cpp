@@ -1,5 +1,6 @@
 // Where everything is: answered from what the lane knows, unless a topic has to be made.
 #include <algorithm>
+#include <map>
 #include <set>
 #include <unordered_set>
 
@@ -8,7 +9,6 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/group_logs.hpp"
-#include "actors/messages/limits.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "cluster/metadata/metadata.hpp"
 #include "wire/control_json.hpp"
@@ -207,6 +207,7 @@ handle_describe_topic_partitions(request_context& host,
   names.erase(std::ranges::unique(names).begin(), names.end());
   auto left = static_cast<std::size_t>(std::clamp(request.response_partition_limit, 1, page_max));
   for (const auto name : names) {
+    co_await host.share_lane();
     if (request.cursor && name < request.cursor->topic_name)
       continue;
     const auto from = request.cursor && name == request.cursor->topic_name
@@ -254,8 +255,15 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
   answer.controller_id = node.self.value; // every node takes what others send to a controller
 
   if (!request.topics) {
-    for (const auto name : shown_topics(host))
-      answer.topics.push_back(describe(host, *host.view().topics.find(name)));
+    const auto shown = shown_topics(host);
+    answer.topics.reserve(shown.size());
+    for (const auto name : shown) {
+      const auto id = node.topics.find(name);
+      if (!id)
+        continue; // The topic was deleted while other connections ran.
+      answer.topics.push_back(describe(host, *id));
+      co_await host.share_lane(entry_work_bytes * answer.topics.back().partitions.size());
+    }
     co_return answer;
   }
   // Each topic is answered once, however often and in whichever way the request names it.
@@ -266,11 +274,11 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
     if (described.insert(id).second)
       answer.topics.push_back(describe(host, id));
   };
-  constexpr std::size_t entries_per_step = 256;
-  std::size_t entries = 0;
+  // Growing would move all entries in one piece.
+  names.reserve(request.topics->size());
+  answer.topics.reserve(request.topics->size());
   for (const auto& each : *request.topics) {
-    if (++entries % entries_per_step == 0)
-      co_await host.share_lane(clock_check_bytes);
+    co_await host.share_lane();
     // Java's admin client sends an empty name beside an id, other clients send none.
     if (!each.name || each.topic_id != uuid{}) {
       if (const auto id = visible_topic(host, each.topic_id))
@@ -294,6 +302,8 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
     else
       answer.topics.push_back(missing(name, why));
   }
+  for (; !names.empty(); names.erase(names.begin()))
+    co_await host.share_lane(0); // Freeing a large set takes its time too.
   co_return answer;
 }
 
@@ -306,6 +316,16 @@ task<find_coordinator_response> handle_find_coordinator(request_context& host,
     error_code error = error_code::none;
     std::string_view why{};
   };
+  // The hosts are kept, because the list of nodes may change while other connections run.
+  std::map<node_id, request_context::endpoint> addresses;
+  const auto address_of = [&](node_id id) {
+    const auto [known, is_new] = addresses.try_emplace(id);
+    if (is_new) {
+      known->second = host.address_of(id);
+      known->second.host = host.keep(std::string{known->second.host});
+    }
+    return known->second;
+  };
   const auto find = [&](std::string_view key) -> found {
     if (request.key_type != of_group)
       return {.error = error_code::invalid_request, .why = "transactions are not supported yet"};
@@ -313,7 +333,7 @@ task<find_coordinator_response> handle_find_coordinator(request_context& host,
     // Without logs of groups any node has them made when the first member comes.
     const auto leader = node.group_logs == 0 ? std::optional{node.self}
                                              : leader_of(host, log_of_group(key, node.group_logs));
-    const auto at = leader ? host.address_of(*leader) : request_context::endpoint{};
+    const auto at = leader ? address_of(*leader) : request_context::endpoint{};
     if (at.host.empty())
       return {.error = error_code::coordinator_not_available};
     return {.node = leader->value, .at = at};
@@ -326,7 +346,9 @@ task<find_coordinator_response> handle_find_coordinator(request_context& host,
   answer.node_id = one.node;
   answer.host = one.at.host;
   answer.port = one.at.port;
+  answer.coordinators.reserve(request.coordinator_keys.size());
   for (const auto key : request.coordinator_keys) {
+    co_await host.share_lane();
     const auto each = find(key);
     answer.coordinators.push_back({.key = key,
                                    .node_id = each.node,

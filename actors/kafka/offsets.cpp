@@ -113,9 +113,11 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
   };
   std::vector<place> places; // of the ends, and of records whose epoch is wanted
   for (const auto& each : request.topics) {
+    co_await host.share_lane();
     auto& topic = answer.topics.emplace_back();
     topic.name = each.name;
     for (const auto& one : each.partitions) {
+      co_await host.share_lane();
       const auto log = log_of(host, each.name, one.partition_index);
       timed_record found;
       if (!log)
@@ -165,9 +167,11 @@ handle_offset_for_leader_epoch(request_context& host,
                                const offset_for_leader_epoch_request& request) {
   offset_for_leader_epoch_response answer;
   for (const auto& each : request.topics) {
+    co_await host.share_lane();
     auto& topic = answer.topics.emplace_back();
     topic.topic = each.topic;
     for (const auto& one : each.partitions) {
+      co_await host.share_lane();
       auto& to = topic.partitions.emplace_back();
       to.partition = one.partition;
       const auto log = log_of(host, each.topic, one.partition);

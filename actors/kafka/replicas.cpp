@@ -345,10 +345,10 @@ task<describe_quorum_response> handle_describe_quorum(request_context& host,
   }
   for (const auto& each : host.view().nodes.list)
     if (const auto at = host.address_of(each.id); !at.host.empty())
-      answer.nodes.push_back(
-          {.node_id = each.id.value,
-           .listeners = {
-               {.name = "KAFKA", .host = at.host, .port = static_cast<std::uint16_t>(at.port)}}});
+      answer.nodes.push_back({.node_id = each.id.value,
+                              .listeners = {{.name = "KAFKA",
+                                             .host = host.keep(std::string{at.host}),
+                                             .port = static_cast<std::uint16_t>(at.port)}}});
   co_return answer;
 }
 

@@ -3,6 +3,7 @@
 // protocols. The rights of a request are checked before its handler runs (request_guard.hpp).
 #pragma once
 
+#include <coroutine>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -31,15 +32,29 @@ template <class T>
 using answered = tl::expected<T, refused_command>;
 using command_answer = answered<std::vector<std::byte>>;
 
+/// An entry that needs a few look-ups counts as this much work for request_context::share_lane.
+inline constexpr std::size_t entry_work_bytes = 256;
+
 /// One for each connection, which carries out one request at a time. Its thread.
 class request_context {
  public:
   /// The payload of the answer.
   [[nodiscard]] virtual task<command_answer> ask(wire::command code,
                                                  std::vector<std::byte> payload) = 0;
-  /// A handler calls this for each entry of a long request, with the bytes that it works on. It
-  /// lets other connections run first when the lane's turn is over.
-  [[nodiscard]] virtual task<> share_lane(std::size_t bytes) = 0;
+  /// A pause costs no allocation, and no stack while the turn lasts.
+  struct lane_pause {
+    request_context& of;
+    std::size_t bytes = 0;
+    [[nodiscard]] bool await_ready() const { return !of.spend(bytes); }
+    void await_suspend(std::coroutine_handle<> who) const { of.resume_in_next_turn(who); }
+    void await_resume() const noexcept {}
+  };
+  /// A handler awaits this for each entry of a long request, with the bytes that it works on. Other
+  /// connections run first when the lane's turn is over, and the node's tables may change
+  /// meanwhile.
+  [[nodiscard]] lane_pause share_lane(std::size_t bytes = entry_work_bytes) noexcept {
+    return {*this, bytes};
+  }
   [[nodiscard]] virtual node_view view() = 0;
   [[nodiscard]] virtual bool may_describe(std::string_view topic) = 0;
   [[nodiscard]] virtual const options& chosen() const noexcept = 0;
@@ -72,6 +87,11 @@ class request_context {
 
  protected:
   ~request_context() = default;
+
+ private:
+  /// Counts work on so many bytes, and returns true if the lane's turn is over.
+  [[nodiscard]] virtual bool spend(std::size_t bytes) = 0;
+  virtual void resume_in_next_turn(std::coroutine_handle<> who) = 0;
 };
 
 /// Asks the node, and decodes its answer.

@@ -1,6 +1,7 @@
 #include "actors/kafka/request_guard.hpp"
 
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "actors/messages/topic_ids.hpp"
@@ -45,16 +46,22 @@ std::int32_t operations_on_cluster(const authorizer& client) {
 } // namespace
 
 template <class Entries, class Refusals, class Refuse>
-bool request_guard::remove_refused(Entries& entries, const Refusals& refusals, Refuse refuse) {
+task<bool> request_guard::remove_refused(Entries& entries, const Refusals& refusals,
+                                         Refuse refuse) {
   std::size_t kept = 0;
-  const auto removed = std::erase_if(entries, [&](const auto& each) {
-    const bool refused = refuse(each);
-    kept += refused ? 0 : 1;
+  for (std::size_t at = 0; at < entries.size(); ++at) {
+    co_await node_.share_lane();
+    if (!refuse(std::as_const(entries[at]))) {
+      if (kept != at)
+        entries[kept] = std::move(entries[at]);
+      ++kept;
+    }
     if (places_.size() < refusals.size())
       places_.push_back(kept + places_.size());
-    return refused;
-  });
-  return removed == 0 || kept > 0;
+  }
+  const bool any_left = entries.empty() || kept > 0;
+  entries.erase(entries.begin() + static_cast<std::ptrdiff_t>(kept), entries.end());
+  co_return any_left;
 }
 
 bool request_guard::accept(permission verdict, const needed_right& right, std::string_view name) {
@@ -76,14 +83,14 @@ bool request_guard::allows_topic(std::string_view topic) {
 
 // The handler leaves forbidden topics out of the list of all topics. A topic that it creates
 // automatically is checked like every creation, by the gate.
-bool request_guard::screen(metadata_request& request, metadata_response& refusals) {
+task<bool> request_guard::screen(metadata_request& request, metadata_response& refusals) {
   if (!request.topics)
-    return true;
+    co_return true;
   // A repeated entry is answered once. Names and ids are kept apart, because a missing answer would
   // tell the client that an id belongs to a forbidden name.
   std::set<std::string, std::less<>> refused_by_name;
   std::set<std::string, std::less<>> refused_by_id;
-  remove_refused(*request.topics, refusals.topics, [&](const auto& each) {
+  const auto refuse_entry = [&](const auto& each) {
     const bool by_id = !each.name || each.topic_id != uuid{};
     const auto name =
         by_id ? name_of_topic_id(node_, each.topic_id) : std::string{each.name.value_or("")};
@@ -98,57 +105,69 @@ bool request_guard::screen(metadata_request& request, metadata_response& refusal
     refused.name = by_id ? std::nullopt : std::optional{each.name.value_or("")};
     refused.topic_id = by_id ? each.topic_id : uuid{};
     return true;
-  });
-  return true;
+  };
+  co_await remove_refused(*request.topics, refusals.topics, refuse_entry);
+  for (; !refused_by_name.empty(); refused_by_name.erase(refused_by_name.begin()))
+    co_await node_.share_lane(0); // Freeing a large set takes its time too.
+  co_return true;
 }
 
-void request_guard::filter(const metadata_request& request, metadata_response& response) {
-  const auto client = client_.rights();
+task<> request_guard::filter(const metadata_request& request, metadata_response& response) {
   if (request.include_cluster_authorized_operations)
-    response.cluster_authorized_operations = operations_on_cluster(client);
-  if (request.include_topic_authorized_operations)
-    for (auto& each : response.topics)
-      if (each.name)
-        each.topic_authorized_operations = client.operations_on(acl_resource::topic, *each.name);
+    response.cluster_authorized_operations = operations_on_cluster(client_.rights());
+  if (!request.include_topic_authorized_operations)
+    co_return;
+  for (auto& each : response.topics) {
+    co_await node_.share_lane();
+    if (each.name)
+      each.topic_authorized_operations =
+          client_.rights().operations_on(acl_resource::topic, *each.name);
+  }
 }
 
 // Forbidden names stay in the request, because they have their place in the pages of the answer.
 // The handler refuses them there.
-bool request_guard::screen(describe_topic_partitions_request& request,
-                           describe_topic_partitions_response& /*refusals*/) {
-  for (const auto& each : request.topics)
+task<bool> request_guard::screen(describe_topic_partitions_request& request,
+                                 describe_topic_partitions_response& /*refusals*/) {
+  for (const auto& each : request.topics) {
+    co_await node_.share_lane();
     (void)allows_topic(each.name);
-  return true;
+  }
+  co_return true;
 }
 
-void request_guard::filter(const describe_topic_partitions_request& /*request*/,
-                           describe_topic_partitions_response& response) {
-  const auto client = client_.rights();
-  for (auto& each : response.topics)
+task<> request_guard::filter(const describe_topic_partitions_request& /*request*/,
+                             describe_topic_partitions_response& response) {
+  for (auto& each : response.topics) {
+    co_await node_.share_lane();
+    const auto client = client_.rights();
     if (const auto name = each.name.value_or(""); client.has(*needed_.topic, name))
       each.topic_authorized_operations = client.operations_on(acl_resource::topic, name);
     else
       each = {.error_code = topic_forbidden, .name = name};
+  }
 }
 
-void request_guard::filter(const describe_cluster_request& request,
-                           describe_cluster_response& response) {
+task<> request_guard::filter(const describe_cluster_request& request,
+                             describe_cluster_response& response) {
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = operations_on_cluster(client_.rights());
+  co_return;
 }
 
-bool request_guard::screen(list_offsets_request& request, list_offsets_response& refusals) {
-  return remove_refused(request.topics, refusals.topics, [&](const auto& each) {
+task<bool> request_guard::screen(list_offsets_request& request, list_offsets_response& refusals) {
+  const auto refuse_entry = [&](const auto& each) {
     if (allows_topic(each.name))
       return false;
     refuse_partitions(refusals.topics, each, topic_forbidden);
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.topics, refusals.topics, refuse_entry);
 }
 
-bool request_guard::screen(offset_for_leader_epoch_request& request,
-                           offset_for_leader_epoch_response& refusals) {
-  return remove_refused(request.topics, refusals.topics, [&](const auto& each) {
+task<bool> request_guard::screen(offset_for_leader_epoch_request& request,
+                                 offset_for_leader_epoch_response& refusals) {
+  const auto refuse_entry = [&](const auto& each) {
     if (allows_topic(each.topic))
       return false;
     auto& refused = refusals.topics.emplace_back();
@@ -156,35 +175,39 @@ bool request_guard::screen(offset_for_leader_epoch_request& request,
     for (const auto& one : each.partitions)
       refused.partitions.push_back({.error_code = topic_forbidden, .partition = one.partition});
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.topics, refusals.topics, refuse_entry);
 }
 
-bool request_guard::screen(create_topics_request& request, create_topics_response& refusals) {
-  return remove_refused(request.topics, refusals.topics, [&](const auto& each) {
+task<bool> request_guard::screen(create_topics_request& request, create_topics_response& refusals) {
+  const auto refuse_entry = [&](const auto& each) {
     if (allows_topic(each.name))
       return false;
     refusals.topics.push_back(
         {.name = each.name, .error_code = topic_forbidden, .error_message = refusal_message});
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.topics, refusals.topics, refuse_entry);
 }
 
-void request_guard::filter(const create_topics_request& /*request*/,
-                           create_topics_response& response) {
-  const auto client = client_.rights();
-  for (auto& each : response.topics)
-    if (each.error_code == 0 && !client.has(cluster::rights::describe_topic_configs, each.name))
+task<> request_guard::filter(const create_topics_request& /*request*/,
+                             create_topics_response& response) {
+  for (auto& each : response.topics) {
+    co_await node_.share_lane();
+    if (each.error_code == 0 &&
+        !client_.rights().has(cluster::rights::describe_topic_configs, each.name))
       each = {.name = each.name,
               .topic_id = each.topic_id,
               .error_message = each.error_message,
               .topic_config_error_code = topic_forbidden};
+  }
 }
 
 // As in Kafka, a client that may describe a topic hears that it does not exist, whether or not it
 // may delete it.
-bool request_guard::screen(delete_topics_request& request, delete_topics_response& refusals) {
+task<bool> request_guard::screen(delete_topics_request& request, delete_topics_response& refusals) {
   if (client_.rights().has(*needed_.instead_of_topic))
-    return true;
+    co_return true;
   const auto refuse = [&](std::optional<std::string_view> name, const uuid& id, std::int16_t code) {
     refusals.responses.push_back({.name = name, .topic_id = id, .error_code = code});
     return true;
@@ -198,51 +221,56 @@ bool request_guard::screen(delete_topics_request& request, delete_topics_respons
     return refuse(name, {},
                   exists ? topic_forbidden : number_of(error_code::unknown_topic_or_partition));
   };
-  remove_refused(request.topic_names, refusals.responses, refuse_name);
-  remove_refused(request.topics, refusals.responses, [&](const auto& each) {
+  co_await remove_refused(request.topic_names, refusals.responses, refuse_name);
+  const auto refuse_entry = [&](const auto& each) {
     if (each.name)
       return refuse_name(*each.name);
     const auto name = name_of_topic_id(node_, each.topic_id);
     return !name.empty() && !allows_topic(name) && refuse({}, each.topic_id, topic_forbidden);
-  });
-  return true;
+  };
+  co_await remove_refused(request.topics, refusals.responses, refuse_entry);
+  co_return true;
 }
 
-bool request_guard::screen(create_partitions_request& request,
-                           create_partitions_response& refusals) {
-  return remove_refused(request.topics, refusals.results, [&](const auto& each) {
+task<bool> request_guard::screen(create_partitions_request& request,
+                                 create_partitions_response& refusals) {
+  const auto refuse_entry = [&](const auto& each) {
     if (allows_topic(each.name))
       return false;
     refusals.results.push_back({each.name, topic_forbidden, refusal_message});
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.topics, refusals.results, refuse_entry);
 }
 
-bool request_guard::screen(delete_records_request& request, delete_records_response& refusals) {
-  return remove_refused(request.topics, refusals.topics, [&](const auto& each) {
+task<bool> request_guard::screen(delete_records_request& request,
+                                 delete_records_response& refusals) {
+  const auto refuse_entry = [&](const auto& each) {
     if (allows_topic(each.name))
       return false;
     for (auto& partition : refuse_partitions(refusals.topics, each, topic_forbidden).partitions)
       partition.low_watermark = -1;
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.topics, refusals.topics, refuse_entry);
 }
 
-bool request_guard::screen(init_producer_id_request& request, init_producer_id_response& refusals) {
+task<bool> request_guard::screen(init_producer_id_request& request,
+                                 init_producer_id_response& refusals) {
   refusals.producer_epoch = -1;
   refusals.error_code = request.transactional_id ? transaction_forbidden : cluster_forbidden;
   if (request.transactional_id)
-    return allows(cluster::rights::write_transaction, *request.transactional_id);
-  return client_.rights().may_be_producer() || allows(*needed_.cluster, {});
+    co_return allows(cluster::rights::write_transaction, *request.transactional_id);
+  co_return client_.rights().may_be_producer() || allows(*needed_.cluster, {});
 }
 
 // -- settings --------------------------------------------------------------------------------
 
 template <class Resources, class Results>
-bool request_guard::screen_configs(Resources& resources, Results& refusals) {
+task<bool> request_guard::screen_configs(Resources& resources, Results& refusals) {
   constexpr std::int8_t topic_config = 2;
   constexpr std::int8_t group_config = 32;
-  return remove_refused(resources, refusals, [&](const auto& each) {
+  const auto refuse_entry = [&](const auto& each) {
     const bool of_topic = each.resource_type == topic_config;
     const bool of_group = each.resource_type == group_config;
     const auto& right = of_topic ? needed_.topic : of_group ? needed_.group : needed_.cluster;
@@ -256,25 +284,28 @@ bool request_guard::screen_configs(Resources& resources, Results& refusals) {
     refused.resource_type = each.resource_type;
     refused.resource_name = each.resource_name;
     return true;
-  });
+  };
+  co_return co_await remove_refused(resources, refusals, refuse_entry);
 }
 
-bool request_guard::screen(describe_configs_request& request, describe_configs_response& refusals) {
+task<bool> request_guard::screen(describe_configs_request& request,
+                                 describe_configs_response& refusals) {
   return screen_configs(request.resources, refusals.results);
 }
 
-bool request_guard::screen(alter_configs_request& request, alter_configs_response& refusals) {
+task<bool> request_guard::screen(alter_configs_request& request, alter_configs_response& refusals) {
   return screen_configs(request.resources, refusals.responses);
 }
 
-bool request_guard::screen(incremental_alter_configs_request& request,
-                           incremental_alter_configs_response& refusals) {
+task<bool> request_guard::screen(incremental_alter_configs_request& request,
+                                 incremental_alter_configs_response& refusals) {
   return screen_configs(request.resources, refusals.responses);
 }
 
 // -- groups ----------------------------------------------------------------------------------
 
-bool request_guard::screen(find_coordinator_request& request, find_coordinator_response& refusals) {
+task<bool> request_guard::screen(find_coordinator_request& request,
+                                 find_coordinator_response& refusals) {
   constexpr std::int8_t transaction_key = 1;
   constexpr std::int16_t first_with_many_keys = 4;
   const bool of_transaction = request.key_type == transaction_key;
@@ -282,9 +313,9 @@ bool request_guard::screen(find_coordinator_request& request, find_coordinator_r
   const auto code = of_transaction ? transaction_forbidden : group_forbidden;
   if (version_ < first_with_many_keys) {
     refusals = {.error_code = code, .error_message = refusal_message, .node_id = -1, .port = -1};
-    return allows(right, request.key);
+    co_return allows(right, request.key);
   }
-  return remove_refused(request.coordinator_keys, refusals.coordinators, [&](std::string_view key) {
+  const auto refuse_entry = [&](std::string_view key) {
     if (allows(right, key))
       return false;
     refusals.coordinators.push_back({.key = key,
@@ -293,139 +324,166 @@ bool request_guard::screen(find_coordinator_request& request, find_coordinator_r
                                      .error_code = code,
                                      .error_message = refusal_message});
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.coordinator_keys, refusals.coordinators, refuse_entry);
 }
 
-bool request_guard::screen(offset_commit_request& request, offset_commit_response& refusals) {
+task<bool> request_guard::screen(offset_commit_request& request, offset_commit_response& refusals) {
   const bool in_group = allows_group(request.group_id);
-  const bool any_left = remove_refused(request.topics, refusals.topics, [&](const auto& each) {
+  const auto refuse_entry = [&](const auto& each) {
     if (in_group && allows_topic(each.name))
       return false;
     refuse_partitions(refusals.topics, each, in_group ? topic_forbidden : group_forbidden);
     return true;
-  });
-  return in_group && any_left;
+  };
+  const bool any_left = co_await remove_refused(request.topics, refusals.topics, refuse_entry);
+  co_return (in_group && any_left);
 }
 
 // The topics are checked in the response, since a request may ask for all of them.
-bool request_guard::screen(offset_fetch_request& request, offset_fetch_response& refusals) {
+task<bool> request_guard::screen(offset_fetch_request& request, offset_fetch_response& refusals) {
   constexpr std::int16_t first_with_group_error = 2;
   constexpr std::int16_t first_with_many_groups = 8;
-  if (version_ >= first_with_many_groups)
-    return remove_refused(request.groups, refusals.groups, [&](const auto& each) {
-      if (allows_group(each.group_id))
-        return false;
-      refusals.groups.push_back({.group_id = each.group_id, .error_code = group_forbidden});
-      return true;
-    });
-  if (allows_group(request.group_id))
+  const auto refuse_entry = [&](const auto& each) {
+    if (allows_group(each.group_id))
+      return false;
+    refusals.groups.push_back({.group_id = each.group_id, .error_code = group_forbidden});
     return true;
+  };
+  if (version_ >= first_with_many_groups)
+    co_return co_await remove_refused(request.groups, refusals.groups, refuse_entry);
+  if (allows_group(request.group_id))
+    co_return true;
   refusals.error_code = group_forbidden;
   if (version_ < first_with_group_error && request.topics)
     for (const auto& each : *request.topics) {
+      co_await node_.share_lane();
       auto& refused = refusals.topics.emplace_back();
       refused.name = each.name;
       for (const auto index : each.partition_indexes)
         refused.partitions.push_back(
             {.partition_index = index, .committed_offset = -1, .error_code = group_forbidden});
     }
-  return false;
+  co_return false;
 }
 
 // A forbidden topic is refused if the request has named it, and left out otherwise.
 template <class Topics>
-void request_guard::hide_offsets(Topics& topics, bool named) {
+task<> request_guard::hide_offsets(Topics& topics, bool named) {
   if (!named) {
     const auto client = client_.rights();
     std::erase_if(topics, [&](const auto& each) { return !client.has(*needed_.topic, each.name); });
-    return;
+    co_return;
   }
-  for (auto& each : topics)
+  for (auto& each : topics) {
+    co_await node_.share_lane();
     if (!allows_topic(each.name))
       for (auto& partition : each.partitions)
         partition = {.partition_index = partition.partition_index,
                      .committed_offset = -1,
                      .error_code = topic_forbidden};
+  }
 }
 
-void request_guard::filter(const offset_fetch_request& request, offset_fetch_response& response) {
-  hide_offsets(response.topics, request.topics.has_value());
+task<> request_guard::filter(const offset_fetch_request& request, offset_fetch_response& response) {
+  co_await hide_offsets(response.topics, request.topics.has_value());
   std::set<std::string_view> of_all_topics;
-  for (const auto& each : request.groups)
+  for (const auto& each : request.groups) {
+    co_await node_.share_lane();
     if (!each.topics)
       of_all_topics.insert(each.group_id);
-  for (auto& each : response.groups)
-    hide_offsets(each.topics, !of_all_topics.contains(each.group_id));
+  }
+  for (auto& each : response.groups) {
+    co_await node_.share_lane(entry_work_bytes * (1 + each.topics.size()));
+    if (!each.topics.empty())
+      co_await hide_offsets(each.topics, !of_all_topics.contains(each.group_id));
+  }
 }
 
-bool request_guard::screen(offset_delete_request& request, offset_delete_response& refusals) {
+task<bool> request_guard::screen(offset_delete_request& request, offset_delete_response& refusals) {
   if (!allows_group(request.group_id)) {
     refusals.error_code = group_forbidden;
-    return false;
+    co_return false;
   }
-  return remove_refused(request.topics, refusals.topics, [&](const auto& each) {
+  const auto refuse_entry = [&](const auto& each) {
     const auto verdict = client_.rights().check_in_group(*needed_.topic, each.name, *needed_.group,
                                                          request.group_id);
     if (accept(verdict, *needed_.topic, each.name))
       return false;
     refuse_partitions(refusals.topics, each, topic_forbidden);
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.topics, refusals.topics, refuse_entry);
 }
 
-bool request_guard::screen(describe_groups_request& request, describe_groups_response& refusals) {
-  return remove_refused(request.groups, refusals.groups, [&](std::string_view group) {
+task<bool> request_guard::screen(describe_groups_request& request,
+                                 describe_groups_response& refusals) {
+  const auto refuse_entry = [&](std::string_view group) {
     if (allows_group(group))
       return false;
     refusals.groups.push_back({.error_code = group_forbidden, .group_id = group});
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.groups, refusals.groups, refuse_entry);
 }
 
-void request_guard::filter(const describe_groups_request& request,
-                           describe_groups_response& response) {
-  const auto client = client_.rights();
-  for (auto& each : response.groups)
+task<> request_guard::filter(const describe_groups_request& request,
+                             describe_groups_response& response) {
+  for (auto& each : response.groups) {
+    co_await node_.share_lane();
     if (request.include_authorized_operations && each.error_code == 0)
-      each.authorized_operations = client.operations_on(acl_resource::group, each.group_id);
+      each.authorized_operations =
+          client_.rights().operations_on(acl_resource::group, each.group_id);
+  }
 }
 
-bool request_guard::screen(delete_groups_request& request, delete_groups_response& refusals) {
-  return remove_refused(request.groups_names, refusals.results, [&](std::string_view group) {
+task<bool> request_guard::screen(delete_groups_request& request, delete_groups_response& refusals) {
+  const auto refuse_entry = [&](std::string_view group) {
     if (allows_group(group))
       return false;
     refusals.results.push_back({group, group_forbidden});
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.groups_names, refusals.results, refuse_entry);
 }
 
 // The coordinator leaves forbidden topics out of a subscription by pattern.
-bool request_guard::screen(consumer_group_heartbeat_request& request,
-                           consumer_group_heartbeat_response& refusals) {
-  const auto& topics = request.subscribed_topic_names;
+task<bool> request_guard::screen(consumer_group_heartbeat_request& request,
+                                 consumer_group_heartbeat_response& refusals) {
   refusals.error_message = refusal_message;
-  if (!allows_group(request.group_id))
+  if (!allows_group(request.group_id)) {
     refusals.error_code = group_forbidden;
-  else if (topics && !std::ranges::all_of(*topics, [&](auto name) { return allows_topic(name); }))
-    refusals.error_code = topic_forbidden;
-  return refusals.error_code == 0;
+    co_return false;
+  }
+  if (!request.subscribed_topic_names)
+    co_return true;
+  for (const auto name : *request.subscribed_topic_names) {
+    co_await node_.share_lane();
+    if (!allows_topic(name)) {
+      refusals.error_code = topic_forbidden;
+      co_return false;
+    }
+  }
+  co_return true;
 }
 
-bool request_guard::screen(consumer_group_describe_request& request,
-                           consumer_group_describe_response& refusals) {
-  return remove_refused(request.group_ids, refusals.groups, [&](std::string_view group) {
+task<bool> request_guard::screen(consumer_group_describe_request& request,
+                                 consumer_group_describe_response& refusals) {
+  const auto refuse_entry = [&](std::string_view group) {
     if (allows_group(group))
       return false;
     refusals.groups.push_back(
         {.error_code = group_forbidden, .error_message = refusal_message, .group_id = group});
     return true;
-  });
+  };
+  co_return co_await remove_refused(request.group_ids, refusals.groups, refuse_entry);
 }
 
 // As in Kafka, a group is not described while a member is assigned a forbidden topic.
-void request_guard::filter(const consumer_group_describe_request& request,
-                           consumer_group_describe_response& response) {
+task<> request_guard::filter(const consumer_group_describe_request& request,
+                             consumer_group_describe_response& response) {
   for (auto& group : response.groups) {
+    co_await node_.share_lane(entry_work_bytes * (1 + group.members.size()));
     const auto shows_topic = [&](const auto& topic) {
       return accept(client_.rights().check_in_group(*needed_.topic, topic.topic_name,
                                                     *needed_.group, group.group_id),
@@ -447,18 +505,23 @@ void request_guard::filter(const consumer_group_describe_request& request,
 
 // -- responses without an error for the whole request ----------------------------------------
 
-void request_guard::refuse_all(const create_acls_request& request, create_acls_response& response) {
+task<> request_guard::refuse_all(const create_acls_request& request,
+                                 create_acls_response& response) {
   response.results.resize(request.creations.size(), {cluster_forbidden, refusal_message});
+  co_return;
 }
 
-void request_guard::refuse_all(const delete_acls_request& request, delete_acls_response& response) {
+task<> request_guard::refuse_all(const delete_acls_request& request,
+                                 delete_acls_response& response) {
   response.filter_results.resize(
       request.filters.size(), {.error_code = cluster_forbidden, .error_message = refusal_message});
+  co_return;
 }
 
-void request_guard::refuse_all(const alter_client_quotas_request& request,
-                               alter_client_quotas_response& response) {
+task<> request_guard::refuse_all(const alter_client_quotas_request& request,
+                                 alter_client_quotas_response& response) {
   for (const auto& each : request.entries) {
+    co_await node_.share_lane();
     auto& refused = response.entries.emplace_back();
     refused.error_code = cluster_forbidden;
     refused.error_message = refusal_message;
@@ -467,21 +530,28 @@ void request_guard::refuse_all(const alter_client_quotas_request& request,
   }
 }
 
-void request_guard::refuse_all(const alter_user_scram_credentials_request& request,
-                               alter_user_scram_credentials_response& response) {
+task<> request_guard::refuse_all(const alter_user_scram_credentials_request& request,
+                                 alter_user_scram_credentials_response& response) {
   std::set<std::string_view> users;
-  for (const auto& each : request.deletions)
+  for (const auto& each : request.deletions) {
+    co_await node_.share_lane();
     users.insert(each.name);
-  for (const auto& each : request.upsertions)
+  }
+  for (const auto& each : request.upsertions) {
+    co_await node_.share_lane();
     users.insert(each.name);
-  for (const auto each : users)
-    response.results.push_back({each, cluster_forbidden, refusal_message});
+  }
+  for (; !users.empty(); users.erase(users.begin())) {
+    co_await node_.share_lane();
+    response.results.push_back({*users.begin(), cluster_forbidden, refusal_message});
+  }
 }
 
-void request_guard::refuse_all(const alter_replica_log_dirs_request& request,
-                               alter_replica_log_dirs_response& response) {
+task<> request_guard::refuse_all(const alter_replica_log_dirs_request& request,
+                                 alter_replica_log_dirs_response& response) {
   for (const auto& directory : request.dirs)
     for (const auto& topic : directory.topics) {
+      co_await node_.share_lane();
       auto& refused = response.results.emplace_back();
       refused.topic_name = topic.name;
       for (const auto partition : topic.partitions)
@@ -489,12 +559,13 @@ void request_guard::refuse_all(const alter_replica_log_dirs_request& request,
     }
 }
 
-void request_guard::refuse_all(const elect_leaders_request& request,
-                               elect_leaders_response& response) {
+task<> request_guard::refuse_all(const elect_leaders_request& request,
+                                 elect_leaders_response& response) {
   response.error_code = cluster_forbidden;
   if (!request.topic_partitions)
-    return;
+    co_return;
   for (const auto& topic : *request.topic_partitions) {
+    co_await node_.share_lane();
     auto& refused = response.replica_election_results.emplace_back();
     refused.topic = topic.topic;
     for (const auto partition : topic.partitions)

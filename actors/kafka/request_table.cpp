@@ -4,11 +4,13 @@
 #include <array>
 #include <tuple>
 #include <type_traits>
+#include <utility>
 
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/request_metrics.hpp"
 #include "actors/kafka/response_errors.hpp"
 #include "actors/messages/limits.hpp"
+#include "wire/kafka/stepwise.hpp"
 
 namespace lance::actors::kafka {
 
@@ -21,12 +23,27 @@ void count_errors(request_context& node, const request_head& head, const Respons
   error_finder{head.version, [&node](std::int16_t code) { node.count_error(code); }}(response);
 }
 
+/// Collects the error codes of a response, and returns how many elements its lists have.
+template <class Response>
+std::size_t find_errors(const request_head& head, const Response& response,
+                        std::vector<std::int16_t>& errors) {
+  error_finder finder{head.version, [&errors](std::int16_t code) { errors.push_back(code); }};
+  finder(response);
+  return finder.elements;
+}
+
 template <class Response>
 encoded_response encode_response(request_context& node, const request_head& head,
                                  const Response& response) {
   count_errors(node, head, response);
   return response_frame(head, response);
 }
+
+/// A message is read or written in steps of so many elements of its lists.
+constexpr std::size_t elements_per_step = 512;
+
+/// A response with fewer elements is written in one piece, which takes about a millisecond.
+constexpr std::size_t long_response_elements = 16'384;
 
 /// A handler whose answer depends on the request's version takes it as a third argument.
 template <auto Handler, class Request>
@@ -47,27 +64,51 @@ void normalize(request_context& node, const request_head& head, metadata_request
     request.allow_auto_topic_creation = false;
 }
 
+// Other connections may run between the steps of a long request.
 template <class Request, auto Handler>
 task<encoded_response> decode_and_handle(request_context& node, request_guard& guard,
                                          const request_head& head, byte_view body) {
-  auto request = read_message<Request>(head, body);
-  if (!request)
+  const bool flexible = head.version >= Request::api.flexible;
+  Request request;
+  reader in{body, head.version, flexible};
+  if (body.size() < clock_check_bytes) {
+    in(request);
+  } else {
+    stepwise<reader> steps{in};
+    while (!steps.step(request, elements_per_step))
+      co_await node.share_lane(clock_check_bytes);
+  }
+  if (in.failed())
     co_return std::nullopt;
-  normalize(node, head, *request);
-  decltype(call_handler<Handler>(node, *request, head.version).await_resume()) refusals;
-  // Other connections may run between the steps of a long request.
-  const bool is_long = body.size() >= clock_check_bytes;
-  if (is_long)
-    co_await node.share_lane(body.size());
-  if (!guard.screen(*request, refusals))
-    co_return encode_response(node, head, refusals);
-  if (is_long)
-    co_await node.share_lane(body.size());
-  auto response = co_await call_handler<Handler>(node, *request, head.version);
-  if (is_long)
-    co_await node.share_lane(body.size());
-  guard.complete(*request, response, refusals);
-  co_return encode_response(node, head, response);
+  normalize(node, head, request);
+
+  using response_type = decltype(call_handler<Handler>(node, request, head.version).await_resume());
+  response_type response;
+  const bool any_allowed = co_await guard.screen(request, response);
+  if (any_allowed) {
+    auto refusals = std::move(response);
+    response = co_await call_handler<Handler>(node, request, head.version);
+    co_await guard.complete(request, response, refusals);
+  }
+
+  std::vector<std::int16_t> errors;
+  const bool is_long = find_errors(head, response, errors) >= long_response_elements;
+  for (const auto code : errors) {
+    node.count_error(code);
+    if (is_long)
+      co_await node.share_lane(0);
+  }
+  if (!is_long)
+    co_return response_frame(head, response);
+  std::vector<std::byte> frame(length_bytes);
+  writer out{frame, head.version, flexible};
+  out(head.correlation);
+  out.end();
+  stepwise<writer> steps{out};
+  while (!steps.step(std::as_const(response), elements_per_step))
+    co_await node.share_lane(clock_check_bytes);
+  store_be(frame.data(), static_cast<std::uint32_t>(frame.size() - length_bytes));
+  co_return frame;
 }
 
 // ApiVersions is answered in versions that are not served, too: the client then asks again.

@@ -30,6 +30,7 @@ class error_finder {
   }
   template <class T>
   void operator()(const std::vector<T>& list) {
+    elements += list.size();
     for (const auto& each : list)
       (*this)(each);
   }
@@ -42,6 +43,7 @@ class error_finder {
   void end(const auto&... /*tagged*/) const noexcept {}
 
   std::int16_t version;
+  std::size_t elements = 0; ///< The lists that were searched have so many elements.
 
  private:
   Found found_;

@@ -285,11 +285,6 @@ task<command_answer> session::ask(wire::command code, std::vector<std::byte> pay
   co_return *std::exchange(answer_, std::nullopt);
 }
 
-task<> session::share_lane(std::size_t bytes) {
-  if (connection_.spend(bytes))
-    co_await input_.again();
-}
-
 void session::answer(const control_reply& reply) {
   if (reply.code == wire::command::error_response) {
     const auto why = wire::parse_error(as_text(reply.payload));

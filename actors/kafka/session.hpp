@@ -68,7 +68,10 @@ class session final : public client_protocol, private request_context, private c
 
   // -- request_context
   task<command_answer> ask(wire::command code, std::vector<std::byte> payload) override;
-  task<> share_lane(std::size_t bytes) override;
+  bool spend(std::size_t bytes) override { return connection_.spend(bytes); }
+  void resume_in_next_turn(std::coroutine_handle<> who) override {
+    input_.again().await_suspend(who);
+  }
   node_view view() override { return host_.view(); }
   bool may_describe(std::string_view topic) override {
     return rights().has(cluster::rights::describe_topic, topic);

@@ -26,13 +26,14 @@ constexpr std::array keys_never_delayed{fetch_request::api.key,
                                         leave_group_request::api.key,
                                         consumer_group_heartbeat_request::api.key};
 
+// A request that names topics may be long. It is not decoded, because no element is allowed here.
 bool lists_all_topics(const request_head& head, byte_view body) {
   if (head.key == metadata_request::api.key) {
-    const auto asked = read_message<metadata_request>(head, body);
+    const auto asked = read_message<metadata_request>(head, body, 0);
     return asked && (!asked->topics || (head.version == 0 && asked->topics->empty()));
   }
   if (head.key == describe_topic_partitions_request::api.key) {
-    const auto asked = read_message<describe_topic_partitions_request>(head, body);
+    const auto asked = read_message<describe_topic_partitions_request>(head, body, 0);
     return asked && asked->topics.empty();
   }
   return head.key == list_config_resources_request::api.key;

@@ -1,6 +1,7 @@
 #include "actors/kafka/session.hpp"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 
 #include <catch2/catch.hpp>
@@ -23,7 +24,8 @@ constexpr log_id orders_1{0x8000'0001U};
 /// A node with one topic of two partitions, and a client that speaks Kafka's protocol.
 class kafka_bench {
  public:
-  explicit kafka_bench(const options& chosen = {}) {
+  explicit kafka_bench(const options& chosen = {}, std::uint32_t assembly_buffers = 8)
+      : it(4, assembly_buffers) {
     it.speak = speaks_both(chosen);
     it.topics.put(orders, {"orders", {log_id{orders.value}, orders_1}});
     it.topics.set_next(topic_id{8});
@@ -283,6 +285,65 @@ TEST_CASE("Produce: a long response is encoded over several turns, in each versi
     CHECK(response.responses[2].partition_responses.at(0).index == 5);
     CHECK(client.it.client.held_bytes() <= pending_bytes_min);
   }
+}
+
+TEST_CASE("kafka session: a long request is decoded, checked and encoded over many turns",
+          "[kafka]") {
+  constexpr std::size_t count = 20'000;
+  kafka_bench client{options{}, 16};
+  client.it.hidden = "hidden";
+  client.it.turn_over = true;
+  // The first and the last key are forbidden, so the audit log shows when the guard reaches them.
+  find_coordinator_request request;
+  request.coordinator_keys.assign(count, "ab");
+  request.coordinator_keys.front() = request.coordinator_keys.back() = "hidden";
+  request.coordinator_keys[count / 2] = "the middle";
+  auto frame = client.frame_of(request, 4, 1);
+  // A request of this size is decoded in steps. Bytes behind a message are ignored.
+  frame.resize(clock_check_bytes + 100);
+  store_be(frame.data(), static_cast<std::uint32_t>(frame.size() - length_bytes));
+  const byte_view bytes{frame};
+  client.it.feed(bytes.first(bytes.size() / 2));
+  REQUIRE(client.it.receive_bytes(bytes.subspan(bytes.size() / 2)));
+
+  std::array<int, 3> turns_by_refusals{};
+  while (std::exchange(client.it.active, false) && client.it.socket.unsent.empty()) {
+    client.it.work();
+    ++turns_by_refusals.at(client.it.audited.size());
+  }
+  CHECK(turns_by_refusals[0] > 20);
+  CHECK(turns_by_refusals[1] > 20);
+  CHECK(turns_by_refusals[2] > 20);
+
+  client.it.run();
+  const auto response = client.hear<find_coordinator_response>(4);
+  REQUIRE(response.coordinators.size() == count);
+  CHECK(response.coordinators.front().error_code ==
+        number_of(error_code::group_authorization_failed));
+  CHECK(response.coordinators.back().key == "hidden");
+  CHECK(response.coordinators[count / 2].key == "the middle");
+  CHECK(response.coordinators[count / 2].host == "broker.example");
+}
+
+TEST_CASE("kafka session: a long response to a short request is encoded over many turns",
+          "[kafka]") {
+  constexpr std::uint32_t partitions = 20'000;
+  kafka_bench client;
+  std::vector<log_id> logs(partitions);
+  for (std::uint32_t at = 0; at < partitions; ++at)
+    logs[at] = log_id{0x8000'0010U + at};
+  client.it.topics.put(topic_id{6}, {"wide", logs});
+  client.it.turn_over = true;
+  REQUIRE(client.it.receive_bytes(client.frame_of(metadata_request{.topics = std::nullopt}, 9, 1)));
+  int turns = 0;
+  for (; std::exchange(client.it.active, false) && client.it.socket.unsent.empty(); ++turns)
+    client.it.work();
+  CHECK(turns > 20);
+  client.it.run();
+  const auto response = client.hear<metadata_response>(9);
+  REQUIRE(response.topics.size() == 2);
+  CHECK(response.topics[0].partitions.size() + response.topics[1].partitions.size() ==
+        partitions + 2);
 }
 
 TEST_CASE("Produce: a response lists a bounded number of records without a key",
