@@ -95,8 +95,26 @@ task<std::vector<std::byte>> pass_to_group(request_context& host, const request_
 
 namespace {
 
+// Adds a coordinator's description of one group to the response, or the reason why there is none.
+template <class Response>
+void add_description(request_context& host, const request_head& head, std::string_view group,
+                     const command_answer& reply, Response& answer) {
+  if (reply) {
+    const auto kept = host.keep(std::string{as_text(*reply)});
+    auto described = read_message<Response>(head, as_bytes(kept));
+    if (described && described->groups.size() == 1) {
+      answer.groups.push_back(std::move(described->groups.front()));
+      return;
+    }
+  }
+  auto& refused = answer.groups.emplace_back();
+  refused.group_id = group;
+  refused.error_code = number_of(reply ? error_code::unknown_server_error
+                                       : wire::kafka::code_of(reply.error().code, subject::group));
+}
+
 // Asks the coordinator of each group for the description of this group alone: `one` with its name
-// in `names`.
+// in `names`. The questions of one round overlap.
 template <class Response, class Request>
 task<Response> describe(request_context& host, std::span<const std::string_view> groups,
                         Request one, std::vector<std::string_view> Request::*names,
@@ -108,33 +126,36 @@ task<Response> describe(request_context& host, std::span<const std::string_view>
   constexpr std::size_t repeated_bytes_max = 1 * MiB;
   std::set<std::string_view> seen;
   std::size_t bytes = 0;
-  for (const auto group : groups) {
-    if (!seen.insert(group).second && bytes >= repeated_bytes_max)
-      continue;
-    bytes += sizeof(answer.groups.front());
-    if (!fits(group)) {
-      answer.groups.push_back(
-          {.error_code = number_of(error_code::invalid_group_id), .group_id = group});
-      continue;
+  while (!groups.empty()) {
+    const auto round = take_round(groups, std::identity{});
+    co_await host.share_lane(entry_work_bytes * round.size());
+    std::vector<std::string_view> wanted;
+    std::vector<std::vector<std::byte>> payloads;
+    for (const auto group : round) {
+      if (seen.contains(group) && bytes >= repeated_bytes_max)
+        continue;
+      wanted.push_back(group);
+      one.*names = {group};
+      if (fits(group))
+        payloads.push_back(encode(request_of(host, group, head, body_of(one, version))));
     }
-    one.*names = {group};
-    const auto body = body_of(one, version);
-    const auto reply =
-        co_await host.ask(command::classic_group, encode(request_of(host, group, head, body)));
-    if (reply) {
-      bytes += reply->size();
-      const auto kept = host.keep(std::string{as_text(*reply)});
-      auto described = read_message<Response>(head, as_bytes(kept));
-      if (described && described->groups.size() == 1) {
-        answer.groups.push_back(std::move(described->groups.front()));
+    std::vector<command_answer> replies;
+    if (!payloads.empty())
+      replies = co_await host.ask_all(command::classic_group, std::move(payloads));
+    auto next = replies.begin();
+    for (const auto group : wanted) {
+      const auto* const reply = fits(group) ? &*next++ : nullptr;
+      if (!seen.insert(group).second && bytes >= repeated_bytes_max)
+        continue;
+      bytes += sizeof(answer.groups.front());
+      if (reply == nullptr) {
+        answer.groups.push_back(
+            {.error_code = number_of(error_code::invalid_group_id), .group_id = group});
         continue;
       }
+      bytes += *reply ? (*reply)->size() : 0;
+      add_description(host, head, group, *reply, answer);
     }
-    auto& refused = answer.groups.emplace_back();
-    refused.group_id = group;
-    refused.error_code =
-        number_of(reply ? error_code::unknown_server_error
-                        : wire::kafka::code_of(reply.error().code, subject::group));
   }
   co_return answer;
 }

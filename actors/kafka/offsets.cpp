@@ -233,17 +233,17 @@ task<bool> count_records(request_context& host, wire::group_offset& offset) {
   co_return true;
 }
 
-task<group_state> read_offsets(request_context& host, std::string_view group,
-                               std::vector<wire::group_partition> partitions) {
-  group_state found;
-  if (!fits(group)) {
-    found.error = error_code::invalid_group_id;
-    co_return found;
-  }
+// Without `partitions`, the command asks for all offsets of the group.
+std::vector<std::byte> positions_command(std::string_view group,
+                                         std::vector<wire::group_partition> partitions) {
   wire::get_group_positions_request wanted;
   wanted.group = group;
   wanted.partitions = std::move(partitions);
-  const auto reply = co_await host.ask(command::get_group_positions, encode(wanted));
+  return encode(wanted);
+}
+
+task<group_state> offsets_in(request_context& host, const command_answer& reply) {
+  group_state found;
   if (!reply) {
     if (reply.error().code != errc::unknown_member) // a group that does not exist has no offsets
       found.error = wire::kafka::code_of(reply.error().code, subject::group);
@@ -261,6 +261,15 @@ task<group_state> read_offsets(request_context& host, std::string_view group,
       found.offsets[each.at] = std::move(each);
   }
   co_return found;
+}
+
+task<group_state> read_offsets(request_context& host, std::string_view group,
+                               std::vector<wire::group_partition> partitions) {
+  if (!fits(group))
+    co_return group_state{error_code::invalid_group_id, {}};
+  auto payload = positions_command(group, std::move(partitions));
+  const auto reply = co_await host.ask(command::get_group_positions, std::move(payload));
+  co_return co_await offsets_in(host, reply);
 }
 
 // Only a partition's leader knows where a record lies. Without one the group keeps its former
@@ -495,32 +504,54 @@ std::optional<std::vector<wanted_topic>> topics_with_offsets(request_context& ho
   return topics;
 }
 
-// Without `topics`, it reads all offsets of the group.
-task<group_state> read_certain_offsets(request_context& host, std::string_view group,
-                                       const std::optional<std::vector<wanted_topic>>& topics,
-                                       offset_fetch_progress& progress) {
+/// A query is what OffsetFetch wants to know of one group.
+struct offsets_query {
+  error_code error = error_code::none;
+  std::optional<std::vector<wanted_topic>> topics{}; ///< Without topics, all offsets are wanted.
+  std::optional<std::size_t> place{}; ///< The coordinator's answer has this place in its round.
+};
+
+// Adds the group's command to `payloads`, unless the answer is certain without its coordinator.
+template <class Wanted>
+task<offsets_query> prepare_query(request_context& host, std::string_view group,
+                                  const std::optional<std::vector<Wanted>>& wanted,
+                                  offset_fetch_progress& progress,
+                                  std::vector<std::vector<std::byte>>& payloads) {
+  offsets_query query;
+  if (progress.bytes >= offset_fetch_bytes_max) {
+    query.error = error_code::coordinator_load_in_progress;
+    co_return query;
+  }
   std::vector<wire::group_partition> partitions;
-  for (std::size_t i = 0; topics && i < topics->size(); ++i) {
-    const auto& topic = (*topics)[i];
-    if (topic.id) {
-      for (const auto index : topic.partitions)
+  if (wanted)
+    query.topics.emplace().reserve(wanted->size());
+  for (std::size_t i = 0; wanted && i < wanted->size(); ++i) {
+    co_await host.share_lane();
+    const auto& each = (*wanted)[i];
+    const auto id = host.view().topics.find(each.name);
+    query.topics->push_back({each.name, id, each.partition_indexes});
+    if (id) {
+      for (const auto index : each.partition_indexes)
         if (index >= 0)
-          partitions.push_back({*topic.id, static_cast<std::uint32_t>(index)});
-    } else if (!progress.missing_topics.contains(topic.name)) {
-      const bool missing = co_await is_certainly_missing(host, topic.name);
-      if (!missing)
-        co_return group_state{error_code::coordinator_load_in_progress, {}};
-      progress.missing_topics.insert(topic.name);
+          partitions.push_back({*id, static_cast<std::uint32_t>(index)});
+    } else if (!progress.missing_topics.contains(each.name)) {
+      const bool missing = co_await is_certainly_missing(host, each.name);
+      if (!missing) {
+        query.error = error_code::coordinator_load_in_progress;
+        co_return query;
+      }
+      progress.missing_topics.insert(each.name);
     }
   }
-  if (topics && partitions.empty())
-    co_return group_state{};
-  auto state = co_await read_offsets(host, group, std::move(partitions));
-  // This node forwards to the next coordinator, so the client need not look for it. librdkafka does
-  // not recover from NOT_COORDINATOR in this response.
-  if (state.partial || state.error == error_code::not_coordinator)
-    state.error = error_code::coordinator_load_in_progress;
-  co_return state;
+  if (wanted && partitions.empty())
+    co_return query;
+  if (fits(group)) {
+    query.place = payloads.size();
+    payloads.push_back(positions_command(group, std::move(partitions)));
+  } else {
+    query.error = error_code::invalid_group_id;
+  }
+  co_return query;
 }
 
 // Kafka answers a partition as often as it is named. So does this node, until the response is full:
@@ -560,27 +591,29 @@ void add_offsets(request_context& host, const std::vector<wanted_topic>& topics,
 }
 
 // Topics are shaped alike in both layouts of the response.
-template <class Topics, class Wanted>
-task<error_code> fill(request_context& host, std::string_view group,
-                      const std::optional<std::vector<Wanted>>& wanted, Topics& to,
+template <class Topics>
+task<error_code> fill(request_context& host, offsets_query& query,
+                      const std::vector<command_answer>& replies, Topics& to,
                       offset_fetch_progress& progress) {
   if (progress.bytes >= offset_fetch_bytes_max)
     co_return error_code::coordinator_load_in_progress;
-  std::optional<std::vector<wanted_topic>> topics;
-  if (wanted) {
-    topics.emplace().reserve(wanted->size());
-    for (const auto& each : *wanted)
-      topics->push_back({each.name, host.view().topics.find(each.name), each.partition_indexes});
-  }
-  auto state = co_await read_certain_offsets(host, group, topics, progress);
+  if (query.error != error_code::none)
+    co_return query.error;
+  group_state state;
+  if (query.place)
+    state = co_await offsets_in(host, replies[*query.place]);
+  // This node forwards to the next coordinator, so the client need not look for it. librdkafka does
+  // not recover from NOT_COORDINATOR in this response.
+  if (state.partial || state.error == error_code::not_coordinator)
+    co_return error_code::coordinator_load_in_progress;
   if (state.error != error_code::none)
     co_return state.error;
   co_await drop_unreached_epochs(host, state);
-  if (!wanted)
-    topics = topics_with_offsets(host, state);
-  if (!topics)
+  if (!query.topics)
+    query.topics = topics_with_offsets(host, state);
+  if (!query.topics)
     co_return error_code::coordinator_load_in_progress;
-  add_offsets(host, *topics, state, to, progress);
+  add_offsets(host, *query.topics, state, to, progress);
   co_return error_code::none;
 }
 
@@ -588,17 +621,33 @@ task<error_code> fill(request_context& host, std::string_view group,
 
 task<offset_fetch_response> handle_offset_fetch(request_context& host,
                                                 const offset_fetch_request& request) {
+  using wanted_group = offset_fetch_request::offset_fetch_request_group;
   offset_fetch_response answer;
   offset_fetch_progress progress;
-  for (const auto& each : request.groups) {
-    auto& group = answer.groups.emplace_back();
-    group.group_id = each.group_id;
-    group.error_code =
-        number_of(co_await fill(host, each.group_id, each.topics, group.topics, progress));
+  for (std::span<const wanted_group> left{request.groups}; !left.empty();) {
+    const auto round = take_round(left, &wanted_group::group_id);
+    std::vector<offsets_query> queries(round.size());
+    std::vector<std::vector<std::byte>> payloads;
+    for (std::size_t at = 0; at < round.size(); ++at) {
+      const auto& each = round[at];
+      auto query = co_await prepare_query(host, each.group_id, each.topics, progress, payloads);
+      queries[at] = std::move(query);
+    }
+    const auto replies = co_await host.ask_all(command::get_group_positions, std::move(payloads));
+    for (std::size_t at = 0; at < round.size(); ++at) {
+      const auto bytes_before = progress.bytes;
+      auto& group = answer.groups.emplace_back();
+      group.group_id = round[at].group_id;
+      const auto error = co_await fill(host, queries[at], replies, group.topics, progress);
+      group.error_code = number_of(error);
+      co_await host.share_lane(entry_work_bytes + progress.bytes - bytes_before);
+    }
   }
   if (request.groups.empty()) {
-    const auto error =
-        co_await fill(host, request.group_id, request.topics, answer.topics, progress);
+    std::vector<std::vector<std::byte>> payloads;
+    auto query = co_await prepare_query(host, request.group_id, request.topics, progress, payloads);
+    const auto replies = co_await host.ask_all(command::get_group_positions, std::move(payloads));
+    const auto error = co_await fill(host, query, replies, answer.topics, progress);
     answer.error_code = number_of(error);
     // Before version 2 there is no place for it but the partitions.
     if (error != error_code::none && request.topics)

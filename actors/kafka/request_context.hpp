@@ -3,11 +3,15 @@
 // protocols. The rights of a request are checked before its handler runs (request_guard.hpp).
 #pragma once
 
+#include <algorithm>
 #include <coroutine>
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "actors/kafka/protocols.hpp"
@@ -35,12 +39,33 @@ using command_answer = answered<std::vector<std::byte>>;
 /// An entry that needs a few look-ups counts as this much work for request_context::share_lane.
 inline constexpr std::size_t entry_work_bytes = 256;
 
+/// A request has at most so many commands under way, because their answers lie in memory together.
+inline constexpr std::size_t overlapping_commands_max = 16;
+
+/// Returns the first entries of `left` whose groups may be asked at once, and removes them from it.
+/// A repeated name ends the round, so that a short request does not multiply a large answer.
+template <class Entry, class Name>
+[[nodiscard]] std::span<const Entry> take_round(std::span<const Entry>& left, Name name_of) {
+  std::size_t count = 0;
+  const auto is_repeated = [&](const Entry& earlier) {
+    return std::invoke(name_of, earlier) == std::invoke(name_of, left[count]);
+  };
+  while (count < std::min(left.size(), overlapping_commands_max) &&
+         std::ranges::none_of(left.first(count), is_repeated))
+    ++count;
+  return std::exchange(left, left.subspan(count)).first(count);
+}
+
 /// One for each connection, which carries out one request at a time. Its thread.
 class request_context {
  public:
   /// The payload of the answer.
   [[nodiscard]] virtual task<command_answer> ask(wire::command code,
                                                  std::vector<std::byte> payload) = 0;
+  /// Sends up to overlapping_commands_max commands for groups to their coordinators at once, and
+  /// returns the answers in the order of the payloads.
+  [[nodiscard]] virtual task<std::vector<command_answer>>
+  ask_all(wire::command code, std::vector<std::vector<std::byte>> payloads) = 0;
   /// A pause costs no allocation, and no stack while the turn lasts.
   struct lane_pause {
     request_context& of;

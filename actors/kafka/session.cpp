@@ -285,7 +285,57 @@ task<command_answer> session::ask(wire::command code, std::vector<std::byte> pay
   co_return *std::exchange(answer_, std::nullopt);
 }
 
+task<std::vector<command_answer>> session::ask_all(wire::command code,
+                                                   std::vector<std::vector<std::byte>> payloads) {
+  LANCE_CHECK(payloads.size() <= overlapping_commands_max, payloads.size());
+  std::vector<command_answer> answers;
+  answers.reserve(payloads.size());
+  if (payloads.size() == 1) {
+    auto only = co_await ask(code, std::move(payloads.front()));
+    answers.push_back(std::move(only));
+    co_return answers;
+  }
+  answer_.reset();
+  part_answers_.resize(payloads.size());
+  for (std::size_t at = 0; at < payloads.size(); ++at) {
+    const byte_view piece{payloads[at]};
+    const auto header = wire::seal(wire::control_header(code), sums, piece);
+    const client_frame frame{header, sums, {&piece, 1}};
+    connection_.begin_part(at + 1);
+    while (!host_.request(connection_, frame)) {
+      host_.wants_memory(connection_);
+      co_await input_.again();
+    }
+  }
+  connection_.begin_part(0);
+  for (auto& each : part_answers_) {
+    while (!each) {
+      answer_.reset();
+      co_await input_.event();
+    }
+    answers.push_back(*std::move(each));
+  }
+  answer_.reset();
+  part_answers_.clear();
+  co_return answers;
+}
+
+void session::answer_part(std::size_t part, const control_reply& reply) {
+  LANCE_CHECK(part <= part_answers_.size(), part, part_answers_.size());
+  auto& to = part_answers_[part - 1];
+  if (reply.code == wire::command::error_response) {
+    const auto why = wire::parse_error(as_text(reply.payload));
+    to = tl::unexpected{refused_command{why.code, std::string{why.sentence}}};
+  } else {
+    to = reply.payload;
+  }
+  answer_.emplace(); // This makes read() resume ask_all().
+  connection_.activate();
+}
+
 void session::answer(const control_reply& reply) {
+  if (const auto part = connection::part_of(reply.to.ticket); part > 0)
+    return answer_part(part, reply);
   if (reply.code == wire::command::error_response) {
     const auto why = wire::parse_error(as_text(reply.payload));
     if (!std::exchange(fetching_, false))
@@ -337,6 +387,7 @@ bool session::relay(std::uint64_t ticket, std::vector<std::byte> frame) {
   const auto payload = byte_view{frame}.subspan(wire::frame_header_bytes);
   if (!produce_calls::is_batch(ticket)) {
     control_reply reply;
+    reply.to.ticket = ticket;
     reply.code = wire::command_of(judged.header);
     reply.payload.assign(payload.begin(), payload.end());
     answer(reply);

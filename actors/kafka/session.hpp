@@ -68,6 +68,8 @@ class session final : public client_protocol, private request_context, private c
 
   // -- request_context
   task<command_answer> ask(wire::command code, std::vector<std::byte> payload) override;
+  task<std::vector<command_answer>> ask_all(wire::command code,
+                                            std::vector<std::vector<std::byte>> payloads) override;
   bool spend(std::size_t bytes) override { return connection_.spend(bytes); }
   void resume_in_next_turn(std::coroutine_handle<> who) override {
     input_.again().await_suspend(who);
@@ -111,6 +113,7 @@ class session final : public client_protocol, private request_context, private c
   task<> serve();
   task<> wait_for_tables();
   task<> authenticate_raw();
+  void answer_part(std::size_t part, const control_reply& reply);
   /// The request cannot be read, or is none that a client may send now: the connection closes.
   [[nodiscard]] input::pause end(std::string_view why);
   [[nodiscard]] std::string_view refusal();
@@ -209,6 +212,7 @@ class session final : public client_protocol, private request_context, private c
   bool fetch_evicted_ = false; ///< and it has evicted that fetch
   bool waits_for_time_ = false;
   std::optional<command_answer> answer_;
+  std::vector<std::optional<command_answer>> part_answers_; ///< ask_all() waits for these.
   std::shared_ptr<fetch_answer> fetched_;
   std::uint64_t fetched_bytes_max_ = 0;          ///< as the client says
   runtime::message_ref<read_reply> onward_read_; ///< of records that follow others

@@ -151,6 +151,7 @@ void connection::refuse(std::string_view text) {
 
 void connection::answer(wire::command code, byte_view payload) {
   control_reply reply;
+  reply.to = body_address();
   reply.code = code;
   reply.payload.assign(payload.begin(), payload.end());
   if (open())
@@ -301,6 +302,7 @@ void connection::stream_closed() {
   out_.reset();
   drop_body();
   replies_ = reply_queue{};
+  part_mark_ = 0;
   handle_ = nullptr;
   ++generation_; // answers that are still under way are dropped
   host_.ended(*this);

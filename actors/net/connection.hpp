@@ -163,7 +163,14 @@ class connection final : public runtime::stream {
   }
   /// Of the one request with a long reply, while it is under way.
   [[nodiscard]] reply_address body_address() const noexcept {
-    return address(replies_.front_ticket());
+    return address(replies_.front_ticket() | part_mark_);
+  }
+  /// That request may have several commands under way. Each command that starts from now on belongs
+  /// to this part, from 1 to 127, and part_of() finds the part in the ticket of its answer. Part 0
+  /// stands for a command that is alone.
+  void begin_part(std::size_t part) noexcept { part_mark_ = std::uint64_t{part} << part_shift; }
+  [[nodiscard]] static std::size_t part_of(std::uint64_t ticket) noexcept {
+    return static_cast<std::size_t>(ticket >> part_shift);
   }
   /// When the request in hand was whole.
   [[nodiscard]] std::uint64_t request_ns() const noexcept { return request_ns_; }
@@ -225,6 +232,8 @@ class connection final : public runtime::stream {
   void stream_closed() override;
 
  private:
+  static constexpr unsigned part_shift = 56;
+
   void reset();
   void open_with(runtime::socket_handle& handle);
   [[nodiscard]] bool yields();
@@ -262,7 +271,8 @@ class connection final : public runtime::stream {
   // out
   reply_queue replies_;
   long_reply body_;
-  std::size_t body_kept_ = 0; // bytes of it, as the host was told
+  std::uint64_t part_mark_ = 0; // body_address() adds these bits to its ticket.
+  std::size_t body_kept_ = 0;   // bytes of it, as the host was told
   bool sending_body_ = false;
   runtime::buffer_ref out_;
   std::size_t out_size_ = 0;

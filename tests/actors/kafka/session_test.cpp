@@ -563,6 +563,88 @@ TEST_CASE("kafka session: a node without a replica names no leader that is down"
   CHECK(leader() == -1);
 }
 
+namespace {
+
+/// Answers the commands that are under way, the last one first, and returns their number. `reply`
+/// gets the place of a command among them.
+std::size_t answer_round(kafka_bench& client,
+                         const std::function<control_reply(std::size_t)>& reply) {
+  const auto asked = std::exchange(client.it.requests, {});
+  for (auto at = asked.size(); at-- > 0;) {
+    CHECK(client.it.requests.empty());
+    auto answer = reply(at);
+    answer.to = asked[at].from;
+    client.it.client.protocol().answer(answer);
+    client.it.run();
+  }
+  return asked.size();
+}
+
+control_reply group_reply_of(kafka_bytes payload) {
+  control_reply reply;
+  reply.code = wire::command::group_reply;
+  reply.payload = std::move(payload);
+  return reply;
+}
+
+} // namespace
+
+TEST_CASE("OffsetFetch: asks 16 groups at once, whose answers come in any order", "[kafka]") {
+  std::vector<std::string> names(20);
+  offset_fetch_request request;
+  for (std::size_t at = 0; at < names.size(); ++at) {
+    names[at] = "group-" + std::to_string(at);
+    request.groups.push_back({.group_id = names[at], .topics = std::nullopt});
+  }
+  kafka_bench client;
+  client.send(request, 8);
+  std::size_t first = 0;
+  const auto offset_of_group = [&](std::size_t at) {
+    wire::group_positions stored;
+    stored.offsets.push_back({.at = {orders, 0}, .record = record_number{40 + first + at}});
+    return group_reply_of(wire::encode(stored));
+  };
+  first = answer_round(client, offset_of_group);
+  CHECK(first == 16);
+  CHECK(answer_round(client, offset_of_group) == 4);
+  const auto response = client.hear<offset_fetch_response>(8);
+  REQUIRE(response.groups.size() == names.size());
+  for (std::size_t at = 0; at < names.size(); ++at) {
+    CHECK(response.groups[at].group_id == names[at]);
+    CHECK(response.groups[at].topics.at(0).partitions.at(0).committed_offset ==
+          static_cast<std::int64_t>(40 + at));
+  }
+}
+
+TEST_CASE("DescribeGroups: asks different groups at once, and a repeated one afterwards",
+          "[kafka]") {
+  const std::string too_long(wire::group_name_bytes_max + 1, 'x');
+  kafka_bench client;
+  client.send(describe_groups_request{.groups = {"a", too_long, "b", "a"}}, 0);
+  const auto first_is_described = [](std::size_t at) {
+    describe_groups_response described;
+    described.groups.push_back({.group_id = "a", .group_state = "Stable"});
+    kafka_bytes body;
+    writer{body, 0, false}(described);
+    auto reply = group_reply_of(std::move(body));
+    if (at > 0) {
+      const auto why = as_bytes("FORWARD_FAILED: the group has no leader");
+      reply.code = wire::command::error_response;
+      reply.payload.assign(why.begin(), why.end());
+    }
+    return reply;
+  };
+  CHECK(answer_round(client, first_is_described) == 2);
+  CHECK(answer_round(client, first_is_described) == 1);
+  const auto groups = client.hear<describe_groups_response>(0).groups;
+  REQUIRE(groups.size() == 4);
+  CHECK(groups[0].group_state == "Stable");
+  CHECK(groups[1].error_code == number_of(error_code::invalid_group_id));
+  CHECK(groups[2].group_id == "b");
+  CHECK(groups[2].error_code != 0);
+  CHECK(groups[3].group_state == "Stable");
+}
+
 TEST_CASE("kafka session: a committed epoch that no leader has reached is not told", "[kafka]") {
   for (const std::uint32_t leaders : {2U, 7U}) {
     kafka_bench client;
