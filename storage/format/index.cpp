@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstring>
 
 #include "runtime/check.hpp"
 #include "wire/byte_layout.hpp"
@@ -16,19 +17,29 @@ static_assert(index_entry_bytes == wire::fixed_bytes<index_entry>);
 // As batch headers have it: below it sums stay whole, and searches find what is there.
 constexpr auto numbers_end = std::uint64_t{1} << 63;
 
-// The number of leading entries for which `before` holds; it holds for a prefix.
+// The first number in [low, high) for which `before` does not hold; it holds for a prefix.
 template <class Before>
-std::size_t partition(const index_view& index, Before before) noexcept {
-  std::size_t low = 0;
-  std::size_t high = index.size();
+std::size_t bisect_entries(std::size_t low, std::size_t high, Before before) noexcept {
   while (low < high) {
     const auto middle = low + (high - low) / 2;
-    if (before(index.entry(middle)))
+    if (before(middle))
       low = middle + 1;
     else
       high = middle;
   }
   return low;
+}
+
+// The number of leading entries for which `before` holds; it holds for a prefix.
+template <class Before>
+std::size_t partition(const index_view& index, Before before) noexcept {
+  const auto size = index.size();
+  const auto stride = index.stride();
+  const auto low = stride * bisect_entries(0, size / stride, [&](std::size_t group) {
+                     return before(index.entry(group * stride + stride - 1));
+                   });
+  return bisect_entries(low, std::min(low + stride - 1, size),
+                        [&](std::size_t at) { return before(index.entry(at)); });
 }
 
 } // namespace
@@ -121,38 +132,68 @@ std::optional<std::size_t> index_view::find_time(std::uint64_t time_ns, const mo
   return found == size() ? std::nullopt : std::optional{found};
 }
 
-// Blocks of 16, 16, 32, ... 512 entries hold the first thousand.
-active_index::place active_index::place_of(std::size_t at) noexcept {
-  constexpr auto small_blocks =
-      static_cast<std::size_t>(std::bit_width(block_entries / first_entries));
-  if (at >= block_entries)
-    return {small_blocks + at / block_entries - 1, at % block_entries, block_entries};
-  if (at < first_entries)
-    return {0, at, first_entries};
-  const auto block = static_cast<std::size_t>(std::bit_width(at / first_entries));
-  const auto entries = first_entries << (block - 1);
-  return {block, at - entries, entries};
+void active_index::clear() noexcept {
+  size_ = dropped_ = 0;
+  pages_.clear();
 }
 
 void active_index::add(const index_entry& entry) {
-  const auto to = place_of(size_);
-  if (to.block == blocks_.size())
-    blocks_.push_back(std::make_unique_for_overwrite<std::byte[]>(to.entries * index_entry_bytes));
-  encode(entry, blocks_[to.block].get() + to.at * index_entry_bytes);
+  if (size_ - dropped_ == room_)
+    resize(std::max(first_room, 2 * room_));
+  encode(entry, place_of(size_));
   ++size_;
 }
 
+void active_index::drop(std::size_t written, bool keep_recent) {
+  LANCE_CHECK(written <= size_, written, size_);
+  while (dropped_ + page_entries <= written) {
+    const auto last = dropped_ + page_entries - 1;
+    if (keep_recent && is_recent(last))
+      break;
+    auto& page = pages_.emplace_back();
+    std::memcpy(page.last.data(), place_of(last), index_entry_bytes);
+    page.crc = wire::castagnoli({place_of(dropped_), page_bytes});
+    dropped_ += page_entries;
+  }
+  // A log that still gets batches keeps twice the room that it needs, and at least two pages, so
+  // that its ring does not shrink and grow with each page.
+  const auto held = size_ - dropped_;
+  const auto room =
+      std::bit_ceil(keep_recent ? 2 * std::max(held, page_entries) : std::max(held, first_room));
+  if (room < room_)
+    resize(room);
+}
+
+bool active_index::is_recent(std::size_t at) const noexcept {
+  return size_ - at <= recent_entries &&
+         entry(size_ - 1).key.timestamp_ns() - entry(at).key.timestamp_ns() < recent_ns;
+}
+
+// The previous ring is not changed, because a write of the index file may still read it.
+void active_index::resize(std::size_t room) {
+  std::shared_ptr<std::byte[]> fresh =
+      std::make_unique_for_overwrite<std::byte[]>(room * index_entry_bytes);
+  for (auto at = dropped_; at < size_; ++at)
+    std::memcpy(fresh.get() + (at & (room - 1)) * index_entry_bytes, place_of(at),
+                index_entry_bytes);
+  ring_ = std::move(fresh);
+  room_ = room;
+}
+
 index_entry active_index::entry(std::size_t at) const noexcept {
-  LANCE_CHECK(at < size_, at, size_);
-  const auto from = place_of(at);
-  return decode_entry(blocks_[from.block].get() + from.at * index_entry_bytes);
+  LANCE_CHECK(at < size_ && holds(at), at, size_);
+  return decode_entry(at >= dropped_ ? place_of(at) : pages_[at / page_entries].last.data());
+}
+
+bool active_index::is_page(std::size_t page, byte_view bytes) const noexcept {
+  LANCE_CHECK(page < pages_.size(), page, pages_.size());
+  return bytes.size() == page_bytes && wire::castagnoli(bytes) == pages_[page].crc;
 }
 
 byte_view active_index::encoded(std::size_t from, std::size_t to) const noexcept {
-  LANCE_CHECK(from < to && to <= size_, from, to);
-  const auto begin = place_of(from);
-  const auto count = std::min(to - from, begin.entries - begin.at);
-  return {blocks_[begin.block].get() + begin.at * index_entry_bytes, count * index_entry_bytes};
+  LANCE_CHECK(dropped_ <= from && from < to && to <= size_, from, to);
+  const auto count = std::min(to - from, room_ - (from & (room_ - 1)));
+  return {place_of(from), count * index_entry_bytes};
 }
 
 } // namespace lance::storage

@@ -35,6 +35,7 @@
 // Pure functions and plain containers; any thread, no locks.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -126,6 +127,10 @@ class index_view {
   [[nodiscard]] virtual std::size_t size() const noexcept = 0;
   /// `at` < size().
   [[nodiscard]] virtual index_entry entry(std::size_t at) const noexcept = 0;
+  /// True if an entry could not be read. entry() has returned zeros in its place.
+  [[nodiscard]] virtual bool failed() const noexcept { return false; }
+  /// Of each so many entries the last one is cheap to get, so searches look at these first.
+  [[nodiscard]] virtual std::size_t stride() const noexcept { return 1; }
 
   /// The batch that holds the byte at `offset`, control batches aside. None at or past the end.
   [[nodiscard]] std::optional<std::size_t> find_offset(byte_offset offset) const noexcept;
@@ -136,30 +141,62 @@ class index_view {
                                                      const moment& now) const;
 };
 
-/// The index of the active segment: encoded entries in blocks, which are kept and used again for
-/// the next segment. The first blocks are small, as most logs have few batches: 1 KiB, 1, 2, 4 ...
+/// The index of the active segment, as far as it is in memory: the newest entries, encoded, in a
+/// ring that is used again for the next segment. Older entries are dropped in pages when the index
+/// file has them, and paged_index reads them from there. The checksum and the last entry of each
+/// dropped page stay in memory: 68 of its 4,096 bytes.
 class active_index final : public index_view {
  public:
-  static constexpr std::size_t first_entries = 16;
-  static constexpr std::size_t block_entries = 1024; // 64 KiB: one allocation per thousand batches
+  static constexpr std::size_t page_entries = 64;
+  static constexpr std::size_t page_bytes = page_entries * index_entry_bytes;
+  /// Consumers and followers read the newest batches. So a page stays in memory until the segment
+  /// has a batch that is this much younger, or this many batches behind the page (512 KiB).
+  static constexpr std::uint64_t recent_ns = 10 * s_in_ns;
+  static constexpr std::size_t recent_entries = 8192;
 
-  void clear() noexcept { size_ = 0; }
+  void clear() noexcept;
   void add(const index_entry& entry);
+  /// Drops the pages that lie within the first `written` entries. With `keep_recent` the pages of
+  /// recent batches stay.
+  void drop(std::size_t written, bool keep_recent);
+
   [[nodiscard]] std::size_t size() const noexcept override { return size_; }
+  /// The number of leading entries that were dropped.
+  [[nodiscard]] std::size_t dropped() const noexcept { return dropped_; }
+  [[nodiscard]] bool holds(std::size_t at) const noexcept {
+    return at >= dropped_ || at % page_entries == page_entries - 1;
+  }
+  /// Only where holds().
   [[nodiscard]] index_entry entry(std::size_t at) const noexcept override;
-  /// Encoded entries from `from` on, as many as lie together, at most up to `to`.
+  /// True if `bytes` are those that the dropped page had.
+  [[nodiscard]] bool is_page(std::size_t page, byte_view bytes) const noexcept;
+
+  /// Encoded entries from `from` on, as many as lie together, at most up to `to`. None of them was
+  /// dropped. The bytes stay valid while the caller holds memory() and does not drop them.
   [[nodiscard]] byte_view encoded(std::size_t from, std::size_t to) const noexcept;
+  [[nodiscard]] std::shared_ptr<const std::byte[]> memory() const noexcept { return ring_; }
+  [[nodiscard]] std::size_t memory_bytes() const noexcept {
+    return room_ * index_entry_bytes + pages_.capacity() * sizeof(dropped_page);
+  }
 
  private:
-  struct place {
-    std::size_t block = 0;
-    std::size_t at = 0;      ///< in the block
-    std::size_t entries = 0; ///< that the block has room for
-  };
-  [[nodiscard]] static place place_of(std::size_t at) noexcept;
+  static constexpr std::size_t first_room = 16; // most logs have few batches
 
-  std::vector<std::unique_ptr<std::byte[]>> blocks_;
+  struct dropped_page {
+    std::array<std::byte, index_entry_bytes> last{};
+    std::uint32_t crc = 0;
+  };
+  [[nodiscard]] std::byte* place_of(std::size_t at) const noexcept {
+    return ring_.get() + (at & (room_ - 1)) * index_entry_bytes;
+  }
+  [[nodiscard]] bool is_recent(std::size_t at) const noexcept;
+  void resize(std::size_t room);
+
+  std::shared_ptr<std::byte[]> ring_;
+  std::size_t room_ = 0; // entries that the ring takes: a power of two, or none
   std::size_t size_ = 0;
+  std::size_t dropped_ = 0;
+  std::vector<dropped_page> pages_;
 };
 
 /// A view over encoded entries somebody else keeps.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstring>
 
 #include "runtime/check.hpp"
@@ -35,6 +36,8 @@ result<> write_index(disk& door, const std::string& path, log_id log, segment_id
   std::vector<std::byte> bytes(entries_at_once * index_entry_bytes);
   if (sound == 0) {
     encode(header_of(log, segment, entries.entry(0)), bytes.data());
+    if (entries.failed())
+      return fail(errc::io_failed, EIO);
     if (const auto written = file.write_now(0, {bytes.data(), index_header_bytes}); !written)
       return written;
   }
@@ -42,6 +45,8 @@ result<> write_index(disk& door, const std::string& path, log_id log, segment_id
     const auto count = std::min(entries_at_once, entries.size() - at);
     for (std::size_t i = 0; i < count; ++i)
       encode(entries.entry(at + i), bytes.data() + i * index_entry_bytes);
+    if (entries.failed())
+      return fail(errc::io_failed, EIO);
     const auto written = file.write_now(index_header_bytes + at * index_entry_bytes,
                                         {bytes.data(), count * index_entry_bytes});
     if (!written)

@@ -15,6 +15,7 @@ namespace lance::storage {
 
 /// Makes the index file hold exactly these entries (at least one): `sound` leading entries and the
 /// header are already there and kept. Without `sync` it is not synced: the index is derived.
+/// Errors: io_failed, also when `entries` has failed; the file is short then.
 result<> write_index(disk& door, const std::string& path, log_id log, segment_id segment,
                      const index_view& entries, std::size_t sound, bool sync = false);
 

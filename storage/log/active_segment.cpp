@@ -10,7 +10,11 @@
 namespace lance::storage {
 
 active_segment::active_segment(const writer_context& shared, std::function<void()> zeroed)
-    : shared_(shared), index_([this] { shared_.host.go_on(); }), zero_(std::move(zeroed)) {}
+    : shared_(shared), index_([this] {
+        drop_index(true);
+        shared_.host.go_on();
+      }),
+      zero_(std::move(zeroed)) {}
 
 // -- beginning and ending ------------------------------------------------------------------------
 
@@ -22,6 +26,7 @@ void active_segment::resume(std::shared_ptr<segment> which, std::size_t indexed)
   names_pending_ = true;
   prepared_ = false;
   index_.begin(shared_.policy.log, facts.id, indexed);
+  drop_index(false);
   zero_.begin(segment_->data(), written_end_);
 }
 
@@ -47,6 +52,7 @@ active_segment::ended active_segment::end() {
 void active_segment::rest() {
   index_.close();
   index_.release_memory();
+  drop_index(false);
   zero_.release_memory();
   prepared_ = false;
   if (segment_ != nullptr)
@@ -123,6 +129,12 @@ void active_segment::write_index() {
     index_.write(*segment_->growing(), runtime::planted(runtime::plant::index_ahead_of_flush)
                                            ? written_batches_
                                            : flushed_batches_);
+}
+
+void active_segment::drop_index(bool keep_recent) {
+  if (segment_ != nullptr)
+    segment_->drop_index(*shared_.environment.door, shared_.policy.directory,
+                         index_.written_entries(), keep_recent);
 }
 
 std::uint64_t active_segment::zeros_wanted(std::uint64_t ahead, std::uint64_t allocated,

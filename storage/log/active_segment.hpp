@@ -87,6 +87,8 @@ class active_segment {
  private:
   void start_job();
   void job_ended();
+  /// Frees the memory of entries that the index file has.
+  void drop_index(bool keep_recent);
 
   writer_context shared_;
   std::shared_ptr<segment> segment_;

@@ -36,12 +36,14 @@ void index_writer::write(const active_index& entries, std::size_t up_to) {
     parts.push_back({index_header_bytes + writing_to_ * index_entry_bytes, bytes, nullptr});
     writing_to_ += bytes.size() / index_entry_bytes;
   }
+  memory_ = entries.memory();
   busy_ = true;
   target_->write(*this);
 }
 
 void index_writer::written(result<> outcome) {
   busy_ = false;
+  memory_.reset();
   if (outcome) {
     written_ = writing_to_;
   } else {

@@ -238,8 +238,10 @@ result<std::shared_ptr<segment>> opened(const std::shared_ptr<segment>& wanted,
                                         const log_environment& environment,
                                         const log_policy& policy, open_segments& kept_open,
                                         damage_list& damage) {
-  if (wanted->growing() != nullptr)
+  if (wanted->growing() != nullptr) {
+    wanted->retry_index();
     return wanted;
+  }
   auto done = wanted->is_open() && wanted->index_failed() // the device may give it now
                   ? wanted->reload_index(*environment.door, policy.directory)
                   : wanted->open(*environment.door, policy.directory, policy.direct);
@@ -334,6 +336,8 @@ result<located_batch> log::find_time(std::uint64_t time_ns) {
     const auto& facts = (*in)->facts();
     if (index.entry(0).appended() != facts.first_moment() ||
         index.entry(facts.batches - 1).appended() != facts.last_moment()) { // it has rotted
+      if (index.failed())
+        return fail(errc::io_failed, EIO);
       core_->damage.doubt(facts.id.first);
       return fail(errc::corrupt);
     }

@@ -153,7 +153,7 @@ class log {
   [[nodiscard]] const segment_facts& segment_at(std::size_t at) const noexcept;
   [[nodiscard]] bool has_active() const noexcept;
 
-  // -- finding: durable batches only; may open a closed segment, which blocks briefly ------------
+  // -- finding: durable batches only; may open a segment or read its index, which blocks briefly --
   /// Errors of all: offset_out_of_range (below the start or not durable), io_failed; corrupt when
   /// the index of a segment is no index (the segment is doubted then).
   [[nodiscard]] result<located_batch> find_number(batch_number number);

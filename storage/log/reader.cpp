@@ -463,6 +463,8 @@ read_operation::progress::step read_operation::progress::not_what_it_was() {
 }
 
 read_operation::progress::step read_operation::progress::damaged_batch() {
+  if (in->index().failed()) // the header was compared with an entry that could not be read
+    return stop({errc::io_failed, EIO});
   operation->damaged = damaged_batch_of(at, entry);
   if (from->damage().note(*operation->damaged) && in->growing() == nullptr)
     // It may be the index after all.

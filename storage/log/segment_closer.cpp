@@ -36,10 +36,13 @@ void segment_closer::go_on(bool again) {
     const auto& environment = shared_.environment;
     const auto& policy = shared_.policy;
     const auto noted = note(shared_, closing.producers, closing.which->facts().end_number());
-    outcome_ = !noted ? tl::unexpected(noted.error())
-                      : close_segment(*environment.door, policy.directory, policy.log,
-                                      closing.which->facts(), closing.which->data(),
-                                      closing.which->index(), closing.indexed);
+    outcome_ =
+        !noted
+            ? tl::unexpected(noted.error())
+            : close_segment(*environment.door, policy.directory, policy.log, closing.which->facts(),
+                            closing.which->data(),
+                            closing.which->index_for_closing(*environment.door, policy.directory),
+                            closing.indexed);
   };
   job_.start(shared_.environment.helper, close, [this] { ended(); });
 }

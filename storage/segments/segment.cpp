@@ -73,9 +73,28 @@ void segment::add(const sealed_batch& batch) {
   facts_.end_record = batch.header.end_record();
 }
 
+void segment::drop_index(disk& door, const std::string& directory, std::size_t written,
+                         bool keep_recent) {
+  LANCE_CHECK(growing_ != nullptr);
+  growing_->drop(written, keep_recent);
+  if (growing_->dropped() > 0 && paged_ == nullptr) {
+    paged_ = std::make_unique<paged_index>(*growing_, door, directory, facts_.id, *data_, true);
+    index_ = paged_.get();
+  }
+  if (paged_ != nullptr && !keep_recent)
+    paged_->release_memory();
+}
+
+// A close that is repeated empties the index file first, so a missing page is no news here.
+paged_index segment::index_for_closing(disk& door, const std::string& directory) const {
+  LANCE_CHECK(growing_ != nullptr);
+  return {*growing_, door, directory, facts_.id, *data_, false};
+}
+
 std::unique_ptr<active_index> segment::become_closed(std::unique_ptr<mapping> index) {
   LANCE_CHECK(growing_ != nullptr);
   use_mapping(std::move(index));
+  paged_.reset();
   return std::move(growing_);
 }
 

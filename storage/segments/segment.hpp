@@ -13,6 +13,7 @@
 #include "storage/format/sealed_run.hpp"
 #include "storage/format/segment_facts.hpp"
 #include "storage/segments/batch_marks.hpp"
+#include "storage/segments/paged_index.hpp"
 #include "storage/segments/time_summary.hpp"
 
 namespace lance::storage {
@@ -53,12 +54,25 @@ class segment {
   [[nodiscard]] file& data() noexcept { return *data_; }
   [[nodiscard]] const index_view& index() const noexcept { return *index_; }
   /// The device could not give some of the index that was looked at: entries may be zeros.
-  [[nodiscard]] bool index_failed() const noexcept { return mapped_ && mapped_->failed(); }
+  [[nodiscard]] bool index_failed() const noexcept {
+    return paged_ ? paged_->failed() : mapped_ && mapped_->failed();
+  }
+  /// Before a lookup in the active segment: entries that could not be read are tried again.
+  void retry_index() noexcept {
+    if (paged_)
+      paged_->retry();
+  }
 
   // -- the active segment's, called by its log -------------------------------------------------
   /// A batch became durable: it counts from now on.
   void add(const sealed_batch& batch);
   [[nodiscard]] active_index* growing() noexcept { return growing_.get(); }
+  /// The index file has the first `written` entries. Frees their memory as active_index::drop()
+  /// does; index() reads them from the file then. `door` outlives the segment.
+  void drop_index(disk& door, const std::string& directory, std::size_t written, bool keep_recent);
+  /// Returns all entries for the close job, which must not share index() with readers on another
+  /// thread. The segment gets no more batches.
+  [[nodiscard]] paged_index index_for_closing(disk& door, const std::string& directory) const;
   /// After the close job: from now on the index is the mapped file. Returns the growing one.
   std::unique_ptr<active_index> become_closed(std::unique_ptr<mapping> index);
 
@@ -74,6 +88,7 @@ class segment {
   segment_facts facts_;
   std::unique_ptr<file> data_;
   std::unique_ptr<active_index> growing_;
+  std::unique_ptr<paged_index> paged_; // once growing_ has dropped entries
   std::unique_ptr<mapping> mapped_;
   encoded_index closed_;
   const index_view* index_ = nullptr;

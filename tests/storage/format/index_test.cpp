@@ -27,7 +27,7 @@ index_entry entry_at(std::size_t i) {
 
 constexpr moment later{1'000'000'000, 1'000'000'000};
 
-constexpr std::size_t many = 3 * active_index::block_entries + 17;
+constexpr std::size_t many = 48 * active_index::page_entries + 17;
 
 std::vector<std::byte> whole_file(std::size_t count) {
   std::vector<std::byte> file(index_header_bytes + count * index_entry_bytes);
@@ -126,6 +126,42 @@ TEST_CASE("encoded entries of the growing index are the file's", "[index]") {
                    file.begin() + index_header_bytes + 5 * index_entry_bytes, file.end()));
   index.clear();
   CHECK(index.size() == 0);
+}
+
+TEST_CASE("the growing index keeps unwritten and recent entries, and little of others", "[index]") {
+  constexpr auto page = active_index::page_entries;
+  active_index index;
+  const auto add = [&](std::size_t count, std::uint64_t apart_ns) {
+    for (std::size_t i = 0; i < count; ++i) {
+      auto entry = entry_at(index.size());
+      entry.key = wire::sort_key::make(1000 + index.size() * apart_ns, node_id{1}, 0, 0);
+      index.add(entry);
+      index.drop(index.size(), true);
+    }
+  };
+  SECTION("a slow log holds two pages") {
+    add(100 * page, s_in_ns);
+    CHECK(index.dropped() == 99 * page);
+    CHECK(index.memory_bytes() < 5 * active_index::page_bytes);
+  }
+  SECTION("a fast log holds a bounded number of entries") {
+    add(5 * active_index::recent_entries, 1000);
+    CHECK(index.size() - index.dropped() == active_index::recent_entries);
+    CHECK(index.memory_bytes() < 3 * active_index::recent_entries * index_entry_bytes);
+    index.drop(index.size(), false);
+    CHECK(index.memory_bytes() < 2 * index.size());
+  }
+  SECTION("entries stay until they are written, and a write keeps their memory") {
+    add(3 * page + 5, 1000);
+    const auto memory = index.memory();
+    const auto writing = index.encoded(3 * page - 1, 3 * page);
+    index.drop(3 * page - 1, false);
+    CHECK(index.dropped() == 2 * page);
+    CHECK(index.memory() != memory);
+    CHECK(decode_entry(writing.data()) == entry_at(3 * page - 1));
+    for (auto at = index.dropped(); at < index.size(); ++at)
+      CHECK(index.entry(at) == entry_at(at));
+  }
 }
 
 TEST_CASE("an index is believed as far as its entries follow from one another", "[index]") {
