@@ -68,10 +68,27 @@ void log_writer::submit(sealed_run& run) {
   accepted_.segment = run.segment;
   accepted_.position = run.end;
   space_.accepted(run.end - run.begin);
-  linger_.batch_came(now());
-  queue_.push(run);
+  const auto now_ns = now();
+  linger_.batch_came(now_ns);
+  enqueue(run, now_ns);
   expose_what_may();
   keep_space();
+}
+
+// The queue and the runs keep their memory, so that a busy log allocates nothing. But a replica
+// that catches up gets thousands of batches at once, and may then get too few to need that memory
+// and too many to become quiescent. So only a log that had a burst in the last second keeps it.
+void log_writer::enqueue(sealed_run& run, std::uint64_t now_ns) {
+  constexpr std::size_t burst_batches = 32;
+  if (burst_ns_ && now_ns - *burst_ns_ >= s_in_ns && queue_.empty()) {
+    queue_ = {};
+    burst_ns_.reset();
+  }
+  queue_.push(run);
+  if (!burst_ns_ && run.batches.capacity() > burst_batches)
+    run.batches = std::vector<sealed_batch>{};
+  if (queue_.size() > burst_batches)
+    burst_ns_ = now_ns;
 }
 
 // With durability::memory a batch counts as soon as its segment is the active one.

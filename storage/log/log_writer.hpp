@@ -127,6 +127,7 @@ class log_writer final : private writer_host {
   void fence(const error& why, std::string_view reason) override;
 
   // log_writer.cpp: groups, and what they make durable
+  void enqueue(sealed_run& run, std::uint64_t now_ns);
   void start_next(std::uint64_t now_ns);
   void start_one(std::uint64_t now_ns);
   [[nodiscard]] bool flush_is_due(std::uint64_t now_ns) const noexcept;
@@ -171,6 +172,7 @@ class log_writer final : private writer_host {
   } read_back_;
 
   commit_queue queue_;
+  std::optional<std::uint64_t> burst_ns_; // when the queue was last long, until its memory is freed
   std::size_t exposed_ = 0; // leading batches of the queue that count as durable already
   accepted_end accepted_;
   log_end durable_;

@@ -244,3 +244,24 @@ TEST_CASE("a replicated log is closed with its last segment active, and opened w
   CHECK_FALSE(here.log().has_active());
   here.bench.verify_all(first_batch_number);
 }
+
+TEST_CASE("only a log with repeated bursts keeps the memory of its runs", "[cheap]") {
+  cheap_world here;
+  sealed_run run;
+  const auto submit = [&](std::size_t batches) {
+    for (std::size_t i = 0; i < batches; ++i)
+      REQUIRE(here.bench.append_next(100));
+    REQUIRE(here.bench.front().collect(run));
+    here.log().submit(run);
+    here.bench.settle();
+    return run.batches.capacity();
+  };
+  CHECK(submit(500) == 0);
+  CHECK(submit(500) >= 500);
+  CHECK(submit(500) >= 500);
+  here.bench.clock.advance_ns(2 * s_in_ns);
+  CHECK(submit(1) == 0); // the appender and the test pass two vectors to and fro
+  CHECK(submit(1) == 0);
+  CHECK(submit(1) > 0);
+  here.bench.verify_all(first_batch_number);
+}
