@@ -22,7 +22,7 @@ index_header header_of(log_id log, segment_id segment, const index_entry& first)
 }
 
 result<> write_index(disk& door, const std::string& path, log_id log, segment_id segment,
-                     const index_view& entries, std::size_t sound, bool sync) {
+                     const index_view& entries, std::size_t sound, bool sync, bool rewrite) {
   LANCE_CHECK(entries.size() > 0 && sound <= entries.size(), entries.size(), sound);
   auto target = door.open(path, {.create = true});
   if (!target)
@@ -34,14 +34,15 @@ result<> write_index(disk& door, const std::string& path, log_id log, segment_id
       !cut)
     return cut;
   std::vector<std::byte> bytes(entries_at_once * index_entry_bytes);
-  if (sound == 0) {
+  const auto first = rewrite ? 0 : sound;
+  if (first == 0) {
     encode(header_of(log, segment, entries.entry(0)), bytes.data());
     if (entries.failed())
       return fail(errc::io_failed, EIO);
     if (const auto written = file.write_now(0, {bytes.data(), index_header_bytes}); !written)
       return written;
   }
-  for (auto at = sound; at < entries.size();) {
+  for (auto at = first; at < entries.size();) {
     const auto count = std::min(entries_at_once, entries.size() - at);
     for (std::size_t i = 0; i < count; ++i)
       encode(entries.entry(at + i), bytes.data() + i * index_entry_bytes);

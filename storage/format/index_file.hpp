@@ -15,9 +15,11 @@ namespace lance::storage {
 
 /// Makes the index file hold exactly these entries (at least one): `sound` leading entries and the
 /// header are already there and kept. Without `sync` it is not synced: the index is derived.
+/// With `rewrite` the sound entries are written again in their place, as a failed sync demands.
 /// Errors: io_failed, also when `entries` has failed; the file is short then.
 result<> write_index(disk& door, const std::string& path, log_id log, segment_id segment,
-                     const index_view& entries, std::size_t sound, bool sync = false);
+                     const index_view& entries, std::size_t sound, bool sync = false,
+                     bool rewrite = false);
 
 /// Makes the index of a closed segment anew from its headers and puts it in the place of the old
 /// one, which stays whole for who has it mapped. Errors: corrupt when the headers do not lead to

@@ -363,8 +363,9 @@ class time_search {
       return fail(errc::incomplete);
     if (const auto open = open_(in); !open)
       return tl::unexpected(open.error());
-    const auto some = std::min(batches - in.times.covered(), entries_left_);
-    entries_left_ -= std::min(entries_left_, some + opening_cost);
+    const auto cost = in.growing() != nullptr && in.growing()->dropped() > 0 ? paged_cost : 1;
+    const auto some = std::min(batches - in.times.covered(), (entries_left_ + cost - 1) / cost);
+    entries_left_ -= std::min(entries_left_, some * cost + opening_cost);
     in.times.extend(in.index(), in.times.covered() + some, now_);
     if (!in.index_failed())
       return in.times.covered() == batches ? result<>{} : fail(errc::incomplete);
@@ -392,6 +393,8 @@ class time_search {
  private:
   /// Opening a segment counts as so many entries.
   static constexpr std::size_t opening_cost = 4096;
+  /// An entry that is read from the index file page by page counts as so many.
+  static constexpr std::size_t paged_cost = 4;
 
   opener open_;
   moment now_;

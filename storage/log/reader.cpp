@@ -164,6 +164,7 @@ read_operation::progress::step read_operation::progress::find_batch() {
     in = std::move(*found);
     have = {};
   }
+  in->retry_index(); // Another lookup may have failed while this read waited.
   const auto found = in->index().entry(at.value - in->facts().id.first.value);
   return in->index_failed() ? stop({errc::io_failed, EIO}) : choose(found);
 }
@@ -329,6 +330,7 @@ bool read_operation::progress::judge_header(byte_view bytes) {
       entry_of({*decoded, in->facts().id, entry.position}) != entry)
     return false;
   const auto place = at.value - in->facts().id.first.value;
+  in->retry_index();
   const auto before = place == 0 ? chain_seed(from->id(), in->facts().id.first)
                                  : in->index().entry(place - 1).header_crc;
   if (!chained(bytes, before))

@@ -32,7 +32,7 @@ void segment_closer::go_on(bool again) {
   if (busy() || waiting_.empty() || gave_up_ || (failed_ && !again))
     return;
   // The job has a copy: segments that end meanwhile may move the others in the ring.
-  const auto close = [this, closing = waiting_.front()] {
+  const auto close = [this, closing = waiting_.front(), repeats = failed_] {
     const auto& environment = shared_.environment;
     const auto& policy = shared_.policy;
     const auto noted = note(shared_, closing.producers, closing.which->facts().end_number());
@@ -42,7 +42,7 @@ void segment_closer::go_on(bool again) {
             : close_segment(*environment.door, policy.directory, policy.log, closing.which->facts(),
                             closing.which->data(),
                             closing.which->index_for_closing(*environment.door, policy.directory),
-                            closing.indexed);
+                            closing.indexed, repeats);
   };
   job_.start(shared_.environment.helper, close, [this] { ended(); });
 }
@@ -50,10 +50,9 @@ void segment_closer::go_on(bool again) {
 void segment_closer::ended() {
   auto outcome = std::exchange(outcome_, {});
   if (!outcome) {
-    waiting_.front().indexed = 0; // unknown how far it came: all of it again, at the next tick
     if (!shared_.host.waits_out(outcome.error()))
       return shared_.host.fence(outcome.error(), "close_failed");
-    failed_ = true;
+    failed_ = true; // The next tick repeats the whole close.
     // Space may never come, and recovery does all this anyway: an end of the process does not wait.
     gave_up_ = ending_;
     return shared_.host.go_on();

@@ -85,7 +85,7 @@ void segment::drop_index(disk& door, const std::string& directory, std::size_t w
     paged_->release_memory();
 }
 
-// A close that is repeated empties the index file first, so a missing page is no news here.
+// The view logs no rebuilt page, because a sync that failed in this close may have lost it.
 paged_index segment::index_for_closing(disk& door, const std::string& directory) const {
   LANCE_CHECK(growing_ != nullptr);
   return {*growing_, door, directory, facts_.id, *data_, false};

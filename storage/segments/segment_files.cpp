@@ -129,13 +129,14 @@ result<std::unique_ptr<file>> resume_segment(disk& door, const std::string& dire
 
 result<std::unique_ptr<mapping>> close_segment(disk& door, const std::string& directory, log_id log,
                                                const segment_facts& facts, file& data,
-                                               const index_view& index, std::size_t sound_entries) {
+                                               const index_view& index, std::size_t sound_entries,
+                                               bool again) {
   const auto index_path = layout::join(directory, layout::index_name(facts.id));
   auto done = data.truncate(facts.file_bytes - (planted(plant::closed_cut_short) ? 1 : 0));
   if (done && !planted(plant::close_not_synced))
     done = data.sync();
   if (done) // and synced: an index that bears out a closed name is whole, whatever the crash
-    done = write_index(door, index_path, log, facts.id, index, sound_entries, true);
+    done = write_index(door, index_path, log, facts.id, index, sound_entries, true, again);
   const auto from = layout::join(directory, layout::active_name(facts.id));
   const auto to = layout::join(directory, layout::closed_name(facts.id, facts.last_ns));
   if (done && !door.exists(to))

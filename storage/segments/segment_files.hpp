@@ -46,9 +46,10 @@ result<std::unique_ptr<file>> resume_segment(disk& door, const std::string& dire
                                              segment_id segment, std::size_t entries, bool sync);
 
 /// Ends an active segment: exact size, whole index, closed name. All durable on return. Returns the
-/// index, mapped. May be tried again after a failure or a crash.
+/// index, mapped. May be tried again after a crash, and with `again` after a failure.
 result<std::unique_ptr<mapping>> close_segment(disk& door, const std::string& directory, log_id log,
                                                const segment_facts& facts, file& data,
-                                               const index_view& index, std::size_t sound_entries);
+                                               const index_view& index, std::size_t sound_entries,
+                                               bool again = false);
 
 } // namespace lance::storage

@@ -154,6 +154,18 @@ TEST_CASE("a segment with dropped entries closes with its complete index", "[pag
   here.check_lookups();
 }
 
+TEST_CASE("a repeated close keeps the index entry of a corrupted batch", "[paged_index]") {
+  paged_world here;
+  const auto before = here.door.content(here.index_path());
+  here.door.inode(here.data_path()).flip(here.entries[70].position, 0);
+  here.door.faults.error = ENOSPC;
+  here.door.faults.flush_in = 0U;
+  here.bench.end_segment();
+  CHECK_FALSE(here.door.faults.flush_in);
+  CHECK(here.log().state() == log_state::open);
+  CHECK(here.door.content(here.index_path()) == before);
+}
+
 TEST_CASE("index entries that could not be written stay in memory", "[paged_index]") {
   paged_world here;
   here.door.faults.write_in = 1U; // the batch is written, and its entry is not
