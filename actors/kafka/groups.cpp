@@ -283,42 +283,57 @@ std::string_view type_of_group(const wire::group_summary& group) noexcept {
   return group.state.empty() && group.generation > 0 ? "consumer" : "classic";
 }
 
+// Adds the groups of one log that pass the filters, or the reason why they are missing.
+void add_listed_groups(request_context& host, const list_groups_request& asked,
+                       const command_answer& reply, list_groups_response& answer) {
+  const auto groups = reply ? wire::decode_group_list(*reply) : fail(errc::invalid_request);
+  if (!groups) {
+    const auto why = reply ? error_code::unknown_server_error
+                           : wire::kafka::code_of(reply.error().code, subject::group);
+    // Java's admin client does not retry NOT_COORDINATOR here.
+    answer.error_code = number_of(
+        why == error_code::not_coordinator ? error_code::coordinator_load_in_progress : why);
+    return;
+  }
+  for (const auto& each : groups->groups) {
+    // Those of LWP have no protocol of Kafka's, but are consumers all the same.
+    const std::string_view state = !each.state.empty() ? std::string_view{each.state}
+                                   : each.members == 0 ? "Empty"
+                                   : each.rebalancing  ? "Reconciling"
+                                                       : "Stable";
+    const auto type = type_of_group(each);
+    if (!passes_filter(asked.states_filter, state) || !passes_filter(asked.types_filter, type))
+      continue;
+    answer.groups.push_back(
+        {.group_id = host.keep(each.name),
+         .protocol_type = each.protocol_type.empty() ? "consumer" : host.keep(each.protocol_type),
+         .group_state = host.keep(std::string{state}),
+         .group_type = type});
+  }
+}
+
 } // namespace
 
 // Clients ask all nodes, and some count a group as often as it is named.
 task<list_groups_response> handle_list_groups(request_context& host,
                                               const list_groups_request& asked) {
   list_groups_response answer;
+  std::vector<std::uint32_t> led_here;
   for (std::uint32_t log = 0; log < host.view().group_logs; ++log) {
     const auto leader = leader_of(host, group_log_at(log));
     if (!leader) // No node would list these groups, and the client would take them for deleted.
       answer.error_code = number_of(error_code::coordinator_load_in_progress);
-    if (leader != host.view().self)
-      continue;
-    const auto reply = co_await host.ask(command::list_groups, wire::encode_list_groups(log));
-    const auto groups = reply ? wire::decode_group_list(*reply) : fail(errc::invalid_request);
-    if (!groups) {
-      const auto why = reply ? error_code::unknown_server_error
-                             : wire::kafka::code_of(reply.error().code, subject::group);
-      // Java's admin client does not retry NOT_COORDINATOR here.
-      answer.error_code = number_of(
-          why == error_code::not_coordinator ? error_code::coordinator_load_in_progress : why);
-      continue;
-    }
-    for (const auto& each : groups->groups) {
-      // Those of LWP have no protocol of Kafka's, but are consumers all the same.
-      const std::string_view state = !each.state.empty() ? std::string_view{each.state}
-                                     : each.members == 0 ? "Empty"
-                                     : each.rebalancing  ? "Reconciling"
-                                                         : "Stable";
-      const auto type = type_of_group(each);
-      if (!passes_filter(asked.states_filter, state) || !passes_filter(asked.types_filter, type))
-        continue;
-      answer.groups.push_back(
-          {.group_id = host.keep(each.name),
-           .protocol_type = each.protocol_type.empty() ? "consumer" : host.keep(each.protocol_type),
-           .group_state = host.keep(std::string{state}),
-           .group_type = type});
+    if (leader == host.view().self)
+      led_here.push_back(log);
+  }
+  for (std::span<const std::uint32_t> left{led_here}; !left.empty();) {
+    std::vector<std::vector<std::byte>> payloads;
+    for (const auto log : take_round(left, std::identity{}))
+      payloads.push_back(wire::encode_list_groups(log));
+    const auto replies = co_await host.ask_all(command::list_groups, std::move(payloads));
+    for (const auto& reply : replies) {
+      add_listed_groups(host, asked, reply, answer);
+      co_await host.share_lane(reply ? reply->size() : 0);
     }
   }
   co_return answer;

@@ -160,16 +160,50 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
   co_return answer;
 }
 
+namespace {
+
+/// An entry of the response waits for the answer to this lookup.
+struct epoch_lookup {
+  wire::offset_lookup_request wanted;
+  offset_for_leader_epoch_response::offset_for_leader_topic_result::epoch_end_offset* to = nullptr;
+};
+
+task<> look_up_epoch_ends(request_context& host, std::span<const epoch_lookup> round) {
+  std::vector<std::vector<std::byte>> payloads;
+  payloads.reserve(round.size());
+  for (const auto& each : round) {
+    const auto payload = wire::encode(each.wanted);
+    payloads.emplace_back(payload.begin(), payload.end());
+  }
+  const auto replies = co_await host.ask_all(command::offset_lookup, std::move(payloads));
+  for (std::size_t at = 0; at < round.size(); ++at) {
+    const auto& reply = replies[at];
+    auto& to = *round[at].to;
+    const auto end = reply ? wire::decode_offset_reply(*reply) : fail(reply.error().code);
+    if (!end) {
+      to.error_code = number_of(wire::kafka::code_of_fetch(end.error().code));
+      continue;
+    }
+    to.leader_epoch = epoch_of(term{end->time_ns});
+    to.end_offset = static_cast<std::int64_t>(end->first_record.value);
+  }
+}
+
+} // namespace
+
 // Kafka answers an epoch above its leader's with "undefined", at which consumers give up their
 // position. Here such an epoch ends with the log, so a consumer keeps a position that exists.
 task<offset_for_leader_epoch_response>
 handle_offset_for_leader_epoch(request_context& host,
                                const offset_for_leader_epoch_request& request) {
   offset_for_leader_epoch_response answer;
+  std::vector<epoch_lookup> round; // Lookups point into the response, whose lists must not move.
+  answer.topics.reserve(request.topics.size());
   for (const auto& each : request.topics) {
     co_await host.share_lane();
     auto& topic = answer.topics.emplace_back();
     topic.topic = each.topic;
+    topic.partitions.reserve(each.partitions.size());
     for (const auto& one : each.partitions) {
       co_await host.share_lane();
       auto& to = topic.partitions.emplace_back();
@@ -182,20 +216,17 @@ handle_offset_for_leader_epoch(request_context& host,
       to.error_code = number_of(why);
       if (why != error_code::none || one.leader_epoch < 0)
         continue;
-      const auto wanted = wire::encode(
-          wire::offset_lookup_request{.log = *log,
-                                      .kind = wire::lookup_kind::term_end,
-                                      .value = static_cast<std::uint64_t>(one.leader_epoch)});
-      const auto reply = co_await host.ask(command::offset_lookup, {wanted.begin(), wanted.end()});
-      const auto end = reply ? wire::decode_offset_reply(*reply) : fail(reply.error().code);
-      if (!end) {
-        to.error_code = number_of(wire::kafka::code_of_fetch(end.error().code));
-        continue;
+      round.push_back({{.log = *log,
+                        .kind = wire::lookup_kind::term_end,
+                        .value = static_cast<std::uint64_t>(one.leader_epoch)},
+                       &to});
+      if (round.size() == overlapping_commands_max) {
+        co_await look_up_epoch_ends(host, round);
+        round.clear();
       }
-      to.leader_epoch = epoch_of(term{end->time_ns});
-      to.end_offset = static_cast<std::int64_t>(end->first_record.value);
     }
   }
+  co_await look_up_epoch_ends(host, round);
   co_return answer;
 }
 

@@ -62,8 +62,8 @@ class request_context {
   /// The payload of the answer.
   [[nodiscard]] virtual task<command_answer> ask(wire::command code,
                                                  std::vector<std::byte> payload) = 0;
-  /// Sends up to overlapping_commands_max commands for groups to their coordinators at once, and
-  /// returns the answers in the order of the payloads.
+  /// Sends up to overlapping_commands_max commands at once, and returns the answers in the order of
+  /// the payloads. The command is offset_lookup, or one that the coordinators of groups answer.
   [[nodiscard]] virtual task<std::vector<command_answer>>
   ask_all(wire::command code, std::vector<std::vector<std::byte>> payloads) = 0;
   /// A pause costs no allocation, and no stack while the turn lasts.

@@ -351,6 +351,10 @@ void session::answer(const control_reply& reply) {
 }
 
 void session::answer(fetched_partitions what) {
+  if (connection::part_of(what.ticket) > 0) { // A shard of this node answers a lookup of ask_all().
+    (void)relay(what.ticket, frame_of(*what.older, sums));
+    return;
+  }
   if (std::exchange(fetching_, false)) {
     std::size_t relayed = 0;
     for (const auto& each : what.nodes)

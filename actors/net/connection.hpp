@@ -85,6 +85,8 @@ struct client_notes {
   std::vector<log_id> fetched_topics; ///< a partition of each topic in it
   std::uint64_t leaders_seen = 0;     ///< when they were judged
   wire::command asked{};              ///< the last command that its protocol has handed to the node
+  /// Overlapping lookups have these fetches instead of older_fetch, one for each part.
+  std::vector<std::uint64_t> part_fetches;
   std::uint64_t begun_ns = 0;
   std::size_t counted_bytes = 0;        ///< connection::held_bytes(), as the lane's sum has them
   std::size_t counted_parked_bytes = 0; ///< the same of its parked input

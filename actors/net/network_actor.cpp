@@ -363,6 +363,8 @@ void network_actor::ended(connection& which) {
   std::erase(over_quota_, &which);
   fetches_.drop(std::exchange(which.client.fetch, 0));
   fetches_.drop(std::exchange(which.client.older_fetch, 0));
+  for (const auto fetch : std::exchange(which.client.part_fetches, {}))
+    fetches_.drop(fetch);
   uncount_connection(which);
   count_memory(which);
   if (!which.client.inner)
@@ -717,8 +719,15 @@ void network_actor::read_for(connection& from, wire::command code, byte_view pay
                        refusal_sentence(errc::topic_not_found, wanted.log.value));
   from.expect_wait(wanted.max_wait_ms * ms_in_ns);
   wanted.waits_for_buffers = !from.body().lends();
-  from.client.older_fetch = fetches_.open(from.body_address(), wanted, routes_.storage.size());
-  fetches_.start(from.client.older_fetch, now_ns_);
+  const auto fetch = fetches_.open(from.body_address(), wanted, routes_.storage.size());
+  if (const auto part = connection::part_of(from.body_address().ticket); part > 0) {
+    auto& fetches = from.client.part_fetches;
+    fetches.resize(std::max(fetches.size(), part));
+    fetches[part - 1] = fetch;
+  } else {
+    from.client.older_fetch = fetch;
+  }
+  fetches_.start(fetch, now_ns_);
 }
 
 // -- what other nodes lead -------------------------------------------------------------------

@@ -188,6 +188,8 @@ void network_actor::waits_no_longer(connection& which) {
   if (which.peer_done()) {
     fetches_.give_up(which.client.fetch);
     fetches_.give_up(which.client.older_fetch);
+    for (const auto fetch : which.client.part_fetches)
+      fetches_.give_up(fetch);
   }
   if (which.client.fetch != 0)
     fetches_.end_wait(which.client.fetch, now_ns_);

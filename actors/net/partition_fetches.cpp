@@ -409,6 +409,7 @@ void partition_fetches::expired(std::uint64_t now_ns) {
 
 void partition_fetches::answer(std::uint64_t fetch, open_fetch& one) {
   auto came = std::exchange(one.came, {});
+  came.ticket = one.client.ticket;
   came.asked = one.asked;
   came.ends = one.ends;
   came.tells_ends = one.limits_asked.ends;

@@ -43,6 +43,7 @@ struct fetched_partitions {
   bool with_terms = false; ///< the heads tell them
   /// Of an older request: the reply is made of this alone.
   runtime::message_ref<read_reply> older;
+  std::uint64_t ticket = 0; ///< The client's request has this ticket.
 };
 
 /// What the owning actor does for its fetches.

@@ -10,6 +10,7 @@
 #include "actors/kafka/response_errors.hpp"
 #include "tests/actors/net/connection_bench.hpp"
 #include "tests/wire/random.hpp"
+#include "wire/batch_commands.hpp"
 #include "wire/kafka/error_names.hpp"
 
 namespace lance::actors::kafka {
@@ -643,6 +644,63 @@ TEST_CASE("DescribeGroups: asks different groups at once, and a repeated one aft
   CHECK(groups[2].group_id == "b");
   CHECK(groups[2].error_code != 0);
   CHECK(groups[3].group_state == "Stable");
+}
+
+TEST_CASE("ListGroups: asks 16 group logs at once", "[kafka]") {
+  kafka_bench client;
+  client.it.group_logs = 20;
+  client.send(list_groups_request{}, 0);
+  std::size_t first = 0;
+  const auto group_of_log = [&](std::size_t at) {
+    wire::group_list listed{.logs = 20};
+    listed.groups.push_back({.name = std::to_string(first + at)});
+    return group_reply_of(bytes_of(wire::encode(listed)));
+  };
+  first = answer_round(client, group_of_log);
+  CHECK(first == 16);
+  CHECK(answer_round(client, group_of_log) == 4);
+  const auto response = client.hear<list_groups_response>(0);
+  CHECK(response.error_code == 0);
+  REQUIRE(response.groups.size() == 20);
+  for (std::size_t at = 0; at < response.groups.size(); ++at)
+    CHECK(response.groups[at].group_id == std::to_string(at));
+}
+
+TEST_CASE("OffsetForLeaderEpoch: 16 lookups overlap, and shards answer in any order", "[kafka]") {
+  constexpr std::size_t count = 18;
+  constexpr std::size_t refused = 3;
+  runtime::message_pool<read_reply> messages{count};
+  kafka_bench client;
+  offset_for_leader_epoch_request request;
+  for (std::size_t at = 0; at < count; ++at)
+    request.topics.push_back(
+        {.topic = "orders", .partitions = {{.leader_epoch = static_cast<std::int32_t>(at)}}});
+  client.send(request, 3);
+  for (const std::size_t overlapping : {16U, 2U}) {
+    auto asked = std::exchange(client.it.requests, {});
+    REQUIRE(asked.size() == overlapping);
+    std::ranges::reverse(asked);
+    for (const auto& each : asked) {
+      const auto epoch = wire::decode_offset_lookup(each.payload).value().value;
+      fetched_partitions what;
+      what.ticket = each.from.ticket;
+      what.older = messages.take();
+      what.older->kind = read_kind::lookup;
+      what.older->done = epoch != refused;
+      what.older->refusal = errc::not_leader;
+      what.older->start_record = record_number{100 + epoch};
+      client.it.client.protocol().answer(std::move(what));
+      client.it.run();
+    }
+  }
+  const auto response = client.hear<offset_for_leader_epoch_response>(3);
+  REQUIRE(response.topics.size() == count);
+  for (std::size_t at = 0; at < count; ++at) {
+    const auto& found = response.topics[at].partitions.at(0);
+    CHECK(found.error_code ==
+          number_of(at == refused ? error_code::not_leader_or_follower : error_code::none));
+    CHECK(found.end_offset == (at == refused ? -1 : static_cast<std::int64_t>(100 + at)));
+  }
 }
 
 TEST_CASE("kafka session: a committed epoch that no leader has reached is not told", "[kafka]") {
