@@ -49,7 +49,8 @@ struct storage_memory {
   std::unique_ptr<runtime::buffer_pool> blocks;  ///< on their way to disk, not yet full
   runtime::message_pool<outcomes> outcome_messages{messages_in_flight};
   /// No read waits for a message, because a fetch may hold one of another shard already. The
-  /// connections bound their number: each one has at most three replies of a shard at a time.
+  /// connections bound their number: each one has at most three replies of a shard at a time, or
+  /// those of 16 overlapping lookups.
   runtime::message_pool<read_reply> reply_messages{std::numeric_limits<std::size_t>::max()};
 };
 
