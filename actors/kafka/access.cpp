@@ -63,6 +63,7 @@ handle_describe_client_quotas(request_context& host,
     co_return answer;
   }
   for (const auto& each : access->quotas) {
+    co_await host.share_lane();
     const auto entity = entity_of(each.identity);
     if (entity.empty() || !matches(request, entity))
       continue;
@@ -85,6 +86,7 @@ handle_alter_client_quotas(request_context& host, const alter_client_quotas_requ
     for (const auto& each : access->quotas)
       stored[each.identity] = each;
   for (const auto& each : request.entries) {
+    co_await host.share_lane(entry_work_bytes * (1 + each.entity.size() + each.ops.size()));
     auto& result = answer.entries.emplace_back();
     for (const auto& entity : each.entity)
       result.entity.push_back({entity.entity_type, entity.entity_name});
@@ -134,8 +136,8 @@ struct password_change {
 };
 
 /// As in Kafka, a request changes each user once.
-std::map<std::string_view, password_change>
-password_changes(const alter_user_scram_credentials_request& request) {
+task<std::map<std::string_view, password_change>>
+password_changes(request_context& host, const alter_user_scram_credentials_request& request) {
   std::map<std::string_view, password_change> all;
   const auto add = [&](std::string_view user, std::int8_t mechanism) -> password_change& {
     const auto [at, fresh] = all.try_emplace(user);
@@ -152,9 +154,12 @@ password_changes(const alter_user_scram_credentials_request& request) {
       one.wanted = {std::string{user}, mechanism == with_sha_512};
     return one;
   };
-  for (const auto& each : request.deletions)
+  for (const auto& each : request.deletions) {
+    co_await host.share_lane();
     add(each.name, each.mechanism);
+  }
   for (const auto& each : request.upsertions) {
+    co_await host.share_lane();
     auto& one = add(each.name, each.mechanism);
     const auto password = runtime::make_scram_password(
         one.wanted.sha512 ? runtime::scram_hash::sha_512 : runtime::scram_hash::sha_256,
@@ -167,7 +172,7 @@ password_changes(const alter_user_scram_credentials_request& request) {
              "a password needs 4096 to 16384 iterations, a salt of 1 to 255 bytes, and a salted "
              "password as long as the hash"};
   }
-  return all;
+  co_return all;
 }
 
 } // namespace
@@ -176,8 +181,9 @@ task<alter_user_scram_credentials_response>
 handle_alter_user_scram_credentials(request_context& host,
                                     const alter_user_scram_credentials_request& request) {
   alter_user_scram_credentials_response answer;
-  const auto changes = password_changes(request);
+  const auto changes = co_await password_changes(host, request);
   for (const auto& [user, each] : changes) {
+    co_await host.share_lane();
     auto& result = answer.results.emplace_back();
     result = {user, number_of(each.error), each.why};
     if (each.error != error_code::none)
@@ -224,6 +230,7 @@ handle_describe_user_scram_credentials(request_context& host,
         add(each);
   if (!all)
     for (const auto& user : *request.users) {
+      co_await host.share_lane(entry_work_bytes + access->tokens.size());
       const auto known = std::ranges::find(access->tokens, user.name, &wire::token_facts::name);
       if (known != access->tokens.end() && uses_scram(*known)) {
         add(*known);

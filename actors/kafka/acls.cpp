@@ -248,6 +248,7 @@ task<delete_acls_response> handle_delete_acls(request_context& node,
   rule_changes withdrawals;
   std::size_t matches_left = cluster::acls_max;
   for (std::size_t at = 0; at < request.filters.size(); ++at) {
+    co_await node.share_lane(entry_work_bytes * (1 + (bindings ? bindings->size() : 0)));
     const auto filter = filter_of(request.filters[at]);
     answered<std::set<acl>> found;
     if (!filter)
@@ -264,7 +265,10 @@ task<delete_acls_response> handle_delete_acls(request_context& node,
       set_access_error(node, found.error(), response.filter_results[at]);
       continue;
     }
-    stored.insert(found->begin(), found->end());
+    for (const auto& each : *found) {
+      co_await node.share_lane();
+      stored.insert(each);
+    }
     for (const auto& each : *bindings)
       if (matches(*filter, each.acl)) {
         withdrawals.add(each.rule, each.acl);
@@ -274,11 +278,17 @@ task<delete_acls_response> handle_delete_acls(request_context& node,
     matched[at] = *std::move(found);
   }
   acl_errors errors;
-  std::vector<acl> removals{stored.begin(), stored.end()};
+  std::vector<acl> removals;
+  removals.reserve(stored.size());
+  while (!stored.empty()) {
+    co_await node.share_lane();
+    removals.push_back(std::move(stored.extract(stored.begin()).value()));
+  }
   co_await change_acls<wire::removed_acls>(node, std::move(removals), errors);
   co_await withdrawals.apply(node, true, errors);
   for (std::size_t at = 0; at < matched.size(); ++at)
     for (const auto& each : matched[at]) {
+      co_await node.share_lane();
       auto& result = response.filter_results[at].matching_acls.emplace_back();
       result = {.resource_type = protocol_number(each.resource),
                 .resource_name = node.keep(each.name),

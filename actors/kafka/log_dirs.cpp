@@ -35,10 +35,13 @@ handle_describe_log_dirs(request_context& host, const describe_log_dirs_request&
   directory.usable_bytes = static_cast<std::int64_t>(storage->free_bytes);
   partition_set wanted;
   if (request.topics)
-    for (const auto& each : *request.topics)
-      add_partitions(wanted, each.topic, each.partitions);
+    for (const auto& each : *request.topics) {
+      co_await host.share_lane();
+      co_await add_partitions(host, wanted, each.topic, each.partitions);
+    }
   std::map<std::string_view, std::size_t> places;
   for (const auto& each : storage->partitions) {
+    co_await host.share_lane();
     if (!host.view().topics.find(each.topic) ||
         (request.topics && !wanted.contains(name_of_stored(each))))
       continue;
@@ -72,11 +75,14 @@ handle_alter_replica_log_dirs(request_context& host,
   };
   for (const auto& directory : request.dirs)
     for (const auto& topic : directory.topics) {
+      co_await host.share_lane();
       auto& to = answer.results.emplace_back();
       to.topic_name = topic.name;
-      for (const auto partition : topic.partitions)
+      for (const auto partition : topic.partitions) {
+        co_await host.share_lane();
         to.partitions.push_back(
             {partition, number_of(judge(directory.path, topic.name, partition))});
+      }
     }
   co_return answer;
 }

@@ -203,11 +203,17 @@ handle_describe_topic_partitions(request_context& host,
     names.push_back(each.name);
   if (names.empty())
     names = shown_topics(host);
-  std::ranges::sort(names);
-  names.erase(std::ranges::unique(names).begin(), names.end());
+  // A heap yields the names in order, and needs no sort that would hold the lane.
+  std::ranges::make_heap(names, std::greater{});
+  std::optional<std::string_view> previous;
   auto left = static_cast<std::size_t>(std::clamp(request.response_partition_limit, 1, page_max));
-  for (const auto name : names) {
+  while (!names.empty()) {
     co_await host.share_lane();
+    std::ranges::pop_heap(names, std::greater{});
+    const auto name = names.back();
+    names.pop_back();
+    if (std::exchange(previous, name) == name)
+      continue;
     if (request.cursor && name < request.cursor->topic_name)
       continue;
     const auto from = request.cursor && name == request.cursor->topic_name

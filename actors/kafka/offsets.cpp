@@ -284,6 +284,7 @@ task<group_state> offsets_in(request_context& host, const command_answer& reply)
   if (!positions)
     co_return group_state{error_code::unknown_server_error, {}};
   for (auto& each : positions->offsets) {
+    co_await host.share_lane();
     if (!each.record) {
       const bool settled = co_await count_records(host, each);
       found.partial = found.partial || !settled;
@@ -352,6 +353,7 @@ task<> drop_unreached_epochs(request_context& host, group_state& state) {
   std::vector<wire::wanted_partition> ends;
   std::vector<wire::group_offset*> of_ends;
   for (auto& [at, offset] : state.offsets) {
+    co_await host.share_lane();
     const auto node = host.view();
     const auto log = node.topics.log_of({at.topic, at.partition});
     if (log && offset.leader_epoch &&
@@ -379,9 +381,16 @@ task<> place_offsets(request_context& host, std::string_view group,
                      std::vector<wire::group_offset>& offsets, commit_codes& codes) {
   std::vector<wire::wanted_partition> records;
   records.reserve(offsets.size());
-  for (const auto& each : offsets)
-    records.push_back(
-        {.log = *host.view().topics.log_of(each.at), .start = byte_offset{each.record->value}});
+  for (const auto& each : offsets) {
+    co_await host.share_lane();
+    if (const auto log = host.view().topics.log_of(each.at))
+      records.push_back({.log = *log, .start = byte_offset{each.record->value}});
+    else // The topic was deleted while other connections ran.
+      codes[each.at] =
+          number_of(code_of_missing(host.view().tables, error_code::coordinator_load_in_progress));
+  }
+  const auto is_refused = [&](const wire::group_offset& each) { return codes.contains(each.at); };
+  std::erase_if(offsets, is_refused);
   const auto places = co_await locate(host, records);
   co_await drop_foreign_epochs(host, offsets, records, places);
   std::vector<wire::group_offset*> without_place;
@@ -394,7 +403,7 @@ task<> place_offsets(request_context& host, std::string_view group,
       without_place.push_back(&offsets[i]);
   }
   co_await take_former_places(host, group, std::move(without_place));
-  std::erase_if(offsets, [&](const auto& each) { return codes.contains(each.at); });
+  std::erase_if(offsets, is_refused);
 }
 
 task<> send_commit(request_context& host, const offset_commit_request& request,
@@ -436,11 +445,12 @@ task<offset_commit_response> handle_offset_commit(request_context& host,
   std::vector<std::pair<wire::group_partition, std::int16_t*>> results;
   answer.topics.reserve(request.topics.size());
   for (const auto& each : request.topics) {
+    co_await host.share_lane();
     auto& topic = answer.topics.emplace_back();
     topic.name = each.name;
     topic.partitions.reserve(each.partitions.size());
-    const auto id = host.view().topics.find(each.name);
     for (const auto& one : each.partitions) {
+      co_await host.share_lane();
       auto& to = topic.partitions.emplace_back();
       to.partition_index = one.partition_index;
       const auto metadata = one.committed_metadata.value_or(std::string_view{});
@@ -455,6 +465,7 @@ task<offset_commit_response> handle_offset_commit(request_context& host,
         to.error_code = number_of(error_code::offset_metadata_too_large);
       if (to.error_code != number_of(error_code::none))
         continue;
+      const auto id = host.view().topics.find(each.name);
       const wire::group_partition at{*id, static_cast<std::uint32_t>(one.partition_index)};
       results.emplace_back(at, &to.error_code);
       auto& offset = latest[at] = {.at = at};
@@ -478,8 +489,10 @@ task<offset_commit_response> handle_offset_commit(request_context& host,
     co_await send_commit(host, request, some, codes);
     left = left.subspan(some.size());
   }
-  for (const auto& [at, code] : results)
+  for (const auto& [at, code] : results) {
+    co_await host.share_lane();
     *code = codes.at(at);
+  }
   co_return answer;
 }
 
@@ -588,14 +601,16 @@ task<offsets_query> prepare_query(request_context& host, std::string_view group,
 // Kafka answers a partition as often as it is named. So does this node, until the response is full:
 // an offset's metadata may be a thousand times as long as its place in the request.
 template <class Topics>
-void add_offsets(request_context& host, const std::vector<wanted_topic>& topics,
-                 const group_state& state, Topics& to, offset_fetch_progress& progress) {
+task<> add_offsets(request_context& host, const std::vector<wanted_topic>& topics,
+                   const group_state& state, Topics& to, offset_fetch_progress& progress) {
   std::map<wire::group_partition, std::string_view> kept_metadata;
   for (const auto& each : topics) {
+    co_await host.share_lane();
     auto& topic = to.emplace_back();
     topic.name = each.name;
     progress.bytes += sizeof topic + 2 * each.name.size();
     for (const auto index : each.partitions) {
+      co_await host.share_lane();
       const auto known = each.id && index >= 0
                              ? state.offsets.find({*each.id, static_cast<std::uint32_t>(index)})
                              : state.offsets.end();
@@ -644,7 +659,7 @@ task<error_code> fill(request_context& host, offsets_query& query,
     query.topics = topics_with_offsets(host, state);
   if (!query.topics)
     co_return error_code::coordinator_load_in_progress;
-  add_offsets(host, *query.topics, state, to, progress);
+  co_await add_offsets(host, *query.topics, state, to, progress);
   co_return error_code::none;
 }
 
@@ -666,12 +681,11 @@ task<offset_fetch_response> handle_offset_fetch(request_context& host,
     }
     const auto replies = co_await host.ask_all(command::get_group_positions, std::move(payloads));
     for (std::size_t at = 0; at < round.size(); ++at) {
-      const auto bytes_before = progress.bytes;
       auto& group = answer.groups.emplace_back();
       group.group_id = round[at].group_id;
       const auto error = co_await fill(host, queries[at], replies, group.topics, progress);
       group.error_code = number_of(error);
-      co_await host.share_lane(entry_work_bytes + progress.bytes - bytes_before);
+      co_await host.share_lane();
     }
   }
   if (request.groups.empty()) {
@@ -725,11 +739,14 @@ task<offset_delete_response> handle_offset_delete(request_context& host,
                                                   const offset_delete_request& request) {
   offset_delete_response answer;
   for (const auto& each : request.topics) {
-    const auto id = host.view().topics.find(each.name);
+    co_await host.share_lane();
     std::vector<wire::group_partition> partitions;
-    for (const auto& one : each.partitions)
+    for (const auto& one : each.partitions) {
+      co_await host.share_lane();
       if (log_of(host, each.name, one.partition_index))
-        partitions.push_back({*id, static_cast<std::uint32_t>(one.partition_index)});
+        partitions.push_back(
+            {*host.view().topics.find(each.name), static_cast<std::uint32_t>(one.partition_index)});
+    }
     const auto why = co_await forget_offsets(host, request.group_id, std::move(partitions));
     const bool of_topic = why == error_code::none || why == error_code::group_subscribed_to_topic ||
                           why == error_code::unknown_topic_or_partition;
@@ -740,7 +757,8 @@ task<offset_delete_response> handle_offset_delete(request_context& host,
     }
     auto& topic = answer.topics.emplace_back();
     topic.name = each.name;
-    for (const auto& one : each.partitions)
+    for (const auto& one : each.partitions) {
+      co_await host.share_lane();
       topic.partitions.push_back(
           {.partition_index = one.partition_index,
            .error_code =
@@ -748,6 +766,7 @@ task<offset_delete_response> handle_offset_delete(request_context& host,
                              ? why
                              : code_of_missing(host.view().tables,
                                                error_code::coordinator_load_in_progress))});
+    }
   }
   co_return answer;
 }

@@ -142,10 +142,13 @@ handle_list_partition_reassignments(request_context& host,
   }
   partition_set wanted;
   if (request.topics)
-    for (const auto& each : *request.topics)
-      add_partitions(wanted, each.name, each.partition_indexes);
+    for (const auto& each : *request.topics) {
+      co_await host.share_lane();
+      co_await add_partitions(host, wanted, each.name, each.partition_indexes);
+    }
   std::map<std::string_view, std::size_t> places;
   for (const auto& log : known->logs) {
+    co_await host.share_lane();
     if (!moves(log) ||
         (request.topics && !wanted.contains({log.topic, static_cast<std::int32_t>(log.partition)})))
       continue;
@@ -203,9 +206,11 @@ handle_alter_partition_reassignments(request_context& host,
   }
   const partition_rows rows{*known};
   for (const auto& topic : request.topics) {
+    co_await host.share_lane();
     auto& to = answer.responses.emplace_back();
     to.name = topic.name;
     for (const auto& each : topic.partitions) {
+      co_await host.share_lane();
       const auto* log = rows.find(topic.name, each.partition_index);
       outcome done{error_code::unknown_topic_or_partition, no_partition};
       if (log != nullptr)
@@ -263,8 +268,10 @@ task<elect_leaders_response> handle_elect_leaders(request_context& host,
     const partition_rows rows{*known};
     partition_set seen;
     for (const auto& topic : *request.topic_partitions) {
+      co_await host.share_lane();
       results.emplace_back().topic = topic.topic;
       for (const auto partition : topic.partitions) {
+        co_await host.share_lane();
         if (!seen.emplace(topic.topic, partition).second)
           continue; // Each election is a write to `__meta`.
         const auto* log = rows.find(topic.topic, partition);
@@ -277,6 +284,7 @@ task<elect_leaders_response> handle_elect_leaders(request_context& host,
     co_return answer;
   }
   for (const auto& log : known->logs) { // all for which there is something to do
+    co_await host.share_lane();
     const auto done = co_await elect(host, *known, log, type);
     if (done.code == error_code::election_not_needed)
       continue;
@@ -324,9 +332,11 @@ task<describe_quorum_response> handle_describe_quorum(request_context& host,
       wire::cluster_log{.leader = known->leader, .voters = {known->leader.value_or(self)}});
   partition_set seen;
   for (const auto& topic : request.topics) {
+    co_await host.share_lane();
     auto& to = answer.topics.emplace_back();
     to.topic_name = topic.topic_name;
     for (const auto& each : topic.partitions) {
+      co_await host.share_lane();
       if (!seen.emplace(topic.topic_name, each.partition_index).second)
         continue;
       auto& one = to.partitions.emplace_back();

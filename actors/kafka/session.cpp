@@ -423,8 +423,14 @@ task<> session::fetch() {
   static_assert(wire::wide_fetch_partitions_max == 65'536);
   if (partitions > wire::wide_fetch_partitions_max)
     co_await end("a fetch may name at most 65,536 partitions");
+  // Other connections may run between the stages of a wide fetch.
+  const bool is_long = body_.size() >= clock_check_bytes;
+  if (is_long)
+    co_await share_lane(clock_check_bytes);
   const auto fresh = static_cast<std::int32_t>(tools_->random() % 0x7fff'fffeU) + 1;
   const auto fault = fetch_session_.take(*request, head_.version, fresh);
+  if (is_long)
+    co_await share_lane(clock_check_bytes);
   fetched_.reset();
   if (fault != error_code::none) {
     refuse_fetch(fault);

@@ -703,6 +703,45 @@ TEST_CASE("OffsetForLeaderEpoch: 16 lookups overlap, and shards answer in any or
   }
 }
 
+TEST_CASE("OffsetCommit: a topic may be deleted in any pause of a long request", "[kafka]") {
+  constexpr std::size_t count = 2000;
+  offset_commit_request request{.group_id = "g"};
+  request.topics.push_back({.name = "orders"});
+  request.topics[0].partitions.resize(count);
+  int pauses = 0;
+  for (;; ++pauses) {
+    kafka_bench client;
+    client.it.turn_over = true;
+    REQUIRE(client.it.receive_bytes(client.frame_of(request, 2, 1)));
+    for (int turn = 0; turn < pauses && std::exchange(client.it.active, false); ++turn)
+      client.it.work();
+    if (!client.it.requests.empty())
+      break; // The handler has passed all entries.
+    REQUIRE(pauses < 100);
+    client.it.topics.remove(orders);
+    client.it.run();
+    REQUIRE(client.it.requests.empty());
+    const auto results = client.hear<offset_commit_response>(2).topics.at(0).partitions;
+    REQUIRE(results.size() == count);
+    CHECK(results.front().error_code == number_of(error_code::unknown_topic_or_partition));
+    CHECK(results.back().error_code == number_of(error_code::unknown_topic_or_partition));
+  }
+  CHECK(pauses > 5);
+}
+
+TEST_CASE("DescribeTopicPartitions: answers each name once, in order", "[kafka]") {
+  describe_topic_partitions_request request;
+  for (const std::string_view name : {"z", "orders", "a", "z", "orders"})
+    request.topics.push_back({.name = name});
+  kafka_bench client;
+  client.send(request, 0);
+  const auto topics = client.hear<describe_topic_partitions_response>(0).topics;
+  REQUIRE(topics.size() == 3);
+  CHECK(topics[0].name == "a");
+  CHECK(topics[1].partitions.size() == 2);
+  CHECK(topics[2].name == "z");
+}
+
 TEST_CASE("kafka session: a committed epoch that no leader has reached is not told", "[kafka]") {
   for (const std::uint32_t leaders : {2U, 7U}) {
     kafka_bench client;
