@@ -110,8 +110,10 @@ std::uint64_t raft::due_ns() const noexcept {
     return at_.now_ns;
   if (followers().empty())
     return ~std::uint64_t{0}; // there is nobody to hear a beat
-  return has_backlog() ? std::min(next_beat_ns(), stalled_ns_ + chosen_.heartbeat_ns)
-                       : next_beat_ns();
+  // The tick that ends the wait after a stall stays due when another input comes before it.
+  const bool stalled = stalled_ns_ != 0 && at_.now_ns - stalled_ns_ < chosen_.election_ns;
+  const bool undecided = stalled && (has_backlog() || (!heard_majority() && !is_irreplaceable()));
+  return undecided ? std::min(next_beat_ns(), stalled_ns_ + chosen_.heartbeat_ns) : next_beat_ns();
 }
 
 bool raft::heard_majority() const {

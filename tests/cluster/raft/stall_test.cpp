@@ -38,6 +38,20 @@ TEST_CASE("a leader without followers steps down a heartbeat after a stall") {
   CHECK(group.leader().now() != role::leader);
 }
 
+TEST_CASE("another input does not put off the tick that ends the wait after a stall") {
+  trio group{false};
+  group.pass(2 * group.chosen.election_ns);
+  group.cut_off = node_id{1};
+  const auto heartbeat_ns = group.chosen.heartbeat_ns;
+  group.now_ns += 3 * group.chosen.election_ns + heartbeat_ns / 2; // between two heartbeats
+  group.pass(heartbeat_ns);
+  REQUIRE(group.leader().now() == role::leader);
+  group.append();
+  CHECK(group.leader().due_ns() <= group.now_ns);
+  group.pass(heartbeat_ns / 10);
+  CHECK(group.leader().now() != role::leader);
+}
+
 TEST_CASE("a leader without followers steps down also on a node that is always late") {
   trio group{false};
   group.pass(2 * group.chosen.election_ns);
