@@ -12,6 +12,17 @@ namespace lance::storage {
 using runtime::plant;
 using runtime::planted;
 
+namespace {
+
+bool holds_control_batch(const commit_queue& queue, const commit_group& group) noexcept {
+  for (std::size_t i = 0; i < group.batches; ++i)
+    if (queue.batch(i).header.has(batch_flag::control))
+      return true;
+  return false;
+}
+
+} // namespace
+
 log_writer::log_writer(const log_environment& environment, const log_policy& policy,
                        opened_log& opened, std::vector<std::shared_ptr<segment>>& segments,
                        open_segments& kept_open, std::function<void()> changed)
@@ -91,12 +102,14 @@ void log_writer::enqueue(sealed_run& run, std::uint64_t now_ns) {
     burst_ns_ = now_ns;
 }
 
-// With durability::memory a batch counts as soon as its segment is the active one.
+// With durability::memory a batch counts as soon as its segment is the active one. A control batch
+// waits for its flush, and the batches behind it wait with it.
 void log_writer::expose_what_may() {
   const bool at_once = policy_.level == durability::memory || planted(plant::ack_before_write);
   if (!at_once || !active_.exists())
     return;
   while (exposed_ < queue_.size() && active_.is(queue_.batch(exposed_).segment) &&
+         !queue_.batch(exposed_).header.has(batch_flag::control) &&
          queue_.batch(exposed_).file_end() <= space_.allocated()) // else a stop could not write it
     expose_next();
 }
@@ -159,11 +172,14 @@ void log_writer::start_one(std::uint64_t now_ns) {
   if (!writable()) // that failed
     return;
   LANCE_CHECK(group.begin == active_.written_end(), group.begin, active_.written_end());
+  // Control batches are flushed at every level, because replicas that forget who their members are
+  // may never elect a leader again. The flush covers all earlier writes to the file.
+  const bool flushed = policy_.level == durability::fsync ? !planted(plant::group_without_flush)
+                                                          : holds_control_batch(queue_, group);
   busy_ = true;
   linger_.group_left(now_ns, group.batches == queue_.size());
   // record 6/9: written and synced
-  write_.start(active_.get()->data(), queue_, group,
-               policy_.level == durability::fsync && !planted(plant::group_without_flush));
+  write_.start(active_.get()->data(), queue_, group, flushed);
 }
 
 bool log_writer::flush_is_due(std::uint64_t now_ns) const noexcept {

@@ -132,7 +132,7 @@ void cluster_history::let_one_outlive() {
       continue;
     for (std::size_t log = 0; log < logs_.size() && may_lose_; ++log)
       if (auto* model = each.logs[log].model; model != nullptr)
-        model->disk.truncate(std::max(model->disk.start, lost_from[log]));
+        model->disk.truncate(std::max(model->flushed_end(), lost_from[log]));
     crash(each, true);
   }
   for (auto& each : nodes_)

@@ -191,8 +191,11 @@ void cluster_history::crash(cluster_node& node, bool power) {
     }
     auto& disk = one.member->disk;
     const auto had = disk.end();
-    if (may_lose_ && harm_.coin()) // what was durable, too
-      disk.durable_end.value -= harm_.below(disk.durable_end.value - disk.start.value + 1);
+    if (may_lose_ && harm_.coin()) { // what was durable, too
+      const auto lost = harm_.below(disk.durable_end.value - disk.start.value + 1);
+      disk.durable_end =
+          std::max(one.model->flushed_end(), batch_number{disk.durable_end.value - lost});
+    }
     const auto loose = had.value - disk.durable_end.value;
     one.member->crash(harm_.coin() ? 0 : harm_.below(loose + 1));
     report_.counts.note(cluster_event::batches_lost, had.value - one.member->disk.end().value);

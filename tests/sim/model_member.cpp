@@ -126,6 +126,13 @@ bool model_member::trim(moment, batch_number to) {
 
 // -- the disk ------------------------------------------------------------------------------------
 
+batch_number model_member::flushed_end() const {
+  auto end = disk.durable_end;
+  while (end > disk.start && !disk.at(batch_number{end.value - 1}).members)
+    --end.value;
+  return end;
+}
+
 model_member::flush model_member::begin_flush() const {
   return {disk.end(), core_->generation()};
 }

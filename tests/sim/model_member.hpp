@@ -40,6 +40,8 @@ class model_member final : public sim_member {
     std::uint64_t generation = 0;
   };
   [[nodiscard]] bool dirty() const noexcept { return disk.durable_end < disk.end(); }
+  /// No level of durability loses batches before this one: storage flushes each membership.
+  [[nodiscard]] batch_number flushed_end() const;
   [[nodiscard]] flush begin_flush() const;
   void end_flush(cluster::moment at, const flush& what, std::uint64_t took_ns);
   /// The oldest open fetch is answered with up to `batches` batches; false when there is none.

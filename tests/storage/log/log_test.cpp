@@ -587,6 +587,35 @@ TEST_CASE("with durability memory a batch counts and is read at once", "[log]") 
   here.bench.verify_all(batch_number{1});
 }
 
+TEST_CASE("a control batch counts only after a flush, whatever the level", "[log]") {
+  setup how;
+  how.policy.level = GENERATE(durability::written, durability::memory);
+  log_world here{how};
+  here.open();
+  here.bench.append_durably(2, 5000);
+  const auto flushes = here.door.flushes;
+  here.bench.append_durably(1, 5000);
+  REQUIRE(here.door.flushes == flushes);
+  append_request control;
+  const auto text = as_bytes("term");
+  control.payload = std::span{&text, 1};
+  control.payload_crc = wire::checksum(control.payload_sum, text);
+  control.flags = batch_flag::control;
+  REQUIRE(here.bench.front().append(control));
+  here.bench.turn();
+  REQUIRE(here.bench.append_next(100));
+  here.bench.turn();
+  CHECK(here.bench.log().durable_next() == batch_number{4});
+  while (here.bench.log().durable_next() == batch_number{4})
+    REQUIRE(here.bench.drive());
+  CHECK(here.door.flushes == flushes + 1);
+  here.bench.settle();
+  CHECK(here.bench.log().durable_next() == batch_number{6});
+  CHECK(here.door.flushes == flushes + 1); // The batch behind it needs no flush.
+  here.power_cut_and_open();
+  CHECK(here.bench.log().durable_next() >= batch_number{5});
+}
+
 TEST_CASE("a segment is flushed before the next is begun, whatever the level", "[log]") {
   setup how;
   how.pool_buffers = 400;
