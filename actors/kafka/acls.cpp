@@ -203,6 +203,7 @@ task<describe_acls_response> handle_describe_acls(request_context& node,
                                               .permission_type = protocol_number(each.permission)});
     previous = &each;
   }
+  co_await clear_in_turns(node, *acls);
   co_return response;
 }
 
@@ -210,6 +211,7 @@ task<create_acls_response> handle_create_acls(request_context& node,
                                               const create_acls_request& request) {
   acl_errors errors;
   std::vector<acl> valid;
+  valid.reserve(request.creations.size());
   for (const auto& each : request.creations) {
     co_await node.share_lane();
     auto entry = acl_of(each);
@@ -228,12 +230,14 @@ task<create_acls_response> handle_create_acls(request_context& node,
     co_await change_acls<wire::added_acls>(node, std::move(valid), errors);
   }
   create_acls_response response;
+  response.results.reserve(request.creations.size());
   for (const auto& each : request.creations) {
     co_await node.share_lane();
     auto& result = response.results.emplace_back();
     if (const auto failed = errors.find(acl_of(each)); failed != errors.end())
       set_access_error(node, failed->second, result);
   }
+  co_await clear_in_turns(node, errors);
   co_return response;
 }
 
@@ -300,6 +304,10 @@ task<delete_acls_response> handle_delete_acls(request_context& node,
       if (const auto failed = errors.find(each); failed != errors.end())
         set_access_error(node, failed->second, result);
     }
+  for (auto& each : matched)
+    for (; !each.empty(); each.erase(each.begin()))
+      co_await node.share_lane();
+  co_await clear_in_turns(node, errors);
   co_return response;
 }
 

@@ -46,6 +46,7 @@ task<partition_result> delete_before(
 task<delete_records_response> handle_delete_records(request_context& host,
                                                     const delete_records_request& request) {
   delete_records_response answer;
+  answer.topics.reserve(request.topics.size());
   for (const auto& each : request.topics) {
     co_await host.share_lane(topic_entry_work_bytes);
     auto& topic = answer.topics.emplace_back();
@@ -55,13 +56,16 @@ task<delete_records_response> handle_delete_records(request_context& host,
     if (known && wire::is_compacted(known->policy.settings) &&
         !wire::has_retention(known->policy.settings))
       why = error_code::policy_violation;
-    for (const auto& one : each.partitions)
+    topic.partitions.reserve(each.partitions.size());
+    for (const auto& one : each.partitions) {
+      co_await host.share_lane();
       if (why == error_code::none)
         topic.partitions.push_back(co_await delete_before(host, each.name, one));
       else
         topic.partitions.push_back({.partition_index = one.partition_index,
                                     .low_watermark = -1,
                                     .error_code = number_of(why)});
+    }
   }
   co_return answer;
 }

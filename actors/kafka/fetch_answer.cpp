@@ -18,6 +18,8 @@ constexpr std::size_t piece_bytes = 256 * KiB;
 constexpr std::uint64_t onward_bytes_min = 64 * KiB;
 /// Fewer bytes cost more to send than to copy.
 constexpr std::size_t copied_bytes = 4 * KiB;
+/// One call of write_some() writes at most so many partitions.
+constexpr std::size_t partitions_per_step = 512;
 
 constexpr std::int16_t has_session = 7;
 constexpr std::int16_t has_log_start = 5;
@@ -32,31 +34,25 @@ std::int64_t record_as_offset(record_number record) noexcept {
 
 fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
                            fetched_partitions&& from, std::uint64_t max_bytes)
-    : sources_(list.partitions().size()), left_(max_bytes) {
+    : asked_(asked), by_number_(true), left_(max_bytes) {
+  sources_.reserve(list.partitions().size());
+  sources_.resize(list.asked_count());
   for (auto& each : from.shards) {
-    add_shard(list, each);
+    add_shard(each);
     replies_.push_back(std::move(each.reply));
   }
   for (auto& each : from.nodes) {
     auto& frame = frames_.emplace_back(std::move(each.frame));
-    add_node(list, each, frame);
+    add_node(each, frame);
   }
-  add_ends(list, from);
-  add_refused(list, from);
-  for (std::size_t place = 0; place < sources_.size(); ++place) {
-    auto& one = list.partitions()[place];
-    const auto& came = sources_[place];
-    one.backlog = came.high_watermark < 0 || one.offset < came.high_watermark;
-    if (came.batches > 0)
-      list.served(one);
-  }
-  write(asked, list);
-  cut_sections();
+  add_ends(from);
+  add_refused(from);
+  write_unless_wide(list);
 }
 
 fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
                            error_code why)
-    : sources_(list.partitions().size()) {
+    : asked_(asked), sources_(list.partitions().size()) {
   const bool session = why == error_code::fetch_session_id_not_found ||
                        why == error_code::invalid_fetch_session_epoch;
   if (!session)
@@ -64,15 +60,14 @@ fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session
       each.came = true;
       each.error = why;
     }
-  write(asked, list, session ? why : error_code::none);
-  cut_sections();
+  refusal_ = session ? why : error_code::none;
+  write_unless_wide(list);
 }
 
-void fetch_answer::add_shard(const fetch_session& list,
-                             const fetched_partitions::shard_answer& from) {
+void fetch_answer::add_shard(const fetched_partitions::shard_answer& from) {
   auto& reply = *from.reply;
   for (const auto& part : reply.parts) {
-    auto& to = sources_[list.place_of(from.parts[part.at])];
+    auto& to = sources_[from.parts[part.at]];
     to.came = part.became != read_part::outcome::nothing;
     if (part.became == read_part::outcome::refused)
       to.error = wire::kafka::code_of_fetch(part.refusal);
@@ -100,7 +95,7 @@ void fetch_answer::add_shard(const fetch_session& list,
   }
 }
 
-void fetch_answer::add_node(const fetch_session& list, const fetched_partitions::node_answer& from,
+void fetch_answer::add_node(const fetched_partitions::node_answer& from,
                             std::vector<std::byte>& frame) {
   const auto reply =
       wire::partitions_view::decode(byte_view{frame}.subspan(wire::frame_header_bytes));
@@ -108,7 +103,7 @@ void fetch_answer::add_node(const fetch_session& list, const fetched_partitions:
     return;
   for (std::uint32_t at = 0; at < reply->size(); ++at) {
     const auto answer = (*reply)[at];
-    auto& to = sources_[list.place_of(from.parts[answer.partition])];
+    auto& to = sources_[from.parts[answer.partition]];
     to.came = true;
     if (answer.outcome == wire::partition_outcome::refused) {
       to.error = wire::kafka::code_of_fetch(wire::parse_error(as_text(answer.payload)).code);
@@ -131,9 +126,9 @@ void fetch_answer::add_node(const fetch_session& list, const fetched_partitions:
 }
 
 // Clients believe the high watermark of every partition, also of those that were not read.
-void fetch_answer::add_ends(const fetch_session& list, const fetched_partitions& from) {
+void fetch_answer::add_ends(const fetched_partitions& from) {
   for (std::size_t number = 0; number < from.ends.size(); ++number) {
-    auto& to = sources_[list.place_of(number)];
+    auto& to = sources_[number];
     if (to.came || !from.ends[number])
       continue;
     to.came = true;
@@ -142,15 +137,23 @@ void fetch_answer::add_ends(const fetch_session& list, const fetched_partitions&
   }
 }
 
-void fetch_answer::add_refused(fetch_session& list, const fetched_partitions& from) {
+void fetch_answer::add_refused(const fetched_partitions& from) {
   for (const auto number : from.refused) {
-    const auto place = list.place_of(number);
     const auto why = wire::parse_error(from.asked[number].refusal).code;
     // A topic that is over its quota has nothing now.
-    sources_[place].came = why != errc::throttled;
-    if (sources_[place].came)
-      sources_[place].error = wire::kafka::code_of_fetch(why);
+    sources_[number].came = why != errc::throttled;
+    if (sources_[number].came)
+      sources_[number].error = wire::kafka::code_of_fetch(why);
   }
+}
+
+// Places ascend with numbers and are never lower, so each source moves to a place that is free.
+void fetch_answer::place_sources(fetch_session& list) {
+  const auto asked = sources_.size();
+  sources_.resize(list.partitions().size());
+  if (asked < sources_.size())
+    for (auto number = asked; number-- > 0;)
+      std::swap(sources_[number], sources_[list.place_of(number)]);
   for (std::size_t place = 0; place < sources_.size(); ++place) {
     auto& to = sources_[place];
     auto& one = list.partitions()[place];
@@ -160,64 +163,92 @@ void fetch_answer::add_refused(fetch_session& list, const fetched_partitions& fr
     } else if (to.error == error_code::unknown_topic_or_partition) {
       one.log.reset(); // another topic may have the name by now
     }
+    one.backlog = to.high_watermark < 0 || one.offset < to.high_watermark;
+    if (to.batches > 0)
+      list.served(one);
   }
 }
 
-void fetch_answer::write(const wire::kafka::request_head& asked, fetch_session& list,
-                         error_code why) {
-  const bool flexible = asked.version >= fetch_response::api.flexible;
-  auto& partitions = list.partitions();
-  std::vector<std::size_t> named;
-  for (std::size_t place = 0; why == error_code::none && place < partitions.size(); ++place) {
+void fetch_answer::write_unless_wide(fetch_session& list) {
+  if (!list.is_wide())
+    while (!is_written())
+      write_some(list);
+}
+
+void fetch_answer::choose_partitions(fetch_session& list) {
+  const auto& partitions = list.partitions();
+  for (std::size_t place = 0; refusal_ == error_code::none && place < partitions.size(); ++place) {
     const auto& to = partitions[place];
     const auto& from = sources_[place];
     const bool news =
         from.came && (from.batches > 0 || from.error != error_code::none ||
                       from.high_watermark != to.high_watermark || from.log_start != to.log_start);
     if (!list.incremental() || news || !to.told)
-      named.push_back(place);
+      named_.push_back(place);
   }
   // The order is that of the request, but a topic is named only once.
   std::vector<std::uint64_t> topic_positions(list.topics().size(), ~std::uint64_t{0});
-  for (const auto place : named) {
+  for (const auto place : named_) {
     auto& first = topic_positions[partitions[place].topic];
     first = std::min(first, partitions[place].position);
   }
-  std::ranges::sort(named, {}, [&](std::size_t place) {
+  const auto rank_of = [&](std::size_t place) {
     return std::pair{topic_positions[partitions[place].topic], partitions[place].position};
-  });
-  const auto topic_of = [&](std::size_t place) { return partitions[place].topic; };
+  };
+  if (!std::ranges::is_sorted(named_, {}, rank_of))
+    std::ranges::sort(named_, {}, rank_of);
+}
 
+void fetch_answer::write_head(wire::kafka::writer& io, fetch_session& list) {
   made_.resize(wire::kafka::length_bytes);
-  wire::kafka::writer io{made_, asked.version, flexible};
-  io(asked.correlation);
+  io(asked_.correlation);
   io.end();
   throttle_at_ = made_.size();
   io(std::int32_t{0});
-  if (asked.version >= has_session) {
-    if (why != error_code::none)
-      errors_.push_back(why);
-    io(static_cast<std::int16_t>(why));
-    io(why == error_code::none ? list.session() : std::int32_t{0});
+  if (asked_.version >= has_session) {
+    if (refusal_ != error_code::none)
+      errors_.push_back(refusal_);
+    io(static_cast<std::int16_t>(refusal_));
+    io(refusal_ == error_code::none ? list.session() : std::int32_t{0});
   }
+  const auto topic_of = [&](std::size_t at) { return list.partitions()[named_[at]].topic; };
   std::size_t topics = 0;
-  for (std::size_t i = 0; i < named.size(); ++i)
-    topics += i == 0 || topic_of(named[i]) != topic_of(named[i - 1]) ? 1 : 0;
+  for (std::size_t at = 0; at < named_.size(); ++at)
+    topics += at == 0 || topic_of(at) != topic_of(at - 1) ? 1 : 0;
   io.begin_list(topics);
-  for (std::size_t begin = 0, end = 0; begin < named.size(); begin = end) {
-    while (end < named.size() && topic_of(named[end]) == topic_of(named[begin]))
-      ++end;
-    const auto& topic = list.topics()[topic_of(named[begin])];
-    if (asked.version < has_topic_ids)
-      io(std::string_view{topic.name});
-    else
-      io(topic.id);
-    io.begin_list(end - begin);
-    for (auto i = begin; i < end; ++i)
-      write_partition(io, partitions[named[i]], sources_[named[i]]);
-    io.end();
+}
+
+void fetch_answer::write_some(fetch_session& list) {
+  if (std::exchange(by_number_, false))
+    return place_sources(list);
+  wire::kafka::writer io{made_, asked_.version, asked_.version >= fetch_response::api.flexible};
+  if (made_.empty()) {
+    choose_partitions(list);
+    write_head(io, list);
   }
+  auto& partitions = list.partitions();
+  const auto step_end = std::min(named_.size(), written_ + partitions_per_step);
+  while (written_ < step_end) {
+    const auto place = named_[written_];
+    if (written_ == topic_end_) {
+      const auto which = partitions[place].topic;
+      while (topic_end_ < named_.size() && partitions[named_[topic_end_]].topic == which)
+        ++topic_end_;
+      if (asked_.version < has_topic_ids)
+        io(std::string_view{list.topics()[which].name});
+      else
+        io(list.topics()[which].id);
+      io.begin_list(topic_end_ - written_);
+    }
+    write_partition(io, partitions[place], sources_[place]);
+    if (++written_ == topic_end_)
+      io.end();
+  }
+  if (written_ < named_.size())
+    return;
   io.end();
+  named_ = std::vector<std::size_t>{};
+  cut_sections();
 }
 
 // As fetch_response::fetchable_topic_response::partition_data, but for the records, which stay

@@ -32,6 +32,12 @@ class fetch_answer {
   fetch_answer(const fetch_answer&) = delete;
   fetch_answer& operator=(const fetch_answer&) = delete;
 
+  /// The constructors do not write the answer of a wide session. Until this is true, the owner
+  /// calls only write_some().
+  [[nodiscard]] bool is_written() const noexcept { return !sections_.empty(); }
+  /// Writes the next few partitions. `list` must not change between the calls.
+  void write_some(fetch_session& list);
+
   /// Records of a partition that were promised, and are still to be read from its log.
   struct onward_records {
     log_id log;
@@ -88,22 +94,29 @@ class fetch_answer {
     std::optional<onward_records> then{};
   };
 
-  void add_shard(const fetch_session& list, const fetched_partitions::shard_answer& from);
-  void add_node(const fetch_session& list, const fetched_partitions::node_answer& from,
-                std::vector<std::byte>& frame);
-  void add_ends(const fetch_session& list, const fetched_partitions& from);
-  void add_refused(fetch_session& list, const fetched_partitions& from);
-  void write(const wire::kafka::request_head& asked, fetch_session& list,
-             wire::kafka::error_code why = {});
+  void add_shard(const fetched_partitions::shard_answer& from);
+  void add_node(const fetched_partitions::node_answer& from, std::vector<std::byte>& frame);
+  void add_ends(const fetched_partitions& from);
+  void add_refused(const fetched_partitions& from);
+  void place_sources(fetch_session& list);
+  void write_unless_wide(fetch_session& list);
+  void choose_partitions(fetch_session& list);
+  void write_head(wire::kafka::writer& io, fetch_session& list);
   void write_partition(wire::kafka::writer& io, fetch_session::partition& to, const source& from);
   [[nodiscard]] std::optional<onward_records>
   more_of(const fetch_session::partition& to, const source& from, std::uint64_t taken) const;
   void put(byte_view records);
   void cut_sections();
 
+  wire::kafka::request_head asked_;
+  wire::kafka::error_code refusal_{}; ///< of the session
+  std::vector<std::size_t> named_;    ///< The response names the partitions at these places.
+  std::size_t written_ = 0;           ///< of named_
+  std::size_t topic_end_ = 0;         ///< The topic that is being written ends here in named_.
   std::vector<runtime::message_ref<read_reply>> replies_;
   std::deque<std::vector<std::byte>> frames_; ///< of other nodes
   std::vector<source> sources_;               ///< by partition of the list
+  bool by_number_ = false; ///< Until place_sources(), sources_ are in the order of the node.
   std::vector<byte_span> spans_;
   outgoing_records records_; ///< of the partition that is being written, and what was converted
   std::uint64_t left_ = 0;   ///< of max_bytes

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <limits>
+#include <memory>
 #include <tuple>
 
+#include "actors/kafka/request_context.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/topic_ids.hpp"
 
@@ -43,7 +45,7 @@ void fetch_session::clear() {
   topics_ = std::vector<topic>{};
   topic_places_.clear();
   partitions_ = std::vector<partition>{};
-  places_.clear();
+  clear_places();
   asked_ = std::vector<std::size_t>{};
   session_ = no_session;
   known_ = false;
@@ -51,8 +53,68 @@ void fetch_session::clear() {
     share_->give_back(std::exchange(reserved_bytes_, 0));
 }
 
+// The nodes own nothing, so a new map replaces the old one without its destructor. Visiting each
+// node of a wide session would hold the lane, and a connection that closes cannot pause.
+void fetch_session::clear_places() {
+  std::construct_at(&places_, &places_memory_);
+  places_memory_.release();
+}
+
 error_code fetch_session::take(const fetch_request& request, std::int16_t version,
                                std::int32_t fresh_session) {
+  if (const auto fault = begin_request(request, fresh_session); fault != error_code::none)
+    return fault;
+  for (const auto& each : request.forgotten_topics_data)
+    drop(topic_named_by(each.topic, each.topic_id, version), each.partitions);
+  for (const auto& each : request.topics)
+    if (!each.partitions.empty())
+      put(topic_at(topic_named_by(each.topic, each.topic_id, version)), each.partitions);
+  if (auto former = remove_dropped()) {
+    topic_places_.clear();
+    for (std::size_t place = 0; place < partitions_.size(); ++place)
+      renumber(place, *former);
+  }
+  if (end_request())
+    return error_code::none;
+  clear();
+  return error_code::fetch_session_id_not_found;
+}
+
+task<error_code> fetch_session::take_in_turns(request_context& node, const fetch_request& request,
+                                              std::int16_t version, std::int32_t fresh_session) {
+  if (const auto fault = begin_request(request, fresh_session); fault != error_code::none)
+    co_return fault;
+  for (const auto& each : request.forgotten_topics_data) {
+    co_await node.share_lane();
+    const auto named = topic_named_by(each.topic, each.topic_id, version);
+    for (const auto& index : each.partitions) {
+      co_await node.share_lane();
+      drop(named, {&index, 1});
+    }
+  }
+  for (const auto& each : request.topics) {
+    if (each.partitions.empty())
+      continue;
+    const auto which = topic_at(topic_named_by(each.topic, each.topic_id, version));
+    for (const auto& one : each.partitions) {
+      co_await node.share_lane();
+      put(which, {&one, 1});
+    }
+  }
+  if (auto former = remove_dropped()) {
+    co_await clear_in_turns(node, topic_places_);
+    for (std::size_t place = 0; place < partitions_.size(); ++place) {
+      co_await node.share_lane();
+      renumber(place, *former);
+    }
+  }
+  if (end_request())
+    co_return error_code::none;
+  co_await answered_in_turns(node);
+  co_return error_code::fetch_session_id_not_found;
+}
+
+error_code fetch_session::begin_request(const fetch_request& request, std::int32_t fresh_session) {
   const bool begins = request.session_epoch == first_epoch || request.session_epoch == last_epoch;
   if (!begins) {
     if (request.session_id == no_session || request.session_id != session_)
@@ -60,7 +122,6 @@ error_code fetch_session::take(const fetch_request& request, std::int16_t versio
     if (request.session_epoch != epoch_)
       return error_code::invalid_fetch_session_epoch;
     epoch_ = epoch_after(epoch_);
-    drop(request, version);
   } else {
     for (auto& each : partitions_) {
       each.dropped = true;
@@ -71,17 +132,14 @@ error_code fetch_session::take(const fetch_request& request, std::int16_t versio
   }
   incremental_ = !begins;
   ++requests_;
-  for (const auto& each : request.topics)
-    put(each, version);
-  remove_dropped();
+  return error_code::none;
+}
+
+bool fetch_session::end_request() {
   kept_ = partitions_.size() <= wire::wide_fetch_partitions_max && reserve();
-  if (kept_)
-    return error_code::none;
-  session_ = no_session;
-  if (begins)
-    return error_code::none;
-  clear();
-  return error_code::fetch_session_id_not_found;
+  if (!kept_)
+    session_ = no_session;
+  return kept_ || !incremental_;
 }
 
 bool fetch_session::reserve() {
@@ -111,6 +169,13 @@ void fetch_session::answered() {
     clear();
 }
 
+task<> fetch_session::answered_in_turns(request_context& node) {
+  if (kept_)
+    co_return;
+  co_await clear_in_turns(node, topic_places_);
+  clear();
+}
+
 void fetch_session::evict_if_scarce() {
   if (reserved_bytes_ > 0 && share_->used() > share_->limit() - share_->limit() / 4)
     clear();
@@ -124,11 +189,9 @@ std::uint32_t fetch_session::topic_at(topic wanted) {
   return at->second;
 }
 
-void fetch_session::put(const fetch_request::fetch_topic& named, std::int16_t version) {
-  if (named.partitions.empty())
-    return;
-  const auto which = topic_at(topic_named_by(named.topic, named.topic_id, version));
-  for (const auto& each : named.partitions) {
+void fetch_session::put(std::uint32_t which,
+                        std::span<const fetch_request::fetch_topic::fetch_partition> wanted) {
+  for (const auto& each : wanted) {
     const auto [at, fresh] = places_.try_emplace({which, each.partition}, partitions_.size());
     if (fresh) { // its turn comes after that of the partitions that were passed over
       partitions_.push_back(
@@ -147,36 +210,35 @@ void fetch_session::put(const fetch_request::fetch_topic& named, std::int16_t ve
   }
 }
 
-void fetch_session::drop(const fetch_request& request, std::int16_t version) {
-  for (const auto& named : request.forgotten_topics_data) {
-    const auto which = topic_places_.find(topic_named_by(named.topic, named.topic_id, version));
-    if (which == topic_places_.end())
-      continue;
-    for (const auto index : named.partitions)
-      if (const auto found = places_.find({which->second, index}); found != places_.end())
-        partitions_[found->second].dropped = true;
-  }
+void fetch_session::drop(const topic& named, std::span<const std::int32_t> indexes) {
+  const auto which = topic_places_.find(named);
+  if (which == topic_places_.end())
+    return;
+  for (const auto index : indexes)
+    if (const auto found = places_.find({which->second, index}); found != places_.end())
+      partitions_[found->second].dropped = true;
 }
 
 // A topic is removed with its last partition.
-void fetch_session::remove_dropped() {
+std::optional<fetch_session::former_topics> fetch_session::remove_dropped() {
   if (std::erase_if(partitions_, [](const partition& each) { return each.dropped; }) == 0)
-    return;
+    return std::nullopt;
   partitions_.shrink_to_fit();
   asked_ = std::vector<std::size_t>{};
-  auto former = std::exchange(topics_, {});
-  std::vector<std::optional<std::uint32_t>> renumbered(former.size());
-  topic_places_.clear();
-  places_.clear();
-  for (std::size_t i = 0; i < partitions_.size(); ++i) {
-    auto& one = partitions_[i];
-    auto& number = renumbered[one.topic];
-    if (!number)
-      number = topic_at(std::move(former[one.topic]));
-    one.topic = *number;
-    places_[{one.topic, one.index}] = i;
-  }
+  clear_places();
   known_ = false;
+  former_topics former{std::exchange(topics_, {}), {}};
+  former.numbers.resize(former.topics.size());
+  return former;
+}
+
+void fetch_session::renumber(std::size_t place, former_topics& former) {
+  auto& one = partitions_[place];
+  auto& number = former.numbers[one.topic];
+  if (!number)
+    number = topic_at(std::move(former.topics[one.topic]));
+  one.topic = *number;
+  places_[{one.topic, one.index}] = place;
 }
 
 void fetch_session::resolve(const topic_directory& topics, std::string_view cluster,

@@ -12,12 +12,15 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory_resource>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "actors/kafka/epochs.hpp"
+#include "actors/kafka/task.hpp"
 #include "actors/messages/leader_map.hpp"
 #include "actors/messages/topic_directory.hpp"
 #include "runtime/memory_shares.hpp"
@@ -27,6 +30,8 @@
 #include "wire/kafka/messages.hpp"
 
 namespace lance::actors::kafka {
+
+class request_context;
 
 class fetch_session {
  public:
@@ -64,6 +69,10 @@ class fetch_session {
   /// Errors, for the whole request: the session is another one's, or not at this point.
   [[nodiscard]] wire::kafka::error_code take(const wire::kafka::fetch_request& request,
                                              std::int16_t version, std::int32_t fresh_session);
+  /// Does the same as take(), and shares the lane. No other function may be called meanwhile.
+  [[nodiscard]] task<wire::kafka::error_code>
+  take_in_turns(request_context& node, const wire::kafka::fetch_request& request,
+                std::int16_t version, std::int32_t fresh_session);
   /// Looks for the logs of partitions that have none; after a full request, for those of all.
   void resolve(const topic_directory& topics, std::string_view cluster,
                tables_status tables = tables_status::current);
@@ -83,23 +92,46 @@ class fetch_session {
   [[nodiscard]] bool must_not_wait() const noexcept;
   /// The answer has been made. Frees the partitions unless there was room to keep them.
   void answered();
+  /// Does the same as answered(), and shares the lane. No other function may be called meanwhile.
+  task<> answered_in_turns(request_context& node);
   /// Frees the partitions if other connections are short of room. The client's next incremental
   /// request gets FETCH_SESSION_ID_NOT_FOUND, after which it names all partitions.
   void evict_if_scarce();
 
   /// Of a partition, by its number in the last request to the node.
   [[nodiscard]] std::size_t place_of(std::size_t number) const noexcept { return asked_[number]; }
+  [[nodiscard]] std::size_t asked_count() const noexcept { return asked_.size(); }
   [[nodiscard]] std::vector<partition>& partitions() noexcept { return partitions_; }
   [[nodiscard]] const std::vector<topic>& topics() const noexcept { return topics_; }
+  /// Work on all partitions of a wide session takes too long for one turn of the lane.
+  [[nodiscard]] bool is_wide() const noexcept { return partitions_.size() > narrow_partitions_max; }
   /// Only partitions with news are named in the answer.
   [[nodiscard]] bool incremental() const noexcept { return incremental_; }
   [[nodiscard]] std::int32_t session() const noexcept { return session_; }
 
  private:
+  static constexpr std::size_t narrow_partitions_max = 8192;
+
+  /// Renumbering takes the topics from the former list, and notes the new number of each.
+  struct former_topics {
+    std::vector<topic> topics;
+    std::vector<std::optional<std::uint32_t>> numbers;
+  };
+
   void clear();
-  void put(const wire::kafka::fetch_request::fetch_topic& named, std::int16_t version);
-  void drop(const wire::kafka::fetch_request& request, std::int16_t version);
-  void remove_dropped();
+  void clear_places();
+  // take() and take_in_turns() consist of the following steps.
+  [[nodiscard]] wire::kafka::error_code begin_request(const wire::kafka::fetch_request& request,
+                                                      std::int32_t fresh_session);
+  void drop(const topic& named, std::span<const std::int32_t> indexes);
+  void put(std::uint32_t which,
+           std::span<const wire::kafka::fetch_request::fetch_topic::fetch_partition> wanted);
+  /// Returns nothing if no partition was dropped. Otherwise the caller clears topic_places_,
+  /// and calls renumber() for each partition.
+  [[nodiscard]] std::optional<former_topics> remove_dropped();
+  void renumber(std::size_t place, former_topics& former);
+  /// Returns false if the request is refused, and the caller has to clear the session.
+  [[nodiscard]] bool end_request();
   [[nodiscard]] std::uint32_t topic_at(topic wanted);
   /// Counts the memory of the partitions against the share. False: it does not fit.
   [[nodiscard]] bool reserve();
@@ -117,7 +149,8 @@ class fetch_session {
   std::vector<topic> topics_;
   std::map<topic, std::uint32_t> topic_places_;
   std::vector<partition> partitions_;
-  std::map<std::pair<std::uint32_t, std::int32_t>, std::size_t> places_;
+  std::pmr::monotonic_buffer_resource places_memory_;
+  std::pmr::map<std::pair<std::uint32_t, std::int32_t>, std::size_t> places_{&places_memory_};
   std::vector<std::size_t> asked_; ///< the partitions that the node knows, in its order
   /// The edition of the leaders by which no partition is fenced.
   std::optional<std::uint64_t> unfenced_in_;

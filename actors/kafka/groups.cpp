@@ -60,13 +60,19 @@ std::vector<std::byte> frame_around(const request_head& head, byte_view message)
 
 template <class Request, class Response>
 task<std::vector<std::byte>> pass(request_context& host, const request_head& head, byte_view body) {
-  const auto asked = read_message<Request>(head, body);
+  result<Request> asked;
+  if (body.size() < clock_check_bytes)
+    asked = read_message<Request>(head, body);
+  else
+    asked = co_await read_in_turns<Request>(host, head, body);
   if (!asked)
     co_return refusal_frame<Response>(head, error_code::invalid_request);
   if (asked->group_id.empty() || !fits(asked->group_id))
     co_return refusal_frame<Response>(head, error_code::invalid_group_id);
   // A temporary in the next statement would keep a copy of the body for as long as a join waits.
   auto payload = encode(request_of(host, asked->group_id, head, body));
+  if (body.size() >= clock_check_bytes)
+    co_await host.share_lane(clock_check_bytes);
   const auto reply = co_await host.ask(command::classic_group, std::move(payload));
   if (reply)
     co_return frame_around<Response>(head, *reply);
@@ -342,6 +348,7 @@ task<list_groups_response> handle_list_groups(request_context& host,
 task<delete_groups_response> handle_delete_groups(request_context& host,
                                                   const delete_groups_request& asked) {
   delete_groups_response answer;
+  answer.results.reserve(asked.groups_names.size());
   for (const auto group : asked.groups_names) {
     co_await host.share_lane();
     auto& to = answer.results.emplace_back();

@@ -52,6 +52,7 @@ handle_describe_log_dirs(request_context& host, const describe_log_dirs_request&
         {.partition_index = static_cast<std::int32_t>(each.partition),
          .partition_size = static_cast<std::int64_t>(each.bytes)});
   }
+  co_await clear_in_turns(host, wanted);
   co_return answer;
 }
 

@@ -1,6 +1,7 @@
 // Where everything is: answered from what the lane knows, unless a topic has to be made.
 #include <algorithm>
 #include <map>
+#include <memory_resource>
 #include <set>
 #include <unordered_set>
 
@@ -273,8 +274,9 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
     co_return answer;
   }
   // Each topic is answered once, however often and in whichever way the request names it.
-  std::unordered_set<std::string_view> names;
-  std::set<uuid> ids;
+  std::pmr::monotonic_buffer_resource arena; // The heap would merge all freed nodes in one piece.
+  std::pmr::unordered_set<std::string_view> names{&arena};
+  std::pmr::set<uuid> ids{&arena};
   std::set<topic_id> described;
   const auto add = [&](topic_id id) {
     if (described.insert(id).second)
@@ -310,6 +312,8 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
   }
   for (; !names.empty(); names.erase(names.begin()))
     co_await host.share_lane(0); // Freeing a large set takes its time too.
+  for (; !ids.empty(); ids.erase(ids.begin()))
+    co_await host.share_lane(0);
   co_return answer;
 }
 

@@ -270,6 +270,7 @@ task<elect_leaders_response> handle_elect_leaders(request_context& host,
     for (const auto& topic : *request.topic_partitions) {
       co_await host.share_lane();
       results.emplace_back().topic = topic.topic;
+      results.back().partition_result.reserve(topic.partitions.size());
       for (const auto partition : topic.partitions) {
         co_await host.share_lane();
         if (!seen.emplace(topic.topic, partition).second)
@@ -281,6 +282,7 @@ task<elect_leaders_response> handle_elect_leaders(request_context& host,
         results.back().partition_result.push_back({partition, number_of(done.code), done.why});
       }
     }
+    co_await clear_in_turns(host, seen);
     co_return answer;
   }
   for (const auto& log : known->logs) { // all for which there is something to do

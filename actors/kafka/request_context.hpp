@@ -16,12 +16,15 @@
 
 #include "actors/kafka/protocols.hpp"
 #include "actors/kafka/task.hpp"
+#include "actors/messages/limits.hpp"
 #include "actors/net/protocol.hpp"
 #include "runtime/result.hpp"
 #include "wire/control.hpp"
 #include "wire/group_commands.hpp"
 #include "wire/kafka/error_code.hpp"
 #include "wire/kafka/messages.hpp"
+#include "wire/kafka/requests.hpp"
+#include "wire/kafka/stepwise.hpp"
 
 namespace lance::actors::kafka {
 
@@ -38,6 +41,9 @@ using command_answer = answered<std::vector<std::byte>>;
 
 /// An entry that needs a few look-ups counts as this much work for request_context::share_lane.
 inline constexpr std::size_t entry_work_bytes = 256;
+
+/// A message is read or written in steps of so many elements of its lists.
+inline constexpr std::size_t elements_per_step = 512;
 
 /// A request has at most so many commands under way, because their answers lie in memory together.
 inline constexpr std::size_t overlapping_commands_max = 16;
@@ -118,6 +124,27 @@ class request_context {
   [[nodiscard]] virtual bool spend(std::size_t bytes) = 0;
   virtual void resume_in_next_turn(std::coroutine_handle<> who) = 0;
 };
+
+/// Does the same as read_message(), and shares the lane. `head` and `body` outlive the task.
+template <class Message>
+task<result<Message>> read_in_turns(request_context& node, const wire::kafka::request_head& head,
+                                    byte_view body) {
+  Message message;
+  wire::kafka::reader in{body, head.version, head.version >= Message::api.flexible};
+  wire::kafka::stepwise<wire::kafka::reader> steps{in};
+  while (!steps.step(message, elements_per_step))
+    co_await node.share_lane(clock_check_bytes);
+  if (in.failed())
+    co_return fail(errc::invalid_request);
+  co_return message;
+}
+
+/// Freeing a large set or map in one piece would hold the lane.
+template <class Entries>
+task<> clear_in_turns(request_context& node, Entries& entries) {
+  for (; !entries.empty(); entries.erase(entries.begin()))
+    co_await node.share_lane();
+}
 
 /// Asks the node, and decodes its answer.
 template <class Answer>

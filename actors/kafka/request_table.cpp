@@ -23,24 +23,12 @@ void count_errors(request_context& node, const request_head& head, const Respons
   error_finder{head.version, [&node](std::int16_t code) { node.count_error(code); }}(response);
 }
 
-/// Collects the error codes of a response, and returns how many elements its lists have.
-template <class Response>
-std::size_t find_errors(const request_head& head, const Response& response,
-                        std::vector<std::int16_t>& errors) {
-  error_finder finder{head.version, [&errors](std::int16_t code) { errors.push_back(code); }};
-  finder(response);
-  return finder.elements;
-}
-
 template <class Response>
 encoded_response encode_response(request_context& node, const request_head& head,
                                  const Response& response) {
   count_errors(node, head, response);
   return response_frame(head, response);
 }
-
-/// A message is read or written in steps of so many elements of its lists.
-constexpr std::size_t elements_per_step = 512;
 
 /// A response with fewer elements is written in one piece, which takes about a millisecond.
 constexpr std::size_t long_response_elements = 16'384;
@@ -92,7 +80,11 @@ task<encoded_response> decode_and_handle(request_context& node, request_guard& g
   }
 
   std::vector<std::int16_t> errors;
-  const bool is_long = find_errors(head, response, errors) >= long_response_elements;
+  error_finder finder{head.version, [&errors](std::int16_t code) { errors.push_back(code); }};
+  if (body.size() >= clock_check_bytes)
+    co_await node.share_lane(clock_check_bytes);
+  finder(response);
+  const bool is_long = finder.elements >= long_response_elements;
   for (const auto code : errors) {
     node.count_error(code);
     if (is_long)
@@ -101,6 +93,7 @@ task<encoded_response> decode_and_handle(request_context& node, request_guard& g
   if (!is_long)
     co_return response_frame(head, response);
   std::vector<std::byte> frame(length_bytes);
+  frame.reserve(length_bytes + sizeof head.correlation + finder.bytes); // Growing cannot pause.
   writer out{frame, head.version, flexible};
   out(head.correlation);
   out.end();
@@ -108,6 +101,12 @@ task<encoded_response> decode_and_handle(request_context& node, request_guard& g
   while (!steps.step(std::as_const(response), elements_per_step))
     co_await node.share_lane(clock_check_bytes);
   store_be(frame.data(), static_cast<std::uint32_t>(frame.size() - length_bytes));
+  // Freeing the lists of both messages takes its time too.
+  co_await node.share_lane(clock_check_bytes);
+  response = response_type{};
+  co_await node.share_lane(clock_check_bytes);
+  request = Request{};
+  co_await node.share_lane(clock_check_bytes);
   co_return frame;
 }
 
@@ -135,8 +134,19 @@ task<encoded_response> handle_at_coordinator(request_context& node, request_guar
   const std::size_t tags_bytes = head.version >= Response::api.flexible ? 1 : 0;
   const auto message =
       byte_view{frame}.subspan(length_bytes + sizeof head.correlation + tags_bytes);
-  if (const auto response = read_message<Response>(head, message))
-    count_errors(node, head, *response);
+  std::vector<std::int16_t> errors;
+  result<Response> response;
+  if (message.size() < clock_check_bytes)
+    response = read_message<Response>(head, message);
+  else
+    response = co_await read_in_turns<Response>(node, head, message);
+  if (response)
+    error_finder{head.version, [&errors](std::int16_t code) { errors.push_back(code); }}(*response);
+  for (const auto code : errors) {
+    node.count_error(code);
+    if (errors.size() >= long_response_elements)
+      co_await node.share_lane(0);
+  }
   co_return frame;
 }
 

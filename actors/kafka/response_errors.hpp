@@ -21,16 +21,22 @@ class error_finder {
         error_code_ = &value.error_code;
       T::layout(value, *this);
       error_code_ = outer;
+    } else if constexpr (requires { value.size(); }) {
+      bytes += length_bytes_max + value.size();
+    } else {
+      bytes += sizeof value;
     }
   }
   /// A code counts only if the layout names it: some versions lack the field.
   void operator()(const std::int16_t& field) {
+    bytes += sizeof field;
     if (&field == error_code_ && field != 0)
       found_(field);
   }
   template <class T>
   void operator()(const std::vector<T>& list) {
     elements += list.size();
+    bytes += length_bytes_max;
     for (const auto& each : list)
       (*this)(each);
   }
@@ -38,14 +44,19 @@ class error_finder {
   void operator()(const std::optional<T>& value) {
     if (value)
       (*this)(*value);
+    else
+      bytes += length_bytes_max;
   }
   /// Tagged fields hold no error codes.
-  void end(const auto&... /*tagged*/) const noexcept {}
+  void end(const auto&... /*tagged*/) noexcept { ++bytes; }
 
   std::int16_t version;
   std::size_t elements = 0; ///< The lists that were searched have so many elements.
+  std::size_t bytes = 0; ///< Without tagged fields, the response takes about so many bytes at most.
 
  private:
+  static constexpr std::size_t length_bytes_max = 4;
+
   Found found_;
   const std::int16_t* error_code_ = nullptr; ///< This is the field of the current structure.
 };

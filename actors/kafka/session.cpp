@@ -230,9 +230,15 @@ task<> session::serve() {
     count_answered(head_.key, connection_.request_ns());
     send(*std::move(response));
   }
-  texts_.clear();
+  texts_.release();
   if (body_.capacity() > pending_bytes_min / 2)
     body_ = std::vector<std::byte>{}; // frees its memory, which `= {}` does not
+}
+
+std::string_view session::keep(std::string text) {
+  auto* const kept = static_cast<char*>(texts_.allocate(text.size(), 1));
+  std::ranges::copy(text, kept);
+  return {kept, text.size()};
 }
 
 task<> session::wait_for_tables() {
@@ -361,12 +367,10 @@ void session::answer(fetched_partitions what) {
       relayed += each.frame.size();
     if (relayed > send_buffer_bytes && !connection_.keep_answer(relayed))
       what.nodes.clear(); // too many lie there for slow clients: asked again, they come again
-    auto answer =
+    fetched_ =
         std::make_shared<fetch_answer>(head_, fetch_session_, std::move(what), fetched_bytes_max_);
-    for (const auto& [log, bytes] : answer->taken())
-      host_.count_fetched(connection_, log, bytes);
-    answer->set_throttle(throttle_ms(false));
-    fetched_ = std::move(answer);
+    if (fetched_->is_written())
+      charge_fetched();
   } else if (reads_onward_ && what.older && what.older->done) {
     onward_read_ = std::move(what.older);
     answer_.emplace();
@@ -413,8 +417,15 @@ bool session::relay(std::uint64_t ticket, std::vector<std::byte> frame) {
 
 // -- fetches ---------------------------------------------------------------------------------
 
+// Other connections run between the steps of a wide fetch. Only this coroutine uses the fetch
+// session meanwhile, because tick() evicts none during a request.
 task<> session::fetch() {
-  auto request = wire::kafka::read_message<wire::kafka::fetch_request>(head_, body_);
+  const bool is_long = body_.size() >= clock_check_bytes;
+  result<wire::kafka::fetch_request> request;
+  if (is_long)
+    request = co_await read_in_turns<wire::kafka::fetch_request>(*this, head_, body_);
+  else
+    request = wire::kafka::read_message<wire::kafka::fetch_request>(head_, body_);
   if (!request)
     co_await end("the request does not have the layout of its version");
   std::size_t partitions = 0;
@@ -423,13 +434,16 @@ task<> session::fetch() {
   static_assert(wire::wide_fetch_partitions_max == 65'536);
   if (partitions > wire::wide_fetch_partitions_max)
     co_await end("a fetch may name at most 65,536 partitions");
-  // Other connections may run between the stages of a wide fetch.
-  const bool is_long = body_.size() >= clock_check_bytes;
-  if (is_long)
-    co_await share_lane(clock_check_bytes);
   const auto fresh = static_cast<std::int32_t>(tools_->random() % 0x7fff'fffeU) + 1;
-  const auto fault = fetch_session_.take(*request, head_.version, fresh);
-  if (is_long)
+  auto fault = error_code::none;
+  if (is_long || fetch_session_.is_wide())
+    fault = co_await fetch_session_.take_in_turns(*this, *request, head_.version, fresh);
+  else
+    fault = fetch_session_.take(*request, head_.version, fresh);
+  const bool is_wide = fetch_session_.is_wide();
+  if (is_wide)
+    co_await next_turn();
+  else if (is_long)
     co_await share_lane(clock_check_bytes);
   fetched_.reset();
   if (fault != error_code::none) {
@@ -439,10 +453,14 @@ task<> session::fetch() {
     fetch_session_.resolve(node.topics, node.nodes.cluster, node.tables);
     const bool fenced = !stands_alone() && fetch_session_.fence(node.leaders);
     const bool at_once = fenced || request->min_bytes <= 0 || fetch_session_.must_not_wait();
+    if (is_wide)
+      co_await share_lane(clock_check_bytes);
     refuse_forbidden_partitions();
     const auto wait_ms = static_cast<std::uint32_t>(
         std::clamp<std::int32_t>(at_once ? 0 : request->max_wait_ms, 0, wire::fetch_wait_ms_max));
     while (!fetched_) {
+      if (is_wide)
+        co_await next_turn();
       auto wanted = fetch_session_.next();
       if (!wanted) {
         co_await wait_for_partitions(wait_ms);
@@ -456,9 +474,29 @@ task<> session::fetch() {
       co_await fetch_from_node(*std::move(wanted));
     }
   }
-  fetch_session_.answered();
+  if (is_wide)
+    co_await write_wide_answer();
+  else
+    fetch_session_.answered();
   last_fetch_ns_ = connection_.now_ns();
   co_await send_fetched();
+}
+
+task<> session::write_wide_answer() {
+  co_await next_turn();
+  while (!fetched_->is_written()) {
+    fetched_->write_some(fetch_session_);
+    co_await share_lane(clock_check_bytes);
+  }
+  charge_fetched();
+  co_await fetch_session_.answered_in_turns(*this);
+  co_await next_turn();
+}
+
+void session::charge_fetched() {
+  for (const auto& [log, bytes] : fetched_->taken())
+    host_.count_fetched(connection_, log, bytes);
+  fetched_->set_throttle(throttle_ms(false));
 }
 
 task<> session::fetch_from_node(wire::fetch_partitions_request wanted) {

@@ -6,8 +6,8 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <memory>
+#include <memory_resource>
 #include <optional>
 #include <random>
 #include <string>
@@ -79,7 +79,7 @@ class session final : public client_protocol, private request_context, private c
     return rights().has(cluster::rights::describe_topic, topic);
   }
   const options& chosen() const noexcept override { return tools_->chosen; }
-  std::string_view keep(std::string text) override { return texts_.emplace_back(std::move(text)); }
+  std::string_view keep(std::string text) override;
   bool stands_alone() const noexcept override;
   endpoint address_of(node_id node) override;
   std::string_view client_id() const noexcept override { return client_; }
@@ -150,6 +150,15 @@ class session final : public client_protocol, private request_context, private c
 
   // fetches
   task<> fetch();
+  task<> write_wide_answer();
+  /// Counts the records of `fetched_` against quotas, and tells the client how long to pause.
+  void charge_fetched();
+  /// Lets other connections run before work that takes much of a turn and cannot pause. A timer
+  /// ends this pause, because an activated connection would work again in the same turn.
+  [[nodiscard]] input::pause next_turn() {
+    host_.wake_at(connection_, connection_.now_ns());
+    return input_.again();
+  }
   /// Asks the node for the partitions of the session. Returns without `fetched_` if the node has
   /// evicted the previous fetch: the next call names all partitions.
   task<> fetch_from_node(wire::fetch_partitions_request wanted);
@@ -188,7 +197,7 @@ class session final : public client_protocol, private request_context, private c
   const wire::kafka::api_range* api_ = nullptr; ///< null: it is not served
   std::string client_;                          ///< its name of itself
   std::vector<std::byte> body_;
-  std::deque<std::string> texts_;
+  std::pmr::monotonic_buffer_resource texts_; ///< Many texts are freed as a few blocks.
   bool in_request_ = false;
   bool begun_ = false;
 

@@ -1,6 +1,7 @@
 // The handlers of the requests that read and change the settings of topics and nodes.
 #include <algorithm>
 #include <map>
+#include <memory_resource>
 #include <set>
 
 #include "actors/kafka/handlers.hpp"
@@ -80,6 +81,7 @@ bool removes_limits(const alter_configs_request::alter_configs_resource& /*asked
 template <class Response, class Request>
 task<Response> change_all(request_context& node, const Request& request) {
   Response response;
+  response.responses.reserve(request.resources.size());
   for (const auto& each : request.resources) {
     co_await node.share_lane(topic_entry_work_bytes);
     auto& result = response.responses.emplace_back();
@@ -156,7 +158,10 @@ std::size_t add_settings(request_context& node, const described_resource& resour
 task<describe_configs_response> handle_describe_configs(request_context& node,
                                                         const describe_configs_request& request) {
   describe_configs_response response;
-  std::map<std::pair<std::int8_t, std::string_view>, const described_resource*> answered_first;
+  response.results.reserve(request.resources.size());
+  std::pmr::monotonic_buffer_resource arena; // The heap would merge all freed nodes in one piece.
+  std::pmr::map<std::pair<std::int8_t, std::string_view>, const described_resource*> answered_first{
+      &arena};
   std::size_t bytes = 0;
   for (const auto& each : request.resources) {
     co_await node.share_lane(topic_entry_work_bytes);
@@ -178,6 +183,7 @@ task<describe_configs_response> handle_describe_configs(request_context& node,
       set_error(node, result, all.error());
     }
   }
+  co_await clear_in_turns(node, answered_first);
   co_return response;
 }
 

@@ -298,10 +298,12 @@ task<create_topics_response> handle_create_topics(request_context& node,
   create_topics_response response;
   response.topics.reserve(request.topics.size());
   if (request.topics.size() > created_topics_max) {
-    for (const auto& each : request.topics)
+    for (const auto& each : request.topics) {
+      co_await node.share_lane();
       response.topics.push_back({.name = each.name,
                                  .error_code = number_of(error_code::policy_violation),
                                  .error_message = "a request creates at most 10000 topics"});
+    }
     co_return response;
   }
   std::unordered_map<std::string_view, std::size_t> entries_by_name;
@@ -325,10 +327,15 @@ task<create_topics_response> handle_create_topics(request_context& node,
 task<delete_topics_response> handle_delete_topics(request_context& node,
                                                   const delete_topics_request& request) {
   delete_topics_response response;
-  for (const auto name : request.topic_names)
+  response.responses.reserve(request.topic_names.size() + request.topics.size());
+  for (const auto name : request.topic_names) {
+    co_await node.share_lane();
     response.responses.push_back({.name = name});
-  for (const auto& each : request.topics)
+  }
+  for (const auto& each : request.topics) {
+    co_await node.share_lane();
     response.responses.push_back({.name = each.name, .topic_id = each.topic_id});
+  }
   for (auto& each : response.responses) {
     co_await node.share_lane(topic_entry_work_bytes);
     co_await delete_one_topic(node, each);
@@ -339,6 +346,7 @@ task<delete_topics_response> handle_delete_topics(request_context& node,
 task<create_partitions_response>
 handle_create_partitions(request_context& node, const create_partitions_request& request) {
   create_partitions_response response;
+  response.results.reserve(request.topics.size());
   for (const auto& each : request.topics) {
     co_await node.share_lane(topic_entry_work_bytes);
     auto& result = response.results.emplace_back();

@@ -123,6 +123,34 @@ TEST_CASE("kafka fetch: a full answer names every partition, an incremental one 
   }
 }
 
+TEST_CASE("kafka fetch: what the node says of a partition is told for that partition", "[kafka]") {
+  const auto missing = GENERATE(1, 9000); // The second session is wide.
+  auto request = wants({{"a", 1}, {"none", 0}, {"b", 0}, {"a", 0}});
+  for (std::int32_t index = 1; index < missing; ++index)
+    request.topics[1].partitions.push_back({.partition = index});
+  fetch_session list;
+  REQUIRE(list.take(request, 12, 9) == error_code::none);
+  list.resolve(two_topics(), "c");
+  REQUIRE(list.next().value().partitions.size() == 3);
+  std::vector<std::optional<record_range>> ends;
+  for (const auto end : {10U, 20U, 30U})
+    ends.emplace_back().emplace().end = record_number{end};
+  fetched_partitions came;
+  came.ends = ends;
+  fetch_answer answer{{.key = 1, .version = 12}, list, std::move(came), 0};
+  CHECK(answer.is_written() == (missing == 1));
+  while (!answer.is_written())
+    answer.write_some(list);
+  std::vector<std::byte> bytes;
+  const auto told = read_answer(answer, 12, bytes).responses;
+  REQUIRE(told.size() == 3);
+  CHECK(told[0].partitions.at(0).high_watermark == 10);
+  CHECK(told[0].partitions.at(1).high_watermark == 30);
+  CHECK(told[2].partitions.at(0).high_watermark == 20);
+  CHECK(std::ranges::count_if(told[1].partitions,
+                              [](const auto& each) { return each.error_code != 0; }) == missing);
+}
+
 TEST_CASE("kafka fetch: a session is fenced when the leader changes, until it names the new epoch",
           "[kafka]") {
   const auto topics = two_topics();

@@ -347,6 +347,57 @@ TEST_CASE("kafka session: a long response to a short request is encoded over man
         partitions + 2);
 }
 
+TEST_CASE("Fetch: a wide session gives the same answers whether or not it pauses", "[kafka]") {
+  constexpr std::int32_t per_topic = 4500;
+  const auto version = GENERATE(std::int16_t{7}, std::int16_t{12});
+  const bool pauses = GENERATE(false, true);
+  kafka_bench client{options{}, 256};
+  client.it.turn_over = pauses;
+  using named_partitions = std::vector<std::pair<std::string, std::int32_t>>;
+  fetch_request request{.session_epoch = 0};
+  // No topic exists, so each response names all partitions of the session with an error.
+  const auto fetch = [&] {
+    const auto frame = client.frame_of(request, version, 1);
+    byte_view rest{frame};
+    for (; rest.size() > 8000; rest = rest.subspan(8000))
+      client.it.feed(rest.first(8000));
+    REQUIRE(client.it.receive_bytes(rest));
+    int turns = 0;
+    // The bench has no timer that would activate the connection.
+    for (; turns < 10'000 && client.it.socket.unsent.empty(); ++turns)
+      client.it.work();
+    CHECK((turns > 15) == pauses);
+    client.it.run();
+    const auto response = client.hear<fetch_response>(version);
+    request = {.session_id = response.session_id, .session_epoch = request.session_epoch + 1};
+    named_partitions named;
+    for (const auto& topic : response.responses)
+      for (const auto& each : topic.partitions)
+        named.emplace_back(topic.topic, each.partition_index);
+    return named;
+  };
+  named_partitions expected;
+  for (const std::string_view topic : {"x", "z", "y"}) {
+    request.topics.push_back({.topic = topic});
+    for (auto index = per_topic; index-- > 0;) {
+      request.topics.back().partitions.push_back({.partition = index});
+      expected.emplace_back(topic, index);
+    }
+  }
+  CHECK(std::ranges::equal(fetch(), expected));
+
+  // The other topics get new numbers when the first one is forgotten.
+  request.forgotten_topics_data.push_back({.topic = "x"});
+  for (std::int32_t index = 0; index < per_topic; ++index)
+    request.forgotten_topics_data[0].partitions.push_back(index);
+  expected.erase(expected.begin(), expected.begin() + per_topic);
+  CHECK(std::ranges::equal(fetch(), expected));
+
+  request.forgotten_topics_data.push_back({.topic = "y", .partitions = {0}});
+  expected.pop_back();
+  CHECK(std::ranges::equal(fetch(), expected));
+}
+
 TEST_CASE("Produce: a response lists a bounded number of records without a key",
           "[kafka][produce]") {
   kafka_bench client;
