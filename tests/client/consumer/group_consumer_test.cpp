@@ -123,10 +123,13 @@ TEST_CASE("nothing is read when the session ended while a leader was looked for"
   server.lose_leaders_from(1);
   auto options = joined_to(server);
   options.connection.request_timeout = 400ms;
+  // The search for the second partition's leader outlasts a session, so each session begins with
+  // that partition paused. A record comes again if its session ended before it was committed.
+  const topic_partition leaderless{"t", 1};
+  group_consumer* joined = nullptr;
+  options.assigned = [&](const auto&) { joined->pause(leaderless); };
   group_consumer member{options};
-  // Each session is over before the second partition has been given up, and all begins anew: on a
-  // busy machine there are many until the first has been read in one, and what was read comes again
-  // where the session was over before that was committed.
+  joined = &member;
   const auto until = deadline::after(60s);
   const auto come_to = [&](std::string_view wanted) {
     auto found = next_of(member);
@@ -136,6 +139,7 @@ TEST_CASE("nothing is read when the session ended while a leader was looked for"
   };
   REQUIRE(come_to("a") == "a");
   const int joins = server.joins();
+  member.resume(leaderless);
   CHECK(come_to("b") == "b");
   CHECK(server.joins() > joins);
 }
