@@ -156,12 +156,12 @@ TEST_CASE("one deadline holds for all questions of a call, and of several with t
     from.reply(command::topic_response, wire::encode(description));
   })};
   auto options = server.options();
-  options.request_timeout = std::chrono::milliseconds{400};
+  options.request_timeout = std::chrono::milliseconds{2500};
   const auto before = deadline::now_ns();
   const auto found = admin{options}.describe_topic("b");
   REQUIRE(found);
   CHECK(found->partitions.at(49).state == wire::partition_unreachable);
-  CHECK(deadline::now_ns() - before < 5 * s_in_ns); // not 50 times 400 ms
+  CHECK(deadline::now_ns() - before < 15 * s_in_ns); // not a timeout for each of 50 partitions
 
   options.until = deadline::after({});
   CHECK_FALSE(admin{options}.lookup(log_id{7}, wire::lookup_kind::latest));

@@ -308,13 +308,13 @@ TEST_CASE("what goes in comes out") {
 TEST_CASE("a slow server is waited for as long as it acknowledges") {
   fake_server slow{acknowledges_after(std::chrono::milliseconds{50})};
   std::string lines;
-  for (int n = 0; n < 40; ++n)
+  for (int n = 0; n < 100; ++n)
     lines += "a batch of its own\n";
-  const auto told = lnc(
-      {"-s", to_text(slow.where()), "--timeout", "1s", "produce", "-t", "t", "--batch-bytes", "20"},
-      lines);
+  const auto told = lnc({"-s", to_text(slow.where()), "--timeout", "2500ms", "produce", "-t", "t",
+                         "--batch-bytes", "20"},
+                        lines);
   CHECK(told.code == exit_code::done);
-  CHECK(told.out == "acked 40\n");
+  CHECK(told.out == "acked 100\n");
 }
 
 TEST_CASE("bench shows each latency in the unit that suits it") {

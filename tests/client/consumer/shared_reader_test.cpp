@@ -266,8 +266,12 @@ TEST_CASE("one partition is asked for as many are") {
   server.store(1, {"c"}, 2);
   auto options = following(server.connection());
   const bool waits = GENERATE(true, false);
-  if (!waits)
+  if (!waits) {
     options.fetch_wait = 0ms;
+    // An empty answer that takes longer than idle_poll is followed by another request at once, and
+    // the next poll would return the answer to that request.
+    options.idle_poll = 5000ms;
+  }
   consumer one{options};
   REQUIRE(one.subscribe("t", {start_position::kind::record, 1}, 1));
   const auto next = [&](deadline until = soon()) {

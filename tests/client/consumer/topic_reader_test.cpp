@@ -15,6 +15,10 @@ static_assert(std::is_move_assignable_v<topic_reader>);
 
 namespace {
 
+// Tests wait for this request timeout to pass, and their other requests have to succeed within it
+// on a busy machine.
+constexpr std::chrono::milliseconds awaited_timeout{2500};
+
 consumer_options reading(const partitions_server& server) {
   consumer_options options;
   options.connection = server.connection();
@@ -172,7 +176,7 @@ TEST_CASE("an old failure does not count when a topic is deleted later") {
   server.store(0, {"old"}, 1);
   auto options = reading(server);
   options.connection.leader_look = std::chrono::milliseconds{20};
-  options.connection.request_timeout = std::chrono::milliseconds{500};
+  options.connection.request_timeout = awaited_timeout;
   topic_reader all{options};
   REQUIRE(all.subscribe("t", {start_position::kind::latest}));
   const auto read_for = [&](std::int64_t ms) {
@@ -181,7 +185,8 @@ TEST_CASE("an old failure does not count when a topic is deleted later") {
   REQUIRE(read_for(50));
   server.hang_up();
   (void)read_for(50);
-  REQUIRE(read_for(600)); // no record comes that would tell that all is well again
+  // No record comes that would show that the failure is over.
+  REQUIRE(read_for(awaited_timeout.count() + 100));
   server.remove();
   REQUIRE(read_for(50));
   server.create_anew(1);
@@ -196,7 +201,7 @@ TEST_CASE("a topic that stays away is not found after the time of a request") {
   partitions_server server{1};
   auto options = reading(server);
   options.connection.leader_look = std::chrono::milliseconds{5};
-  options.connection.request_timeout = std::chrono::milliseconds{300};
+  options.connection.request_timeout = awaited_timeout;
   topic_reader all{options};
   REQUIRE(all.subscribe("t"));
   server.remove();

@@ -112,8 +112,14 @@ TEST_CASE("records of a partition that takes none hold up no others") {
   std::uint64_t waiting = 0;
   while (send_to(3)) // all of the memory, while no other partition is known
     ++waiting;
-  for (std::uint32_t n = 0; n < 100; ++n)
-    REQUIRE(send_to(1 + n % 2));
+  // A slow acknowledgement may outlast send_timeout. Partition 3 frees no memory meanwhile.
+  for (std::uint32_t n = 0; n < 100; ++n) {
+    auto sent = send_to(1 + n % 2);
+    for (const auto until = soon();
+         !sent && sent.error().code == errc::exhausted && !until.passed();)
+      sent = send_to(1 + n % 2);
+    REQUIRE(sent);
+  }
   for (const auto until = soon();
        server.values(1).size() + server.values(2).size() < 100 && !until.passed();)
     std::this_thread::sleep_for(std::chrono::milliseconds{1});

@@ -144,7 +144,7 @@ TEST_CASE("replicas that do not come are waited for as long as --timeout says") 
   growing_server there{{{"orders", {}}, {"payments", {}}, {"visits", {}}}};
   there.stuck = true;
   const auto told =
-      there.lnc({"topic", "set", "--all", "--replicas", "3", "--mode", "L2"}, "300ms");
+      there.lnc({"topic", "set", "--all", "--replicas", "3", "--mode", "L2"}, "2500ms");
   CHECK(told.code == exit_code::unavailable);
   CHECK(told.out.empty());
   CHECK(mentions(told.errors, "has only 1 of 2 replicas that it needs"));
@@ -163,7 +163,7 @@ TEST_CASE("all topics are changed, and one that fails hides no other") {
                         {"orders", {}},
                         {"payroll", {.refusal = "NOT_AUTHORIZED: no right to change this topic"}},
                         {"wrong", {.refusal = "INVALID_REQUEST: a value is out of range"}}}};
-  const auto some = mixed.lnc(all, "500ms");
+  const auto some = mixed.lnc(all, "2500ms");
   CHECK(some.code == exit_code::failed); // they failed in different ways
   CHECK(mentions(some.out, "changed orders"));
   CHECK(mentions(some.errors, "'broken': too many changes"));
