@@ -109,9 +109,9 @@ class fetch_answer {
   void cut_sections();
 
   wire::kafka::request_head asked_;
-  wire::kafka::error_code refusal_{}; ///< of the session
+  wire::kafka::error_code refusal_{}; ///< The whole fetch is refused with this error.
   std::vector<std::size_t> named_;    ///< The response names the partitions at these places.
-  std::size_t written_ = 0;           ///< of named_
+  std::size_t written_ = 0;           ///< So many entries of named_ are written.
   std::size_t topic_end_ = 0;         ///< The topic that is being written ends here in named_.
   std::vector<runtime::message_ref<read_reply>> replies_;
   std::deque<std::vector<std::byte>> frames_; ///< of other nodes

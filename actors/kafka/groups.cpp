@@ -302,7 +302,7 @@ void add_listed_groups(request_context& host, const list_groups_request& asked,
     return;
   }
   for (const auto& each : groups->groups) {
-    // Those of LWP have no protocol of Kafka's, but are consumers all the same.
+    // LWP's groups have no protocol of Kafka's, but are consumers all the same.
     const std::string_view state = !each.state.empty() ? std::string_view{each.state}
                                    : each.members == 0 ? "Empty"
                                    : each.rebalancing  ? "Reconciling"

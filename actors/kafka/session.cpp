@@ -335,7 +335,7 @@ void session::answer_part(std::size_t part, const control_reply& reply) {
   } else {
     to = reply.payload;
   }
-  answer_.emplace(); // This makes read() resume ask_all().
+  answer_.emplace(); // With an answer set, read() resumes ask_all().
   connection_.activate();
 }
 

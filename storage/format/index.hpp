@@ -129,7 +129,7 @@ class index_view {
   [[nodiscard]] virtual index_entry entry(std::size_t at) const noexcept = 0;
   /// True if an entry could not be read. entry() has returned zeros in its place.
   [[nodiscard]] virtual bool failed() const noexcept { return false; }
-  /// Of each so many entries the last one is cheap to get, so searches look at these first.
+  /// The last entry of each group of this size is cheap to get, so searches look there first.
   [[nodiscard]] virtual std::size_t stride() const noexcept { return 1; }
 
   /// The batch that holds the byte at `offset`, control batches aside. None at or past the end.
@@ -166,7 +166,7 @@ class active_index final : public index_view {
   [[nodiscard]] bool holds(std::size_t at) const noexcept {
     return at >= dropped_ || at % page_entries == page_entries - 1;
   }
-  /// Only where holds().
+  /// The entry must be in memory: see holds().
   [[nodiscard]] index_entry entry(std::size_t at) const noexcept override;
   /// True if `bytes` are those that the dropped page had.
   [[nodiscard]] bool is_page(std::size_t page, byte_view bytes) const noexcept;

@@ -49,7 +49,7 @@ class index_writer final : private write_request {
   log_id log_;
   segment_id segment_;
   std::array<std::byte, index_header_bytes> header_{};
-  std::shared_ptr<const std::byte[]> memory_; // of the entries that are being written
+  std::shared_ptr<const std::byte[]> memory_; // The write under way reads this memory.
   std::size_t written_ = 0;
   std::size_t writing_to_ = 0;
   bool busy_ = false;

@@ -172,7 +172,7 @@ class log_writer final : private writer_host {
   } read_back_;
 
   commit_queue queue_;
-  std::optional<std::uint64_t> burst_ns_; // when the queue was last long, until its memory is freed
+  std::optional<std::uint64_t> burst_ns_; // The queue was last long at this time.
   std::size_t exposed_ = 0; // leading batches of the queue that count as durable already
   accepted_end accepted_;
   log_end durable_;

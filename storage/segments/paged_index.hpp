@@ -38,7 +38,7 @@ class paged_index final : public index_view {
  private:
   using page_image = std::array<std::byte, active_index::page_bytes>;
 
-  // These return true if bytes_ holds the page.
+  // Both functions return true if bytes_ holds the page.
   [[nodiscard]] bool load(std::size_t page) const;
   [[nodiscard]] bool rebuild(std::size_t page) const;
   /// Errors: io_failed; corrupt when the file has other bytes.

@@ -72,7 +72,7 @@ class stepwise {
     bool in_element = false;
   };
 
-  /// These read or write the length of a list, and return it.
+  /// The overloads read or write the length of a list, and return it.
   template <class T>
   std::size_t begin_list(std::vector<T>& list) {
     const auto count = io_.begin_list(false).value_or(0);

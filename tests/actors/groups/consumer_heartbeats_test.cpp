@@ -173,7 +173,7 @@ TEST_CASE_METHOD(led_group,
   (void)b.beat();
   CHECK(b.reads.size() == 1);
   CHECK(a.reads != b.reads);
-  CHECK_FALSE(b.beat().assigned); // It has reported its assignment.
+  CHECK_FALSE(b.beat().assigned); // The member has reported its assignment.
 }
 
 TEST_CASE_METHOD(led_group, "consumer protocol: an assignment is repeated until it is reported") {
@@ -286,7 +286,7 @@ TEST_CASE_METHOD(led_group, "consumer protocol: another coordinator asks for a m
   node.core.give_up_charge();
   lead(node);
   for (auto* each : {&a, &b})
-    for (int i = 0; i < 2; ++i) // These two requests to repeat everything get lost.
+    for (int i = 0; i < 2; ++i) // Two demands for a full heartbeat get lost.
       REQUIRE(each->beat().error != error_code::none);
 
   CHECK(a.beat().assigned == a.reads);

@@ -31,7 +31,7 @@ TEST_CASE("acl_list: after any changes it holds what a set holds") {
     const std::size_t first = random() % 1000;
     const std::size_t count = random() % 400;
     auto changed = numbered_acls(first, count, 1 + random() % 3);
-    if (round % 2 == 1) // These rounds only erase, so that pages shrink and vanish.
+    if (round % 2 == 1) // Odd rounds only erase, so that pages shrink and vanish.
       std::erase_if(changed, [&](const auto& each) { return !expected.contains(each); });
     list.toggle(changed);
     for (const auto& each : changed)
