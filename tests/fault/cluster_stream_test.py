@@ -56,8 +56,9 @@ class ClusterStream(harness.Test):
         fault(run.rng, lines)
 
         def met():
-            if did[name] == before and name == "reset":
-                fault(run.rng, lines)  # it meets only those who are connected at that moment
+            if did[name] == before and name in ("reset", "down"):
+                # These two faults miss a line whose node still waits to dial after an earlier one.
+                fault(run.rng, lines)
             return did[name] > before
 
         if not harness.wait_until(met, FIRE_SECONDS, 0.2):
