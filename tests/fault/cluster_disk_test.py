@@ -34,8 +34,7 @@ class ClusterDisk(harness.Test):
 
     # What the leader's disk does not take stands in no segment, so such followers never get it.
     def fill_a_leader_with_slow_followers(self, run):
-        data_log = "event=leadership_gained log=1 "
-        leader = next(node.number for node in run.cluster if data_log in node.log())
+        leader = run.cluster.wait_leader(1).number  # of the workload's topic
         others = [disk for number, disk in self.disks.items() if number != leader]
         for disk in others:
             disk.delay("fsync", 400)
