@@ -15,6 +15,8 @@ import promises
 TOPIC_BYTES = 48 * harness.MIB  # more than one segment; then the topic is replaced
 TOPICS = 3
 META = "__meta"  # the name an operator has for the log of topics
+ACKNOWLEDGED_PER_CYCLE = 5  # A run with no more batches than this has had too little load.
+OVERTIME_SECONDS = 90  # A run that has proven nothing yet may outlast its bounds by this time.
 
 
 def bounds(cycles, seconds):
@@ -77,6 +79,16 @@ class Campaign:
 
     def over(self, seconds):
         return time.monotonic() - self.started > seconds
+
+    def goes_on(self, cycles, seconds, least=1, happened=True):
+        """Returns whether another cycle follows. Pauses and faults are drawn by chance, so a run
+        can reach a bound before it has proven anything. The run then goes on until it has done
+        `least` cycles, has had enough load, and its fault has `happened`."""
+        if self.cycles < cycles and not self.over(seconds):
+            return True
+        proven = (happened and self.cycles >= min(cycles, least) and
+                  self.ledger.acknowledged > ACKNOWLEDGED_PER_CYCLE * self.cycles)
+        return not proven and not self.over(seconds + OVERTIME_SECONDS)
 
     def verify(self, whole=False, skip=()):
         with self.broker.client(timeout=60) as client:

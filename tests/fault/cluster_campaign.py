@@ -102,10 +102,18 @@ class Run:
             self.load.kill()
         self.cluster.kill()
 
-    def repeat(self, deed):
-        """deed(run) until a bound is met."""
+    def repeat(self, deed, happened=lambda: True):
+        """Calls deed(run) until a bound is met. If a fault takes effect only by chance, the run
+        goes on beyond its bounds until happened() is true."""
         began = time.monotonic()
-        while self.cycles < self.cycles_max and time.monotonic() - began < self.seconds:
+
+        def goes_on():
+            spent = time.monotonic() - began
+            if self.cycles < self.cycles_max and spent < self.seconds:
+                return True
+            return not happened() and spent < self.seconds + campaign.OVERTIME_SECONDS
+
+        while goes_on():
             time.sleep(0.5 * self.rng.random())
             self.guarded(deed, self)
             self.cycles += 1

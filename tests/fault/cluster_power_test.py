@@ -21,7 +21,8 @@ class ClusterPower(harness.Test):
         run = cluster_campaign.Run(
             self, "power", cycles=3, seconds=8,
             each=lambda number: {"data_dir": os.path.join(self.disks[number].path, "data")})
-        run.repeat(self.cycle)
+        # A cut between a sync and the next write loses no sector.
+        run.repeat(self.cycle, happened=lambda: run.extra.get("sectors_lost", 0) > 0)
         run.judge()
         self.assertGreater(run.extra["sectors_lost"], 0, "no cut took anything")
 

@@ -259,12 +259,13 @@ class Anything(OnDropFs):
         run = self.campaign()
         run.guarded(run.start)
         run.extra.update(hits=0, starts_failed=0)
-        while run.cycles < CYCLES and not run.over(SECONDS):
+        while run.goes_on(CYCLES, SECONDS, happened=run.extra["hits"] > 0):
             run.guarded(self.cycle, run, keep=self.fs.export)
             run.cycles += 1
         run.guarded(run.verify, whole=True)
         facts = run.tell()
-        self.assertGreater(facts["acknowledged"], 5 * run.cycles, "too little load to say anything")
+        self.assertGreater(facts["acknowledged"], campaign.ACKNOWLEDGED_PER_CYCLE * run.cycles,
+                           "too little load to say anything")
         self.assertGreater(facts["hits"], 0, "nothing failed")
 
     def break_something(self, run):

@@ -45,13 +45,14 @@ class NoSpace(harness.Test):
         run = self.run_
         run.guarded(run.start)
         run.extra.update(exits=0, starts_refused=0, kills=0, slowest_resume=0.0)
-        while run.cycles < CYCLES and not run.over(SECONDS):
+        while run.goes_on(CYCLES, SECONDS, least=2, happened=run.ledger.refusals > 0):
             run.guarded(self.cycle, run)
             run.cycles += 1
         run.guarded(run.verify, whole=True)
         self.assertEqual(self.broker.stop(), 0)
         facts = run.tell()
-        self.assertGreater(facts["acknowledged"], 5 * run.cycles, "too little load to say anything")
+        self.assertGreater(facts["acknowledged"], campaign.ACKNOWLEDGED_PER_CYCLE * run.cycles,
+                           "too little load to say anything")
         self.assertGreater(facts["refused"], 0, "the disk was never full")
         self.assertGreaterEqual(run.cycles, min(CYCLES, 2), "too few cycles to say anything")
 

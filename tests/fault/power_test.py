@@ -28,15 +28,16 @@ class PowerCut(harness.Test):
                                 data_dir=os.path.join(self.fs.path, "data"))
         run = campaign.Campaign(self, "power", rng, seed, broker)
         run.guarded(run.start)
-        run.extra.update(cuts=0)
+        run.extra.update(cuts=0, sectors_lost=0)
         self.start_seconds = 0.3
-        while run.cycles < CYCLES and not run.over(SECONDS):
+        while run.goes_on(CYCLES, SECONDS, least=3, happened=run.extra["sectors_lost"] > 0):
             run.guarded(self.cycle, run, keep=self.fs.export)
             run.cycles += 1
         run.guarded(run.verify, whole=True)
         self.assertEqual(broker.stop(), 0)
         facts = run.tell()
-        self.assertGreater(facts["acknowledged"], 5 * run.cycles, "too little load to say anything")
+        self.assertGreater(facts["acknowledged"], campaign.ACKNOWLEDGED_PER_CYCLE * run.cycles,
+                           "too little load to say anything")
         self.assertGreaterEqual(run.cycles, min(CYCLES, 3), "too few cycles to say anything")
         self.assertGreater(facts["sectors_lost"], 0, "no cut took anything")
 

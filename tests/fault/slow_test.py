@@ -27,13 +27,14 @@ class Slow(harness.Test):
     def go(self, run):
         run.guarded(run.start)
         run.extra.update(kills=0, slowest_acknowledgement=0.0)
-        while run.cycles < CYCLES and not run.over(SECONDS):
+        while run.goes_on(CYCLES, SECONDS, least=2):
             run.guarded(self.cycle, run)
             run.cycles += 1
         run.guarded(run.verify, whole=True)
         self.assertEqual(run.broker.stop(), 0)
         facts = run.tell()
-        self.assertGreater(facts["acknowledged"], 5 * run.cycles, "too little load to say anything")
+        self.assertGreater(facts["acknowledged"], campaign.ACKNOWLEDGED_PER_CYCLE * run.cycles,
+                           "too little load to say anything")
         self.assertEqual(facts["refused"], 0, "slowness was reported as failure")
         self.assertGreaterEqual(run.cycles, min(CYCLES, 2), "too few cycles to say anything")
         return facts

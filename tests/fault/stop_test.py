@@ -24,13 +24,14 @@ class Stop(harness.Test):
                                 harness.Broker(config=campaign.config(rng)))
         run.guarded(run.start)
         run.extra.update(stops=0, killed=0)
-        while run.cycles < CYCLES and not run.over(SECONDS):
+        while run.goes_on(CYCLES, SECONDS, least=3):
             run.guarded(self.cycle, run)
             run.cycles += 1
         run.guarded(run.verify, whole=True)
         self.assertEqual(run.broker.stop(), 0)
         facts = run.tell()
-        self.assertGreater(facts["acknowledged"], 5 * run.cycles, "too little load to say anything")
+        self.assertGreater(facts["acknowledged"], campaign.ACKNOWLEDGED_PER_CYCLE * run.cycles,
+                           "too little load to say anything")
         self.assertGreaterEqual(run.cycles, min(CYCLES, 3), "too few cycles to say anything")
 
     def cycle(self, run):
