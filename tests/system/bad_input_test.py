@@ -1,5 +1,6 @@
 """Hostile and broken peers: silent closes, bounded memory, a broker that goes on serving."""
 
+import itertools
 import json
 import os
 import random
@@ -13,6 +14,7 @@ import harness
 import lwp
 
 CROWD = 1000
+CODE_BYTE = 12  # The header of a control frame has the command code at this position.
 
 
 def raise_descriptor_limit(wanted):
@@ -191,27 +193,40 @@ class Fuzz(harness.SharedBroker):
             data = rng.randbytes(rng.choice((1, 3, 4, 12, 43, 44, 45, 200, 5000)))
             with self.broker.client() as client:
                 client.send(data)
-                # Four bytes may be the length of a request of Kafka's, which is waited for.
-                if len(data) > 4 or (len(data) == 4 and data[0] > 6):
+                # A first byte up to 6 begins the length of a Kafka request. The broker waits for
+                # the request's header, and for the rest of an ApiVersions request of any version.
+                awaited = data[0] <= 6 and (len(data) == 4 or data[4:6] == b"\x00\x12")
+                if len(data) >= 4 and not awaited:
                     self.assertTrue(client.closed_silently(), data[:50].hex())
         self.client.keepalive()
 
     def test_mutated_frames(self):
-        seed = harness.seed()
-        rng = random.Random(seed)
-        topic = self.topic()
+        """No checksum covers the command code, so a mutation can turn a fetch or a commit into a
+        valid command that deletes data. Such a stream is sent with the id of a spare topic."""
+        rng = random.Random(harness.seed())
+        topic, spare = self.topic(), self.topic()
         self.client.ingest(b"sentinel", topic)
-        frames = [lwp.ingest_frame(1, b"payload", topic), lwp.encode(lwp.KEEPALIVE),
-                  lwp.control(lwp.FETCH, lwp.fetch_payload(topic, 0, 100)),
-                  lwp.control(lwp.CREATE_TOPIC, b"fuzzed"),
-                  lwp.ingest_frame(2, lwp.lz4_envelope(b"packed"), topic, flags=5),
-                  lwp.control(lwp.COMMIT, lwp.commit_payload(topic, 1, 2))]
+
+        def frames_for(log):
+            return [lwp.ingest_frame(1, b"payload", log), lwp.encode(lwp.KEEPALIVE),
+                    lwp.control(lwp.FETCH, lwp.fetch_payload(log, 0, 100)),
+                    lwp.control(lwp.CREATE_TOPIC, b"fuzzed"),
+                    lwp.ingest_frame(2, lwp.lz4_envelope(b"packed"), log, flags=5),
+                    lwp.control(lwp.COMMIT, lwp.commit_payload(log, 1, 2))]
+
+        frames, spare_frames = frames_for(topic), frames_for(spare)
         for _ in range(500):
-            stream = bytearray(b"".join(rng.choice(frames) for _ in range(rng.randrange(1, 6))))
-            for _ in range(rng.randrange(1, 4)):
-                stream[rng.randrange(len(stream))] = rng.randrange(256)
+            chosen = [rng.randrange(len(frames)) for _ in range(rng.randrange(1, 6))]
+            *starts, length = itertools.accumulate((len(frames[n]) for n in chosen), initial=0)
+            changes = [(rng.randrange(256), rng.randrange(length))
+                       for _ in range(rng.randrange(1, 4))]
+            deletes = any(value in lwp.DELETING and at - CODE_BYTE in starts
+                          for value, at in changes)
+            stream = bytearray(b"".join((spare_frames if deletes else frames)[n] for n in chosen))
+            for value, at in changes:
+                stream[at] = value
             with self.broker.client() as client:
-                client.send(bytes(stream[:rng.randrange(1, len(stream) + 1)]))
+                client.send(bytes(stream[:rng.randrange(1, length + 1)]))
         self.client.keepalive()
         self.assertEqual(self.client.read(topic, 0, 8), b"sentinel")
 
