@@ -46,8 +46,7 @@ HTTP_SECONDS_MAX = 15.0  # a connection of the health port is closed after ten a
 
 INGEST = "ingest"
 # What changes a log that it names by number.
-CHANGING = {INGEST, lwp.DELETE_TOPIC, lwp.SET_RETENTION, lwp.SUBSCRIBE, lwp.UNSUBSCRIBE,
-            lwp.COMMIT}
+CHANGING = {INGEST, *lwp.DELETING, lwp.SUBSCRIBE, lwp.UNSUBSCRIBE, lwp.COMMIT}
 HELLO, CREATE_X, DESCRIBE, SET_TOPIC, OFFSET_LOOKUP = 0x30, 0x31, 0x32, 0x33, 0x34
 REGISTER_PRODUCER = 0x38
 
@@ -251,6 +250,13 @@ def send_in_pieces(rng, sock, stream):
         return False  # closed over what came before: as it should
 
 
+def end_sending(sock):
+    try:
+        sock.shutdown(socket.SHUT_WR)
+    except OSError:
+        pass  # The broker has reset the connection already.
+
+
 def play(address, rng, stream):
     """Sends the stream on a new connection and reads what comes; the number of replies."""
     crc = lwp.crc32
@@ -261,10 +267,7 @@ def play(address, rng, stream):
         if rng.random() < 0.1:  # a reset while replies are under way
             client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             return 0
-        try:
-            client.sock.shutdown(socket.SHUT_WR)
-        except OSError:
-            pass
+        end_sending(client.sock)
         replies = 0
         while True:
             try:
@@ -306,7 +309,7 @@ def play_http(address, rng):
     with socket.create_connection(address, timeout=HTTP_SECONDS_MAX) as sock:
         try:
             sock.sendall(request)
-            sock.shutdown(socket.SHUT_WR)
+            end_sending(sock)
             answer = b""
             while chunk := sock.recv(1 << 16):
                 answer += chunk
