@@ -151,6 +151,7 @@ void node_actors::spawn_shards(const config::config& values) {
     storage_.push_back(lanes.spawn_on<storage_actor>(
         shards[i].io_lane,
         storage_actor_options{.shard = number,
+                              .shards = static_cast<unsigned>(shards.size()),
                               .groups = with_.cluster.groups(),
                               .storage = with_.storage,
                               .recycled = &with_.memory.recycled,

@@ -196,7 +196,10 @@ void peer_broker::take(peer_frame& frame) {
     auto condition = wire::decode_node_condition(frame.body);
     if (!condition)
       return refuse(refusal_reason::malformed, "invalid condition");
-    return send(call_.routes->metadata, peer_condition{peer_, call_.number, std::move(*condition)});
+    const peer_condition heard{peer_, call_.number, std::move(*condition)};
+    for (const auto& storage : call_.routes->storage)
+      send(storage, heard);
+    return send(call_.routes->metadata, heard);
   }
   case peer_kind::leaders: {
     auto states = wire::decode_leader_states(frame.body);

@@ -57,13 +57,4 @@ blocked_leader::decision blocked_leader::next(std::uint64_t now_ns, std::uint64_
                        : cluster::successor_needs::everything};
 }
 
-bool handover_pace::take(std::uint64_t now_ns) noexcept {
-  if (const auto second = now_ns / s_in_ns; std::exchange(second_, second) != second)
-    begun_ = 0;
-  if (begun_ == per_second)
-    return false;
-  ++begun_;
-  return true;
-}
-
 } // namespace lance::actors

@@ -99,18 +99,4 @@ class blocked_leader {
   bool without_tail_ = false;  // offered as such
 };
 
-/// Bounds how fast a shard gives logs back to their preferred leaders. Each handover saves votes
-/// and reopens a log. Hundreds at once take longer than an election timeout, and end in elections.
-class handover_pace {
- public:
-  static constexpr unsigned per_second = 48;
-
-  /// Returns whether a handover may begin now, and counts it if so.
-  [[nodiscard]] bool take(std::uint64_t now_ns) noexcept;
-
- private:
-  std::uint64_t second_ = 0;
-  unsigned begun_ = 0;
-};
-
 } // namespace lance::actors

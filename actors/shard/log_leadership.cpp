@@ -138,25 +138,32 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
   if (!replica_->settled() || !core().settled())
     return;
   const auto& placed = log_.config.group;
+  const bool internal = log_.id == meta_log || is_group_log(log_.id);
   const auto next = next_placement_step(
       {.members = core().members(),
        .followers = core().followers(),
        .wanted = placed.wanted,
        .mute = placed.mute,
        .self = shard_.options.groups.self,
-       .internal_log = log_.id == meta_log || is_group_log(log_.id),
+       .internal_log = internal,
        .connected = [this](node_id node) { return shard_.peers.contains(node); },
        .caught_up = [this](node_id node) { return core().caught_up(node); },
        .long_away = core().demotion_due(shard_.now()),
        .may_hand_over = now_ns - leads_->since_ns > least_term_ns});
   if (const auto* change = std::get_if<cluster::member_step>(&next)) {
-    if (replica_->change_members(shard_.now(), change->step, change->node))
-      runtime::log(runtime::log_level::info, "replicas_changed",
-                   {{"log", log_.id.value},
-                    {"step", static_cast<std::uint64_t>(change->step)},
-                    {"node", change->node.value}});
+    // A node needs the internal logs before all others. One that is away has no load to bound.
+    const bool waits = change->step == cluster::membership_step::add_learner && !internal &&
+                       shard_.peers.contains(change->node) &&
+                       !shard_.pace.may_add(change->node, now_ns);
+    if (waits || !replica_->change_members(shard_.now(), change->step, change->node))
+      return;
+    shard_.pace.stepped(log_.id, change->step, change->node, now_ns);
+    runtime::log(runtime::log_level::info, "replicas_changed",
+                 {{"log", log_.id.value},
+                  {"step", static_cast<std::uint64_t>(change->step)},
+                  {"node", change->node.value}});
   } else if (const auto* leader = std::get_if<node_id>(&next)) {
-    if (!std::exchange(leads_->wished, false) && !shard_.handovers.take(now_ns))
+    if (!std::exchange(leads_->wished, false) && !shard_.pace.take_handover(*leader, now_ns))
       return;
     leads_->since_ns = now_ns; // the next attempt, if this one fails
     hand_over(*leader);

@@ -162,7 +162,9 @@ void log_replica::configure(const open_log& wanted) {
     leads_->reported = false; // the node that changed it hears when the change holds
     if (!placed.empty() && !now_placed.empty() && placed.front() != now_placed.front()) {
       leads_->since_ns = 0; // an operator's wish is not kept waiting
-      leads_->wished = std::ranges::count(placed, now_placed.front()) > 0;
+      // A wiped node leaves all its placements at once, which nobody has wished.
+      leads_->wished = std::ranges::count(placed, now_placed.front()) > 0 &&
+                       std::ranges::count(now_placed, placed.front()) > 0;
     }
   }
   log_.config = wanted;

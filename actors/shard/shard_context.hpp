@@ -17,8 +17,8 @@
 #include "actors/shard/acks.hpp"
 #include "actors/shard/catch_up_window.hpp"
 #include "actors/shard/due_logs.hpp"
-#include "actors/shard/leader_handover.hpp"
 #include "actors/shard/peer_lines.hpp"
+#include "actors/shard/placement_pace.hpp"
 #include "actors/shard/shard_log.hpp"
 #include "actors/shard/storage_options.hpp"
 #include "cluster/replica/replica.hpp"
@@ -84,7 +84,7 @@ struct shard_context final : private catch_up_host {
   replica_routes cluster_routes;
   peer_lines peers;
   catch_up_window catch_up{*this};
-  handover_pace handovers;
+  placement_pace pace{options.shards};
   std::atomic<bool> has_turn{false};
 
   bool closing = false;        ///< the node stops: no log takes anything any more

@@ -168,7 +168,8 @@ TEST_CASE("metadata hears what another node says of itself, and nothing malforme
     return frame;
   };
   write(given.first, link, said(R"({"version":"0.3.0","disk":"full"})"));
-  REQUIRE(given.second.heard.await([](auto& all) { return !all.conditions.empty(); }));
+  // Metadata and the storage actors of both shards hear it.
+  REQUIRE(given.second.heard.await([](auto& all) { return all.conditions.size() == 3; }));
   CHECK(given.second.heard.await([](auto& all) {
     const auto& [peer, number, what] = all.conditions.front();
     return peer == node_id{1} &&

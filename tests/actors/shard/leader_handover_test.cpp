@@ -121,14 +121,4 @@ TEST_CASE("a log that comes back is not offered to the same follower while the d
         second);
 }
 
-TEST_CASE("handovers to preferred leaders begin at a bounded rate") {
-  handover_pace pace;
-  for (const auto now_ns : {5 * s_in_ns, 6 * s_in_ns}) {
-    unsigned begun = 0;
-    for (std::uint64_t ms = 0; ms < 1000; ++ms)
-      begun += pace.take(now_ns + ms * ms_in_ns) ? 1U : 0U;
-    CHECK(begun == handover_pace::per_second);
-  }
-}
-
 } // namespace lance::actors

@@ -1,0 +1,49 @@
+#include "actors/shard/placement_pace.hpp"
+
+#include <utility>
+
+namespace lance::actors {
+
+namespace {
+
+// The share is rounded up, so that each shard has one.
+unsigned share_of_shard(unsigned of_node, unsigned shards) noexcept {
+  return (of_node + shards - 1) / shards;
+}
+
+} // namespace
+
+placement_pace::placement_pace(unsigned shards) noexcept
+    : handover_share_(share_of_shard(handovers_per_second, shards)),
+      replica_share_(share_of_shard(new_replicas, shards)) {}
+
+bool placement_pace::may_add(node_id node, std::uint64_t now_ns) {
+  auto& there = nodes_[node];
+  std::erase_if(there.added_ns,
+                [&](const auto& each) { return now_ns >= each.second + new_for_ns; });
+  if (there.added_ns.size() < replica_share_)
+    return true;
+  there.busy_until_ns = now_ns + new_for_ns;
+  return false;
+}
+
+void placement_pace::stepped(log_id log, cluster::membership_step step, node_id node,
+                             std::uint64_t now_ns) {
+  auto& added_ns = nodes_[node].added_ns;
+  if (step == cluster::membership_step::add_learner)
+    added_ns[log] = now_ns;
+  else
+    added_ns.erase(log);
+}
+
+bool placement_pace::take_handover(node_id node, std::uint64_t now_ns) {
+  if (const auto second = now_ns / s_in_ns; std::exchange(second_, second) != second)
+    handovers_ = 0;
+  const auto& there = nodes_[node];
+  if (there.starting || now_ns < there.busy_until_ns || handovers_ >= handover_share_)
+    return false;
+  ++handovers_;
+  return true;
+}
+
+} // namespace lance::actors

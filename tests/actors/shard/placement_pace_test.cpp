@@ -1,0 +1,77 @@
+#include "actors/shard/placement_pace.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace lance::actors {
+
+namespace {
+
+constexpr node_id empty_node{2};
+constexpr node_id full_node{3};
+constexpr std::uint64_t refill_ns = 5 * s_in_ns;
+
+// Adds replicas of the logs from 1 on for as long as the pace allows, and returns their number.
+unsigned add_replicas(placement_pace& pace, std::uint64_t now_ns) {
+  unsigned added = 0;
+  while (added < 1000 && pace.may_add(empty_node, now_ns))
+    pace.stepped(log_id{++added}, cluster::membership_step::add_learner, empty_node, now_ns);
+  return added;
+}
+
+unsigned handovers_in_second(placement_pace& pace, node_id to, std::uint64_t from_ns) {
+  unsigned begun = 0;
+  for (std::uint64_t ms = 0; ms < 1000; ++ms)
+    begun += pace.take_handover(to, from_ns + ms * ms_in_ns) ? 1U : 0U;
+  return begun;
+}
+
+} // namespace
+
+TEST_CASE("the shards of a node share its rate of handovers and its new replicas") {
+  const auto [shards, handovers, replicas] =
+      GENERATE(table<unsigned, unsigned, unsigned>({{1, 48, 64}, {3, 16, 22}, {100, 1, 1}}));
+  placement_pace pace{shards};
+  CHECK(handovers_in_second(pace, full_node, refill_ns) == handovers);
+  CHECK(handovers_in_second(pace, full_node, refill_ns + s_in_ns) == handovers);
+  CHECK(add_replicas(pace, refill_ns + 2 * s_in_ns) == replicas);
+}
+
+TEST_CASE("a node gets another replica when a new one votes, or is not new any more") {
+  placement_pace pace{1};
+  REQUIRE(add_replicas(pace, refill_ns) == placement_pace::new_replicas);
+  CHECK(pace.may_add(full_node, refill_ns));
+
+  SECTION("a promotion makes room at once") {
+    pace.stepped(log_id{7}, cluster::membership_step::promote, full_node, refill_ns);
+    CHECK_FALSE(pace.may_add(empty_node, refill_ns));
+    pace.stepped(log_id{7}, cluster::membership_step::promote, empty_node, refill_ns);
+    CHECK(pace.may_add(empty_node, refill_ns));
+  }
+  SECTION("replicas that never catch up do not keep the others waiting") {
+    CHECK_FALSE(pace.may_add(empty_node, refill_ns + placement_pace::new_for_ns - 1));
+    CHECK(add_replicas(pace, refill_ns + placement_pace::new_for_ns) ==
+          placement_pace::new_replicas);
+  }
+}
+
+TEST_CASE("a node gets no log to lead while replicas wait to be added to it") {
+  placement_pace pace{1};
+  pace.stepped(log_id{1}, cluster::membership_step::add_learner, empty_node, refill_ns);
+  CHECK(pace.take_handover(empty_node, refill_ns)); // A single move holds nothing up.
+
+  (void)add_replicas(pace, refill_ns);
+  CHECK(handovers_in_second(pace, empty_node, refill_ns) == 0);
+  CHECK(pace.take_handover(full_node, refill_ns + s_in_ns));
+  CHECK(pace.take_handover(empty_node, refill_ns + placement_pace::new_for_ns));
+}
+
+TEST_CASE("a node gets no log to lead before it serves clients") {
+  placement_pace pace{1};
+  pace.set_starting(empty_node, true);
+  CHECK(handovers_in_second(pace, empty_node, refill_ns) == 0);
+  CHECK(pace.take_handover(full_node, refill_ns + s_in_ns));
+  pace.set_starting(empty_node, false);
+  CHECK(pace.take_handover(empty_node, refill_ns + s_in_ns));
+}
+
+} // namespace lance::actors
