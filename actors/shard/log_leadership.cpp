@@ -149,13 +149,13 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
        .connected = [this](node_id node) { return shard_.peers.contains(node); },
        .caught_up = [this](node_id node) { return core().caught_up(node); },
        .long_away = core().demotion_due(shard_.now()),
-       .may_hand_over = now_ns - leads_->since_ns > least_term_ns});
+       .may_hand_over = now_ns - leads_->since_ns > least_term_ns,
+       // A node needs the internal logs before all others.
+       .takes_replica = [&](node_id node) { return internal || shard_.pace.may_add(node, now_ns); },
+       .takes_lead =
+           [&](node_id node) { return leads_->wished || !shard_.pace.is_busy(node, now_ns); }});
   if (const auto* change = std::get_if<cluster::member_step>(&next)) {
-    // A node needs the internal logs before all others. One that is away has no load to bound.
-    const bool waits = change->step == cluster::membership_step::add_learner && !internal &&
-                       shard_.peers.contains(change->node) &&
-                       !shard_.pace.may_add(change->node, now_ns);
-    if (waits || !replica_->change_members(shard_.now(), change->step, change->node))
+    if (!replica_->change_members(shard_.now(), change->step, change->node))
       return;
     shard_.pace.stepped(log_.id, change->step, change->node, now_ns);
     runtime::log(runtime::log_level::info, "replicas_changed",
@@ -163,7 +163,7 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
                   {"step", static_cast<std::uint64_t>(change->step)},
                   {"node", change->node.value}});
   } else if (const auto* leader = std::get_if<node_id>(&next)) {
-    if (!std::exchange(leads_->wished, false) && !shard_.pace.take_handover(*leader, now_ns))
+    if (!std::exchange(leads_->wished, false) && !shard_.pace.take_handover(now_ns))
       return;
     leads_->since_ns = now_ns; // the next attempt, if this one fails
     hand_over(*leader);

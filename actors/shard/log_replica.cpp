@@ -163,8 +163,7 @@ void log_replica::configure(const open_log& wanted) {
     if (!placed.empty() && !now_placed.empty() && placed.front() != now_placed.front()) {
       leads_->since_ns = 0; // an operator's wish is not kept waiting
       // A wiped node leaves all its placements at once, which nobody has wished.
-      leads_->wished = std::ranges::count(placed, now_placed.front()) > 0 &&
-                       std::ranges::count(now_placed, placed.front()) > 0;
+      leads_->wished = std::ranges::is_permutation(placed, now_placed);
     }
   }
   log_.config = wanted;

@@ -36,11 +36,15 @@ void placement_pace::stepped(log_id log, cluster::membership_step step, node_id 
     added_ns.erase(log);
 }
 
-bool placement_pace::take_handover(node_id node, std::uint64_t now_ns) {
+bool placement_pace::is_busy(node_id node, std::uint64_t now_ns) const {
+  const auto there = nodes_.find(node);
+  return there != nodes_.end() && (there->second.starting || now_ns < there->second.busy_until_ns);
+}
+
+bool placement_pace::take_handover(std::uint64_t now_ns) noexcept {
   if (const auto second = now_ns / s_in_ns; std::exchange(second_, second) != second)
     handovers_ = 0;
-  const auto& there = nodes_[node];
-  if (there.starting || now_ns < there.busy_until_ns || handovers_ >= handover_share_)
+  if (handovers_ == handover_share_)
     return false;
   ++handovers_;
   return true;

@@ -16,7 +16,7 @@ namespace lance::actors {
 
 class placement_pace {
  public:
-  /// A node gives so many logs a second back to their preferred leaders.
+  /// A node gives at most so many logs a second back to their preferred leaders.
   static constexpr unsigned handovers_per_second = 48;
   /// A node has so many new replicas on another one that do not vote yet.
   static constexpr unsigned new_replicas = 64;
@@ -32,9 +32,10 @@ class placement_pace {
   void stepped(log_id log, cluster::membership_step step, node_id node, std::uint64_t now_ns);
   /// A node that starts has opened some of its replicas, but serves no client yet.
   void set_starting(node_id node, bool starting) { nodes_[node].starting = starting; }
-  /// Returns whether a handover to `node` may begin now, and counts it if so. A node gets no log
-  /// to lead while it starts, or while replicas wait to be added to it.
-  [[nodiscard]] bool take_handover(node_id node, std::uint64_t now_ns);
+  /// A node is too busy to lead while it starts, and while replicas wait to be added to it.
+  [[nodiscard]] bool is_busy(node_id node, std::uint64_t now_ns) const;
+  /// Returns whether a handover may begin now, and counts it if so.
+  [[nodiscard]] bool take_handover(std::uint64_t now_ns) noexcept;
 
  private:
   struct node_load {

@@ -1,6 +1,7 @@
 #include "actors/shard/replica_placement.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 namespace lance::actors {
 
@@ -49,12 +50,24 @@ std::optional<member_step> next_replica_step(const placement_facts& facts) {
   return std::nullopt;
 }
 
+// One node has no room for its replica yet. The others get theirs and their votes, and none leaves.
+placement_step step_while_waiting(const placement_facts& facts) {
+  std::vector<node_id> served;
+  std::ranges::copy_if(facts.wanted, std::back_inserter(served), [&](node_id node) {
+    return facts.members.has(node) || facts.takes_replica(node);
+  });
+  const auto step = cluster::next_member_step(
+      facts.members, served, facts.self,
+      [&](node_id node) { return facts.connected(node) && facts.caught_up(node); }, facts.mute);
+  return step && step->step != membership_step::remove ? placement_step{*step} : placement_step{};
+}
+
 // The preferred leader. A leader that loses its replica or its vote hands over to any wanted one.
 std::optional<node_id> next_leader(const placement_facts& facts) {
   const auto& wanted = facts.wanted;
   const auto could_lead = [&](node_id node) {
     return !names(facts.mute, node) && facts.members.votes(node) && facts.connected(node) &&
-           std::ranges::any_of(facts.followers, [&](const auto& each) {
+           facts.takes_lead(node) && std::ranges::any_of(facts.followers, [&](const auto& each) {
              return each.node == node && each.how == cluster::feed::streaming &&
                     !each.speed.evicted();
            });
@@ -72,8 +85,11 @@ std::optional<node_id> next_leader(const placement_facts& facts) {
 placement_step next_placement_step(const placement_facts& facts) {
   if (facts.wanted.empty())
     return {};
-  if (const auto step = next_replica_step(facts))
-    return *step;
+  if (const auto step = next_replica_step(facts)) {
+    const bool waits =
+        step->step == membership_step::add_learner && !facts.takes_replica(step->node);
+    return waits ? step_while_waiting(facts) : *step;
+  }
   if (const auto leader = facts.may_hand_over ? next_leader(facts) : std::nullopt)
     return *leader;
   return {};

@@ -25,6 +25,8 @@ struct placement_facts {
   std::function<bool(node_id)> caught_up; ///< has nearly all of the log
   std::optional<node_id> long_away; ///< a voter that may lose its vote, as raft::demotion_due()
   bool may_hand_over = true;        ///< it has led for a while
+  std::function<bool(node_id)> takes_replica; ///< The node has room for another new replica.
+  std::function<bool(node_id)> takes_lead;    ///< The node is not too busy to lead.
 };
 
 using placement_step = std::variant<std::monostate, cluster::member_step, node_id>;

@@ -18,10 +18,10 @@ unsigned add_replicas(placement_pace& pace, std::uint64_t now_ns) {
   return added;
 }
 
-unsigned handovers_in_second(placement_pace& pace, node_id to, std::uint64_t from_ns) {
+unsigned handovers_in_second(placement_pace& pace, std::uint64_t from_ns) {
   unsigned begun = 0;
   for (std::uint64_t ms = 0; ms < 1000; ++ms)
-    begun += pace.take_handover(to, from_ns + ms * ms_in_ns) ? 1U : 0U;
+    begun += pace.take_handover(from_ns + ms * ms_in_ns) ? 1U : 0U;
   return begun;
 }
 
@@ -31,8 +31,8 @@ TEST_CASE("the shards of a node share its rate of handovers and its new replicas
   const auto [shards, handovers, replicas] =
       GENERATE(table<unsigned, unsigned, unsigned>({{1, 48, 64}, {3, 16, 22}, {100, 1, 1}}));
   placement_pace pace{shards};
-  CHECK(handovers_in_second(pace, full_node, refill_ns) == handovers);
-  CHECK(handovers_in_second(pace, full_node, refill_ns + s_in_ns) == handovers);
+  CHECK(handovers_in_second(pace, refill_ns) == handovers);
+  CHECK(handovers_in_second(pace, refill_ns + s_in_ns) == handovers);
   CHECK(add_replicas(pace, refill_ns + 2 * s_in_ns) == replicas);
 }
 
@@ -54,24 +54,24 @@ TEST_CASE("a node gets another replica when a new one votes, or is not new any m
   }
 }
 
-TEST_CASE("a node gets no log to lead while replicas wait to be added to it") {
+TEST_CASE("a node is too busy to lead while replicas wait to be added to it") {
   placement_pace pace{1};
   pace.stepped(log_id{1}, cluster::membership_step::add_learner, empty_node, refill_ns);
-  CHECK(pace.take_handover(empty_node, refill_ns)); // A single move holds nothing up.
+  CHECK_FALSE(pace.is_busy(empty_node, refill_ns)); // A single move holds nothing up.
 
   (void)add_replicas(pace, refill_ns);
-  CHECK(handovers_in_second(pace, empty_node, refill_ns) == 0);
-  CHECK(pace.take_handover(full_node, refill_ns + s_in_ns));
-  CHECK(pace.take_handover(empty_node, refill_ns + placement_pace::new_for_ns));
+  CHECK(pace.is_busy(empty_node, refill_ns + placement_pace::new_for_ns - 1));
+  CHECK_FALSE(pace.is_busy(full_node, refill_ns));
+  CHECK_FALSE(pace.is_busy(empty_node, refill_ns + placement_pace::new_for_ns));
 }
 
-TEST_CASE("a node gets no log to lead before it serves clients") {
+TEST_CASE("a node is too busy to lead before it serves clients") {
   placement_pace pace{1};
   pace.set_starting(empty_node, true);
-  CHECK(handovers_in_second(pace, empty_node, refill_ns) == 0);
-  CHECK(pace.take_handover(full_node, refill_ns + s_in_ns));
+  CHECK(pace.is_busy(empty_node, refill_ns));
+  CHECK_FALSE(pace.is_busy(full_node, refill_ns));
   pace.set_starting(empty_node, false);
-  CHECK(pace.take_handover(empty_node, refill_ns + s_in_ns));
+  CHECK_FALSE(pace.is_busy(empty_node, refill_ns));
 }
 
 } // namespace lance::actors

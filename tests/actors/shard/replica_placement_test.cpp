@@ -22,6 +22,8 @@ struct placed_log {
   std::vector<node_id> mute{};
   std::vector<node_id> disconnected{};
   std::vector<node_id> behind{};
+  std::vector<node_id> without_room{};
+  std::vector<node_id> busy{};
   std::optional<node_id> long_away{};
   bool internal_log = false;
   bool may_hand_over = true;
@@ -47,7 +49,9 @@ struct placed_log {
                                 .connected = absent(disconnected),
                                 .caught_up = absent(behind),
                                 .long_away = long_away,
-                                .may_hand_over = may_hand_over});
+                                .may_hand_over = may_hand_over,
+                                .takes_replica = absent(without_room),
+                                .takes_lead = absent(busy)});
   }
 };
 
@@ -118,6 +122,24 @@ TEST_CASE("a leader that is to lose its replica hands over to any wanted one") {
   CHECK(log.next() == placement_step{n2});
   log.disconnected = {n2};
   CHECK(log.next() == placement_step{n3});
+}
+
+TEST_CASE("a busy node does not get the log, and another one does if the leader has to leave") {
+  placed_log log{.members = {{n1, n2, n3}, {}}, .wanted = {n2, n1, n3}, .busy = {n2}};
+  CHECK(log.next() == placement_step{});
+  log.wanted = {n2, n3};
+  CHECK(log.next() == placement_step{n3});
+}
+
+TEST_CASE("a node without room for a new replica holds up no other one, and no voter leaves") {
+  placed_log log{.members = {{n1, n4}, {}}, .wanted = {n1, n3, n2}, .without_room = {n3}};
+  CHECK(log.next() == change(membership_step::add_learner, n2));
+  log.members = {{n1, n4}, {n2}};
+  CHECK(log.next() == change(membership_step::promote, n2));
+  log.members = {{n1, n2, n4}, {}};
+  CHECK(log.next() == placement_step{});
+  log.without_room.clear();
+  CHECK(log.next() == change(membership_step::add_learner, n3));
 }
 
 } // namespace lance::actors
