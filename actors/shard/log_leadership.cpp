@@ -91,6 +91,11 @@ std::vector<candidate> log_replica::candidates() const {
   for (const auto& each : core().followers())
     if (core().members().votes(each.node) && shard_.peers.contains(each.node))
       found.push_back({each.node, each.durable_end});
+  // Among equals the placement decides, so a log that is away from its preferred leader returns.
+  const auto& wanted = log_.config.group.wanted;
+  std::ranges::stable_sort(found, {}, [&](const candidate& each) {
+    return std::ranges::find(wanted, each.node) - wanted.begin();
+  });
   return found;
 }
 

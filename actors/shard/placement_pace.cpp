@@ -36,9 +36,14 @@ void placement_pace::stepped(log_id log, cluster::membership_step step, node_id 
     added_ns.erase(log);
 }
 
+void placement_pace::heard(node_id node, std::optional<wire::unready_reason> unready) {
+  nodes_[node].serves =
+      unready != wire::unready_reason::starting && unready != wire::unready_reason::stopping;
+}
+
 bool placement_pace::is_busy(node_id node, std::uint64_t now_ns) const {
   const auto there = nodes_.find(node);
-  return there != nodes_.end() && (there->second.starting || now_ns < there->second.busy_until_ns);
+  return there != nodes_.end() && (!there->second.serves || now_ns < there->second.busy_until_ns);
 }
 
 bool placement_pace::take_handover(std::uint64_t now_ns) noexcept {

@@ -9,8 +9,10 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "cluster/raft/membership.hpp"
+#include "wire/node_condition.hpp"
 
 namespace lance::actors {
 
@@ -30,9 +32,10 @@ class placement_pace {
   [[nodiscard]] bool may_add(node_id node, std::uint64_t now_ns);
   /// The leader of `log` has taken this step for the replica on `node`.
   void stepped(log_id log, cluster::membership_step step, node_id node, std::uint64_t now_ns);
-  /// A node that starts has opened some of its replicas, but serves no client yet.
-  void set_starting(node_id node, bool starting) { nodes_[node].starting = starting; }
-  /// A node is too busy to lead while it starts, and while replicas wait to be added to it.
+  /// The node has said whether it is ready, and why not.
+  void heard(node_id node, std::optional<wire::unready_reason> unready);
+  /// A node is too busy to lead while it starts or stops, and while replicas wait to be added to
+  /// it.
   [[nodiscard]] bool is_busy(node_id node, std::uint64_t now_ns) const;
   /// Returns whether a handover may begin now, and counts it if so.
   [[nodiscard]] bool take_handover(std::uint64_t now_ns) noexcept;
@@ -41,7 +44,8 @@ class placement_pace {
   struct node_load {
     std::map<log_id, std::uint64_t> added_ns; // These replicas do not vote yet.
     std::uint64_t busy_until_ns = 0;
-    bool starting = false;
+    bool serves =
+        true; // While a node starts or stops, its replicas follow but no client is served.
   };
 
   unsigned handover_share_;

@@ -74,9 +74,7 @@ caf::behavior storage_actor::make_behavior() {
       },
       [this](replica_routes& routes) { shard_.cluster_routes = std::move(routes); },
       [this](const peer_link& link) { peer_linked(link); },
-      [this](const peer_condition& heard) {
-        shard_.pace.set_starting(heard.peer, heard.what.unready == wire::unready_reason::starting);
-      },
+      [this](const peer_condition& heard) { shard_.pace.heard(heard.peer, heard.what.unready); },
       // -- batches and Raft
       [this](runtime::message_ref<sealed>& message) { submit(*message); },
       [this](peer_messages& heard) { receive(heard); },
@@ -240,7 +238,7 @@ void storage_actor::peer_linked(const peer_link& link) {
     return;
   // The node may return with a build that sends no condition.
   if (change == peer_lines::change::lost)
-    shard_.pace.set_starting(link.peer, false);
+    shard_.pace.heard(link.peer, std::nullopt);
   shard_.reports->peer_changed(link.peer, change == peer_lines::change::gained);
   for (auto& [id, log] : shard_.logs)
     log.replica.peer_changed(link.peer, change == peer_lines::change::gained);

@@ -65,12 +65,13 @@ TEST_CASE("a node is too busy to lead while replicas wait to be added to it") {
   CHECK_FALSE(pace.is_busy(empty_node, refill_ns + placement_pace::new_for_ns));
 }
 
-TEST_CASE("a node is too busy to lead before it serves clients") {
+TEST_CASE("a node is too busy to lead while it starts or stops") {
+  using wire::unready_reason;
   placement_pace pace{1};
-  pace.set_starting(empty_node, true);
+  pace.heard(empty_node, GENERATE(unready_reason::starting, unready_reason::stopping));
   CHECK(pace.is_busy(empty_node, refill_ns));
   CHECK_FALSE(pace.is_busy(full_node, refill_ns));
-  pace.set_starting(empty_node, false);
+  pace.heard(empty_node, unready_reason::catching_up); // The node serves clients meanwhile.
   CHECK_FALSE(pace.is_busy(empty_node, refill_ns));
 }
 
