@@ -182,8 +182,7 @@ class Alone(Copies):
             ask = lwp.fetch_payload(row["log"], row["end"], 1 << 20)
             self.assertEqual(client.command(lwp.FETCH, ask).code, lwp.FETCH_RESPONSE)
             for node in others:
-                node.process.send_signal(signal.SIGSTOP)
-            time.sleep(0.1)  # until they have heard it
+                harness.freeze(node.process)
             try:  # by now they might have gone on without it
                 with self.assertRaises(lwp.Refused):
                     client.command(lwp.FETCH, ask)

@@ -139,6 +139,7 @@ class ThroughAnother(harness.Test):
                 self.assertIn("may be stored", told.text)
                 self.through(client.ingest, large, TOPIC_0)
                 self.assertTrue(harness.wait_until(lambda: client.end(TOPIC_0), AGAIN_SECONDS))
+                cluster.wait_whole()  # The next flip must not hit the batch's way to a follower.
                 line.damage("flip", len(large) // 2)
                 self.assert_refused("FORWARD_FAILED", client.read_all, TOPIC_0)
                 self.assertEqual(self.through(client.read_all, TOPIC_0), large)
