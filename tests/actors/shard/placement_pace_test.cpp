@@ -29,7 +29,8 @@ unsigned handovers_in_second(placement_pace& pace, std::uint64_t from_ns) {
 
 TEST_CASE("the shards of a node share its rate of handovers and its new replicas") {
   const auto [shards, handovers, replicas] =
-      GENERATE(table<unsigned, unsigned, unsigned>({{1, 48, 64}, {3, 16, 22}, {100, 1, 1}}));
+      GENERATE(Catch::Generators::table<unsigned, unsigned, unsigned>(
+          {{1, 48, 64}, {3, 16, 22}, {100, 1, 1}}));
   placement_pace pace{shards};
   CHECK(handovers_in_second(pace, refill_ns) == handovers);
   CHECK(handovers_in_second(pace, refill_ns + s_in_ns) == handovers);
