@@ -66,15 +66,8 @@ caf::behavior storage_actor::make_behavior() {
   shard_.lifecycle->start(&storage_actor::wake, this);
   images_.share(*options.cache_memory, shard_.now_ns());
   set_default_handler(caf::drop);
+  // CAF tries the handlers in turn, so those of frequent messages come first.
   return {
-      // -- its neighbours
-      [this](shard_routes& routes) {
-        shard_.routes = std::move(routes);
-        arm_timer(shard_.now_ns());
-      },
-      [this](replica_routes& routes) { shard_.cluster_routes = std::move(routes); },
-      [this](const peer_link& link) { peer_linked(link); },
-      [this](const peer_condition& heard) { shard_.pace.heard(heard.peer, heard.what.unready); },
       // -- batches and Raft
       [this](runtime::message_ref<sealed>& message) { submit(*message); },
       [this](peer_messages& heard) { receive(heard); },
@@ -119,6 +112,14 @@ caf::behavior storage_actor::make_behavior() {
         shard_.groups_have_room = what.groups_have_room;
         shard_.upkeep->disk_changed(what.level);
       },
+      // -- its neighbours
+      [this](shard_routes& routes) {
+        shard_.routes = std::move(routes);
+        arm_timer(shard_.now_ns());
+      },
+      [this](replica_routes& routes) { shard_.cluster_routes = std::move(routes); },
+      [this](const peer_link& link) { peer_linked(link); },
+      [this](const peer_condition& heard) { shard_.pace.heard(heard.peer, heard.what.unready); },
       // -- the node stops: in this order
       [this](const hand_over_logs& wanted) {
         shard_.handing_over_for = wanted.requester;
