@@ -39,7 +39,7 @@ struct peer_link {
   bool takes_condition = false;                    ///< and frames of that kind
 };
 
-/// Broker to metadata and storage: what another node says of itself.
+/// A peer's broker tells the metadata and storage actors what the other node says of itself.
 struct peer_condition {
   node_id peer;
   std::uint64_t link = 0;

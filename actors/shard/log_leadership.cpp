@@ -91,7 +91,8 @@ std::vector<candidate> log_replica::candidates() const {
   for (const auto& each : core().followers())
     if (core().members().votes(each.node) && shard_.peers.contains(each.node))
       found.push_back({each.node, each.durable_end});
-  // Among equals the placement decides, so a log that is away from its preferred leader returns.
+  // most_complete() chooses the first of equally complete followers. In the order of the placement
+  // that is the preferred leader, which saves a second handover.
   const auto& wanted = log_.config.group.wanted;
   std::ranges::stable_sort(found, {}, [&](const candidate& each) {
     return std::ranges::find(wanted, each.node) - wanted.begin();
@@ -155,7 +156,7 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
        .caught_up = [this](node_id node) { return core().caught_up(node); },
        .long_away = core().demotion_due(shard_.now()),
        .may_hand_over = now_ns - leads_->since_ns > least_term_ns,
-       // A node needs the internal logs before all others.
+       // Internal logs are not paced, because a node cannot open its partitions without them.
        .takes_replica = [&](node_id node) { return internal || shard_.pace.may_add(node, now_ns); },
        .takes_lead =
            [&](node_id node) { return leads_->wished || !shard_.pace.is_busy(node, now_ns); }});

@@ -162,7 +162,8 @@ void log_replica::configure(const open_log& wanted) {
     leads_->reported = false; // the node that changed it hears when the change holds
     if (!placed.empty() && !now_placed.empty() && placed.front() != now_placed.front()) {
       leads_->since_ns = 0; // an operator's wish is not kept waiting
-      // A wiped node leaves all its placements at once, which nobody has wished.
+      // An operator's transfer only reorders the replicas, and is not paced. Other changes, such as
+      // the removal of a wiped node, can affect thousands of logs at once.
       leads_->wished = std::ranges::is_permutation(placed, now_placed);
     }
   }

@@ -6,7 +6,7 @@ namespace lance::actors {
 
 namespace {
 
-// The share is rounded up, so that each shard has one.
+// Divides a node's bound among its shards. Rounding up gives each shard at least 1.
 unsigned share_of_shard(unsigned of_node, unsigned shards) noexcept {
   return (of_node + shards - 1) / shards;
 }

@@ -1,10 +1,10 @@
 // Bounds how much work the leaders of a shard give another node when they follow their placements.
 //
 // A new replica makes files and votes, and a handover saves votes and reopens a log. Hundreds of
-// these at once keep a node busy for longer than an election timeout: its clients time out, and it
-// loses the logs that it has just got. The bounds are those of a node, so its shards share them.
+// such steps at once keep a node busy for longer than an election timeout: its clients time out,
+// and it loses the logs that it has just got. Each shard gets an equal share of the node's bounds.
 //
-// A plain class: events and time go in. log_leadership.cpp asks it before each step.
+// The class does no I/O and reads no clock. log_leadership.cpp asks it before each step.
 #pragma once
 
 #include <cstdint>
@@ -18,21 +18,22 @@ namespace lance::actors {
 
 class placement_pace {
  public:
-  /// A node gives at most so many logs a second back to their preferred leaders.
+  /// The rate at which a node gives logs back to their preferred leaders.
   static constexpr unsigned handovers_per_second = 48;
-  /// A node has so many new replicas on another one that do not vote yet.
+  /// The number of new learners that the leaders on one node may have on another node.
   static constexpr unsigned new_replicas = 64;
-  /// A replica with a long backlog counts as new for this time. catch_up_window paces its bytes.
+  /// A learner counts as new until its promotion, but for this time at most. A learner with a long
+  /// backlog would otherwise keep the other logs waiting; catch_up_window paces its bytes.
   static constexpr std::uint64_t new_for_ns = 2 * s_in_ns;
 
-  /// The node has `shards` shards, and this is one of them.
+  /// Makes the pace of one shard of a node that has `shards` shards.
   explicit placement_pace(unsigned shards) noexcept;
 
-  /// Returns whether `node` may get another replica now.
+  /// Returns whether `node` may get another learner now. A refusal marks the node as busy.
   [[nodiscard]] bool may_add(node_id node, std::uint64_t now_ns);
-  /// The leader of `log` has taken this step for the replica on `node`.
+  /// Notes that the leader of `log` has changed the membership of the replica on `node`.
   void stepped(log_id log, cluster::membership_step step, node_id node, std::uint64_t now_ns);
-  /// The node has said whether it is ready, and why not.
+  /// Notes why `node` says that it is not ready. An empty `unready` means that no reason is known.
   void heard(node_id node, std::optional<wire::unready_reason> unready);
   /// A node is too busy to lead while it starts or stops, and while replicas wait to be added to
   /// it.
@@ -42,17 +43,18 @@ class placement_pace {
 
  private:
   struct node_load {
-    std::map<log_id, std::uint64_t> added_ns; // These replicas do not vote yet.
+    // The map holds the time at which each new learner on the node was added, by its log.
+    std::map<log_id, std::uint64_t> added_ns;
     std::uint64_t busy_until_ns = 0;
-    bool serves =
-        true; // While a node starts or stops, its replicas follow but no client is served.
+    // A node that starts or stops serves no client, although its replicas follow their leaders.
+    bool serves = true;
   };
 
   unsigned handover_share_;
   unsigned replica_share_;
   std::map<node_id, node_load> nodes_;
   std::uint64_t second_ = 0;
-  unsigned handovers_ = 0; // So many have begun in second_.
+  unsigned handovers_ = 0; // The number of handovers that have begun during second_.
 };
 
 } // namespace lance::actors

@@ -50,7 +50,8 @@ std::optional<member_step> next_replica_step(const placement_facts& facts) {
   return std::nullopt;
 }
 
-// One node has no room for its replica yet. The others get theirs and their votes, and none leaves.
+// Returns the next step while one node has no room for a new replica. The leader may add or promote
+// replicas on other nodes meanwhile, but removes no replica before the missing one votes.
 placement_step step_while_waiting(const placement_facts& facts) {
   std::vector<node_id> served;
   std::ranges::copy_if(facts.wanted, std::back_inserter(served), [&](node_id node) {

@@ -66,7 +66,7 @@ caf::behavior storage_actor::make_behavior() {
   shard_.lifecycle->start(&storage_actor::wake, this);
   images_.share(*options.cache_memory, shard_.now_ns());
   set_default_handler(caf::drop);
-  // CAF tries the handlers in turn, so those of frequent messages come first.
+  // CAF tries the handlers in turn, so the handlers of frequent messages come first.
   return {
       // -- batches and Raft
       [this](runtime::message_ref<sealed>& message) { submit(*message); },
@@ -237,7 +237,8 @@ void storage_actor::peer_linked(const peer_link& link) {
   const auto change = shard_.peers.linked(link);
   if (change == peer_lines::change::none)
     return;
-  // The node may return with a build that sends no condition.
+  // The pace forgets the last condition of a lost node, which may return with an older build that
+  // sends no conditions.
   if (change == peer_lines::change::lost)
     shard_.pace.heard(link.peer, std::nullopt);
   shard_.reports->peer_changed(link.peer, change == peer_lines::change::gained);

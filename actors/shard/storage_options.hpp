@@ -30,7 +30,7 @@ struct replication_options {
 
 struct storage_actor_options {
   std::uint16_t shard = 0;
-  unsigned shards = 1; ///< The node has so many.
+  unsigned shards = 1; ///< The number of the node's shards.
   replication_options groups{};
   storage::options storage;
   storage::recycle_budget* recycled = nullptr;   ///< outlives the actor

@@ -15,7 +15,7 @@ import promises
 TOPIC_BYTES = 48 * harness.MIB  # more than one segment; then the topic is replaced
 TOPICS = 3
 META = "__meta"  # the name an operator has for the log of topics
-ACKNOWLEDGED_PER_CYCLE = 5  # A run with no more batches than this has had too little load.
+ACKNOWLEDGED_PER_CYCLE = 5  # A run needs more acknowledged batches per cycle to prove anything.
 OVERTIME_SECONDS = 90  # A run that has proven nothing yet may outlast its bounds by this time.
 
 

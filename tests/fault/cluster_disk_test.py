@@ -34,7 +34,7 @@ class ClusterDisk(harness.Test):
 
     # What the leader's disk does not take stands in no segment, so such followers never get it.
     def fill_a_leader_with_slow_followers(self, run):
-        leader = run.cluster.wait_leader(1).number  # of the workload's topic
+        leader = run.cluster.wait_leader(1).number  # The workload writes to log 1.
         others = [disk for number, disk in self.disks.items() if number != leader]
         for disk in others:
             disk.delay("fsync", 400)

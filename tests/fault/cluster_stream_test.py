@@ -57,7 +57,7 @@ class ClusterStream(harness.Test):
 
         def met():
             if did[name] == before and name in ("reset", "down"):
-                # These two faults miss a line whose node still waits to dial after an earlier one.
+                # A reset or an outage hits no connection while a node still waits to reconnect.
                 fault(run.rng, lines)
             return did[name] > before
 

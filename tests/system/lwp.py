@@ -30,7 +30,7 @@ FETCH_BATCHES, BATCHES_REPLY = 0x36, 0x37
 FETCH_PARTITIONS, PARTITIONS_REPLY = 0x3A, 0x3B
 DELETE_RECORDS = 0x3D
 TOPIC_RESPONSE, CLUSTER_STATUS_RESPONSE, ERROR = 0x80, 0x81, 0xFF
-# These commands can delete records of the topic whose id begins their payload.
+# A command in DELETING can delete records of the topic whose id begins its payload.
 DELETING = frozenset({DELETE_TOPIC, SET_RETENTION, DELETE_RECORDS})
 
 _HEADER = struct.Struct("<4sBBHIQQIIII")

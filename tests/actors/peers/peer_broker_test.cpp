@@ -168,7 +168,7 @@ TEST_CASE("metadata hears what another node says of itself, and nothing malforme
     return frame;
   };
   write(given.first, link, said(R"({"version":"0.3.0","disk":"full"})"));
-  // Metadata and the storage actors of both shards hear it.
+  // Metadata and the storage actors of both shards each get the condition.
   REQUIRE(given.second.heard.await([](auto& all) { return all.conditions.size() == 3; }));
   CHECK(given.second.heard.await([](auto& all) {
     const auto& [peer, number, what] = all.conditions.front();
