@@ -255,10 +255,28 @@ void session::reject_partition(std::uint64_t number, errc why) {
     complete_partition(number, wire::kafka::code_of_batch(why), -1);
 }
 
+// A gap is the producer's only if no earlier batch of this connection has failed, or may still
+// fail: the previous leader can answer later than the new one.
+error_code session::judge_outcome(const produce_calls::call& call,
+                                  const produce_calls::partition& batch, error_code outcome) {
+  const failed_batches::batch which{call.topics[batch.topic], batch.index, call.ticket};
+  if (outcome == error_code::none || outcome == error_code::duplicate_sequence_number)
+    failed_.stored(which);
+  else if (outcome == error_code::not_leader_or_follower ||
+           outcome == error_code::request_timed_out || outcome == error_code::kafka_storage_error)
+    failed_.failed(which);
+  else if (outcome == error_code::out_of_order_sequence_number &&
+           (failed_.explains_gap(which) || calls_.awaits_earlier(call, batch.log)))
+    return error_code::not_leader_or_follower;
+  return outcome;
+}
+
 void session::complete_partition(std::uint64_t number, error_code error, std::int64_t first_record,
                                  std::string_view why) {
   auto& call = calls_.of(number);
   auto& partition = produce_calls::at(call, number);
+  if (error != error_code::none || !failed_.empty())
+    error = judge_outcome(call, partition, error);
   if (error != error_code::none)
     tools_->metrics->failed(wire::kafka::produce_request::api.key, number_of(error));
   partition.error = error;

@@ -55,6 +55,18 @@ bool produce_calls::add_faulty(call& to, std::int32_t position) {
   return true;
 }
 
+bool produce_calls::awaits_earlier(const call& later, log_id log) const noexcept {
+  std::size_t left = 4096;
+  for (auto at = calls_.find(later.ticket); at != calls_.begin() && left > 0;) {
+    const std::span batches{(--at)->second.partitions};
+    for (const auto& each : batches.first(std::min(left, batches.size())))
+      if (each.log == log && each.error == error_code::none && each.first_record < 0)
+        return true;
+    left -= std::min(left, batches.size() + 1);
+  }
+  return false;
+}
+
 void produce_calls::remove(const call& done) {
   bytes_ -= done.bytes;
   calls_.erase(std::uint64_t{done.ticket});

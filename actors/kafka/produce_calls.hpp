@@ -86,6 +86,9 @@ class produce_calls {
   std::uint64_t add_partition(call& to, std::int32_t index);
   /// Lists a record of the last partition. False: the answer has no room for it.
   bool add_faulty(call& to, std::int32_t position);
+  /// Returns true if a request before `later` has a batch for the log that has no outcome yet. The
+  /// search is bounded, and answers false beyond the batches that a producer has under way.
+  [[nodiscard]] bool awaits_earlier(const call& later, log_id log) const noexcept;
   void remove(const call& done);
   /// Memory of all requests.
   [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/kafka/failed_batches.hpp"
 #include "actors/kafka/fetch_answer.hpp"
 #include "actors/kafka/fetch_session.hpp"
 #include "actors/kafka/input.hpp"
@@ -53,7 +54,7 @@ class session final : public client_protocol, private request_context, private c
     return calls_.any_unfinished() ? 1 : 0;
   }
   [[nodiscard]] std::size_t held_bytes() const noexcept override {
-    return calls_.bytes() + body_.capacity();
+    return calls_.bytes() + failed_.bytes() + body_.capacity();
   }
   void encode_replies() override;
   void tick() override;
@@ -145,6 +146,9 @@ class session final : public client_protocol, private request_context, private c
   [[nodiscard]] bool ingest();
   void complete_partition(std::uint64_t number, error_code error, std::int64_t first_record,
                           std::string_view why = {});
+  /// Returns the error that the client gets for a batch with this outcome.
+  [[nodiscard]] error_code judge_outcome(const produce_calls::call& call,
+                                         const produce_calls::partition& batch, error_code outcome);
   void reject_partition(std::uint64_t number, errc why);
   void answer_if_done(produce_calls::call& call);
 
@@ -203,6 +207,7 @@ class session final : public client_protocol, private request_context, private c
 
   // Batches:
   produce_calls calls_;
+  failed_batches failed_;
   std::vector<std::uint64_t> half_answered_; ///< tickets of calls whose encoding a turn has ended
   outgoing_batch out_;
   struct batch_run {

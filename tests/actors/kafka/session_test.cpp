@@ -167,6 +167,67 @@ TEST_CASE("kafka session: a batch reaches its log as it was sent, however it is 
   }
 }
 
+TEST_CASE("Produce: a gap behind a batch that the client retries is retried, too",
+          "[kafka][produce]") {
+  kafka_bench client;
+  const auto records = batch_of_records(1);
+  const auto send = [&](std::int32_t partition) {
+    client.send(produce_of("orders", {{partition, records}}), 8);
+    return client.it.batches.back().batch.from.ticket;
+  };
+  const auto settle = [&](std::uint64_t ticket, std::optional<errc> refusal) {
+    client.it.client.protocol().settled(
+        std::vector<ingest_outcome>{{.ticket = ticket,
+                                     .done = !refusal,
+                                     .refusal = refusal.value_or(errc{}),
+                                     .first_record = record_number{0}}});
+    client.it.run();
+  };
+  const auto heard = [&] {
+    const auto response = client.hear<produce_response>(8);
+    return static_cast<error_code>(response.responses.at(0).partition_responses.at(0).error_code);
+  };
+  const auto answer_to = [&](std::int32_t partition, std::optional<errc> refusal) {
+    settle(send(partition), refusal);
+    return heard();
+  };
+  constexpr auto gap = errc::out_of_sequence;
+  constexpr auto retried = error_code::not_leader_or_follower;
+  constexpr auto reported = error_code::out_of_order_sequence_number;
+
+  SECTION("as often as batches can be under way, and in that partition alone") {
+    CHECK(answer_to(0, gap) == reported);
+    answer_to(0, GENERATE(errc::not_leader, errc::outcome_unknown, errc::read_only));
+    CHECK(answer_to(1, gap) == reported);
+    for (std::uint32_t i = 0; i < failed_batches::followers_max; ++i)
+      CHECK(answer_to(0, gap) == retried);
+    CHECK(answer_to(0, gap) == reported);
+  }
+  SECTION("until a later batch is stored") {
+    const auto earlier = send(0);
+    settle(send(0), errc::not_leader);
+    settle(earlier, std::nullopt);
+    CHECK(heard() == error_code::none);
+    CHECK(heard() == retried);
+    CHECK(answer_to(0, gap) == retried);
+    CHECK(answer_to(0, std::nullopt) == error_code::none);
+    CHECK(answer_to(0, gap) == reported);
+  }
+  SECTION("also if the new leader answers before the previous one") {
+    const auto earlier = send(0);
+    settle(send(0), gap);
+    settle(send(1), gap);
+    settle(earlier, errc::outcome_unknown);
+    CHECK(heard() == error_code::request_timed_out);
+    CHECK(heard() == retried);
+    CHECK(heard() == reported);
+  }
+  SECTION("but not behind a batch that the client gives up") {
+    answer_to(0, errc::too_large);
+    CHECK(answer_to(0, gap) == reported);
+  }
+}
+
 TEST_CASE("kafka session: what is wrong with a batch is said for its partition alone", "[kafka]") {
   kafka_bench client;
   const auto good = batch_of_records(2);
