@@ -1,5 +1,7 @@
 #include "runtime/lane_scheduler.hpp"
 
+#include <thread>
+
 namespace lance::runtime {
 
 lane_scheduler::lane_scheduler(caf::actor_system& owner, const std::vector<lane_options>& plan)
@@ -32,8 +34,13 @@ void lane_scheduler::stop() {
   for (auto& each : lanes_)
     each->stop();
   super::stop();
+  // CAF has ended the thread of its clock. Each actor that ends now still cancels its timeouts
+  // through the clock's queue, which blocks at its 64th entry unless a thread reads it.
+  std::thread clock_reader{[this] { clock().run_dispatch_loop(); }};
   for (auto& each : lanes_)
     each->drain();
+  clock().cancel_dispatch_loop();
+  clock_reader.join();
 }
 
 } // namespace lance::runtime

@@ -276,6 +276,20 @@ TEST_CASE("a lane actor that quits is gone", "[lane][caf]") {
   CHECK(counts.on_lane == 2000);
 }
 
+TEST_CASE("shutdown ends more resident actors than the queue of CAF's clock holds", "[lane][caf]") {
+  constexpr std::uint64_t actors = 200;
+  tally counts;
+  {
+    bench it{1, false};
+    std::vector<caf::actor> residents;
+    while (residents.size() < actors)
+      caf::anon_send(residents.emplace_back(it.spawn_on<resident_clerk>(0, std::ref(counts))),
+                     count_atom::value);
+    REQUIRE(await([&] { return counts.on_lane == actors; }));
+  }
+  CHECK(counts.destroyed == actors);
+}
+
 namespace {
 
 /// Runs a story on a lane's thread.
