@@ -17,6 +17,19 @@ namespace {
 constexpr std::string_view batch_too_large =
     "the batch is larger than the topic's max.message.bytes or the node's network.max_frame_bytes";
 
+// Clients send a batch again after these errors, with the same sequence number.
+bool is_retried(error_code error) noexcept {
+  return error == error_code::not_leader_or_follower || error == error_code::request_timed_out ||
+         error == error_code::kafka_storage_error ||
+         error == error_code::unknown_topic_or_partition;
+}
+
+batch_order::batch order_of(const produce_calls::call& call,
+                            const produce_calls::partition& batch) noexcept {
+  return {call.topics[batch.topic], batch.index,    batch.producer,
+          batch.producer_epoch,     batch.is_first, call.ticket};
+}
+
 } // namespace
 
 task<> session::produce() {
@@ -77,17 +90,25 @@ task<> session::produce() {
       while (fault == error_code::none && !admit_batch(call, *log, bytes, rules, fault))
         co_await input_.again();
       if (fault != error_code::none) {
-        co_await input_.skip(bytes);
+        auto unread = bytes;
+        if (is_retried(fault) && unread >= wire::kafka::batch_head_bytes) {
+          const auto head = co_await input_.bytes(wire::kafka::batch_head_bytes);
+          call.partitions.back().note_producer(wire::kafka::read_batch_head(head.data()));
+          unread -= wire::kafka::batch_head_bytes;
+        }
+        co_await input_.skip(unread);
         complete_partition(number, fault, -1,
                            fault == error_code::message_too_large ? batch_too_large : "");
       } else {
         co_await input_.payload(bytes);
         call.partitions.back().log = *log;
-        if (const auto why = validate_batch(bytes, *log, rules)) {
+        if (const auto why = validate_batch(call.partitions.back(), bytes, rules)) {
           complete_partition(number, why->code, -1, why->why);
           work = clock_check_bytes; // how far it was decompressed is not known
         } else {
-          while (!route_batch())
+          while (!keep_order(call))
+            co_await input_.again();
+          while (call.partitions.back().is_admitted && !route_batch())
             co_await input_.again();
           work = bytes + out_.growth;
         }
@@ -151,8 +172,10 @@ bool session::admit_batch(produce_calls::call& call, log_id log, std::size_t byt
 
 // Validates the record batch, and builds the LWP header with which it goes to a shard or to another
 // node.
-std::optional<wire::kafka::refusal> session::validate_batch(std::size_t bytes, log_id log,
+std::optional<wire::kafka::refusal> session::validate_batch(produce_calls::partition& partition,
+                                                            std::size_t bytes,
                                                             const batch_rules& rules) {
+  const auto log = partition.log;
   const bool needs_keys = rules.needs_keys;
   auto judged = host_.judge_records(input_.pieces(),
                                     tools_->chosen.count_records || needs_keys || out_.has_quota);
@@ -178,8 +201,9 @@ std::optional<wire::kafka::refusal> session::validate_batch(std::size_t bytes, l
         break;
     return append_time.error();
   }
+  partition.note_producer(judged->head);
   if (*append_time >= 0)
-    produce_calls::at(calls_.of(out_.number), out_.number).append_time_ms = *append_time;
+    partition.append_time_ms = *append_time;
   auto& header = out_.header;
   header = wire::ingest_header(log, 0, 0, static_cast<std::uint32_t>(judged->head.records));
   header.flags |= wire::flag::place;
@@ -189,6 +213,17 @@ std::optional<wire::kafka::refusal> session::validate_batch(std::size_t bytes, l
   out_.batch = batch_of(header, sums, {}, connection_.address(out_.number));
   take_record_batch(out_.batch, header.format, judged->head);
   return std::nullopt;
+}
+
+bool session::keep_order(produce_calls::call& call) {
+  auto& batch = call.partitions.back();
+  const auto verdict = batch.is_first || (batch.producer > 0 && !order_.empty())
+                           ? order_.admit(order_of(call, batch))
+                           : batch_order::verdict::send;
+  batch.is_admitted = verdict == batch_order::verdict::send;
+  if (verdict == batch_order::verdict::reject)
+    complete_partition(out_.number, error_code::not_leader_or_follower, -1);
+  return verdict != batch_order::verdict::wait; // The first batch's outcome resumes the session.
 }
 
 bool session::route_batch() {
@@ -259,14 +294,15 @@ void session::reject_partition(std::uint64_t number, errc why) {
 // fail: the previous leader can answer later than the new one.
 error_code session::judge_outcome(const produce_calls::call& call,
                                   const produce_calls::partition& batch, error_code outcome) {
-  const failed_batches::batch which{call.topics[batch.topic], batch.index, call.ticket};
+  const auto which = order_of(call, batch);
+  if (batch.is_first && batch.is_admitted)
+    order_.first_ended(which);
   if (outcome == error_code::none || outcome == error_code::duplicate_sequence_number)
-    failed_.stored(which);
-  else if (outcome == error_code::not_leader_or_follower ||
-           outcome == error_code::request_timed_out || outcome == error_code::kafka_storage_error)
-    failed_.failed(which);
+    order_.stored(which);
+  else if (is_retried(outcome))
+    order_.failed(which);
   else if (outcome == error_code::out_of_order_sequence_number &&
-           (failed_.explains_gap(which) || calls_.awaits_earlier(call, batch.log)))
+           (order_.explains_gap(which) || calls_.awaits_earlier(call, batch.log)))
     return error_code::not_leader_or_follower;
   return outcome;
 }
@@ -275,7 +311,7 @@ void session::complete_partition(std::uint64_t number, error_code error, std::in
                                  std::string_view why) {
   auto& call = calls_.of(number);
   auto& partition = produce_calls::at(call, number);
-  if (error != error_code::none || !failed_.empty())
+  if (partition.producer > 0 && (error != error_code::none || !order_.empty()))
     error = judge_outcome(call, partition, error);
   if (error != error_code::none)
     tools_->metrics->failed(wire::kafka::produce_request::api.key, number_of(error));

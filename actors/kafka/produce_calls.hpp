@@ -14,6 +14,7 @@
 
 #include "runtime/types.hpp"
 #include "wire/kafka/error_code.hpp"
+#include "wire/kafka/record_batch.hpp"
 #include "wire/kafka/requests.hpp"
 
 namespace lance::actors::kafka {
@@ -29,6 +30,16 @@ class produce_calls {
     std::string_view why{};   ///< a literal
     std::int64_t first_record = -1;
     std::int64_t append_time_ms = -1; ///< The records got this time if the topic has LogAppendTime.
+    std::int64_t producer = 0;        ///< The id is positive if the producer is idempotent.
+    std::int16_t producer_epoch = 0;
+    bool is_first = false;    ///< The batch has the sequence number 0.
+    bool is_admitted = false; ///< batch_order has let the batch go to its log.
+
+    void note_producer(const wire::kafka::batch_head& head) noexcept {
+      producer = head.producer;
+      producer_epoch = head.producer_epoch;
+      is_first = head.producer > 0 && head.first_sequence == 0;
+    }
   };
   struct call {
     std::uint64_t ticket = 0; ///< its place in the reply queue

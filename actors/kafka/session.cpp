@@ -405,7 +405,8 @@ bool session::relay(std::uint64_t ticket, std::vector<std::byte> frame) {
   forwarded_.answered(produce_calls::at(call, ticket).log.value);
   if (wire::classify(judged.header) != wire::frame_kind::ack) {
     const auto why = wire::parse_error(as_text(payload));
-    reject_partition(ticket, why.code);
+    // A disk error arrives as `internal`. Clients would give up a batch that may be stored.
+    reject_partition(ticket, why.code == errc::internal ? errc::io_failed : why.code);
   } else if (const auto first = wire::place_told(judged.header)) {
     complete_partition(ticket, error_code::none, static_cast<std::int64_t>(first->value));
   } else {

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/kafka/failed_batches.hpp"
+#include "actors/kafka/batch_order.hpp"
 #include "actors/kafka/fetch_answer.hpp"
 #include "actors/kafka/fetch_session.hpp"
 #include "actors/kafka/input.hpp"
@@ -54,7 +54,7 @@ class session final : public client_protocol, private request_context, private c
     return calls_.any_unfinished() ? 1 : 0;
   }
   [[nodiscard]] std::size_t held_bytes() const noexcept override {
-    return calls_.bytes() + failed_.bytes() + body_.capacity();
+    return calls_.bytes() + order_.bytes() + body_.capacity();
   }
   void encode_replies() override;
   void tick() override;
@@ -139,13 +139,15 @@ class session final : public client_protocol, private request_context, private c
   [[nodiscard]] bool find_route(log_id log, error_code& fault);
   [[nodiscard]] bool admit_batch(produce_calls::call& call, log_id log, std::size_t bytes,
                                  const batch_rules& rules, error_code& fault);
-  [[nodiscard]] std::optional<wire::kafka::refusal> validate_batch(std::size_t bytes, log_id log,
-                                                                   const batch_rules& rules);
+  [[nodiscard]] std::optional<wire::kafka::refusal>
+  validate_batch(produce_calls::partition& partition, std::size_t bytes, const batch_rules& rules);
   /// False: come again.
   [[nodiscard]] bool route_batch();
   [[nodiscard]] bool ingest();
   void complete_partition(std::uint64_t number, error_code error, std::int64_t first_record,
                           std::string_view why = {});
+  /// Returns false if the batch must wait. A batch that must not be sent gets its outcome.
+  [[nodiscard]] bool keep_order(produce_calls::call& call);
   /// Returns the error that the client gets for a batch with this outcome.
   [[nodiscard]] error_code judge_outcome(const produce_calls::call& call,
                                          const produce_calls::partition& batch, error_code outcome);
@@ -207,7 +209,7 @@ class session final : public client_protocol, private request_context, private c
 
   // Batches:
   produce_calls calls_;
-  failed_batches failed_;
+  batch_order order_;
   std::vector<std::uint64_t> half_answered_; ///< tickets of calls whose encoding a turn has ended
   outgoing_batch out_;
   struct batch_run {

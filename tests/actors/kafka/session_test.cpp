@@ -167,12 +167,17 @@ TEST_CASE("kafka session: a batch reaches its log as it was sent, however it is 
   }
 }
 
-TEST_CASE("Produce: a gap behind a batch that the client retries is retried, too",
+TEST_CASE("Produce: batches behind one that the client retries are retried, too",
           "[kafka][produce]") {
   kafka_bench client;
-  const auto records = batch_of_records(1);
-  const auto send = [&](std::int32_t partition) {
+  const auto offer = [&](std::int32_t partition, std::int32_t sequence) {
+    const auto records = batch_of_records(1, sequence);
     client.send(produce_of("orders", {{partition, records}}), 8);
+  };
+  const auto send = [&](std::int32_t partition, std::int32_t sequence = 7) {
+    const auto before = client.it.batches.size();
+    offer(partition, sequence);
+    REQUIRE(client.it.batches.size() == before + 1);
     return client.it.batches.back().batch.from.ticket;
   };
   const auto settle = [&](std::uint64_t ticket, std::optional<errc> refusal) {
@@ -197,9 +202,10 @@ TEST_CASE("Produce: a gap behind a batch that the client retries is retried, too
 
   SECTION("as often as batches can be under way, and in that partition alone") {
     CHECK(answer_to(0, gap) == reported);
-    answer_to(0, GENERATE(errc::not_leader, errc::outcome_unknown, errc::read_only));
+    answer_to(0, GENERATE(errc::not_leader, errc::outcome_unknown, errc::read_only,
+                          errc::topic_not_found));
     CHECK(answer_to(1, gap) == reported);
-    for (std::uint32_t i = 0; i < failed_batches::followers_max; ++i)
+    for (std::uint32_t i = 0; i < batch_order::followers_max; ++i)
       CHECK(answer_to(0, gap) == retried);
     CHECK(answer_to(0, gap) == reported);
   }
@@ -221,6 +227,35 @@ TEST_CASE("Produce: a gap behind a batch that the client retries is retried, too
     CHECK(heard() == error_code::request_timed_out);
     CHECK(heard() == retried);
     CHECK(heard() == reported);
+  }
+  SECTION("and no batch overtakes the producer's first one") {
+    const auto first = send(0, 0);
+    offer(0, 1);
+    CHECK(client.it.batches.size() == 1);
+    settle(first, errc::log_opening);
+    CHECK(heard() == retried);
+    CHECK(heard() == retried);
+    CHECK(client.it.batches.size() == 1);
+
+    const auto again = send(0, 0);
+    offer(0, 1);
+    CHECK(client.it.batches.size() == 2);
+    settle(again, std::nullopt);
+    CHECK(heard() == error_code::none);
+    CHECK(client.it.batches.size() == 3);
+  }
+  SECTION("or a first one that no log has seen, unless the client has sent it to another node") {
+    const auto logs = client.it.topics.find(orders)->logs;
+    client.it.topics.put(orders, {"orders", {logs.front()}});
+    offer(1, 0);
+    CHECK(heard() == error_code::unknown_topic_or_partition);
+    client.it.topics.put(orders, {"orders", logs});
+    for (std::uint32_t i = 0; i < batch_order::followers_max; ++i) {
+      offer(1, 1);
+      CHECK(heard() == retried);
+    }
+    CHECK(client.it.batches.empty());
+    CHECK(answer_to(1, std::nullopt) == error_code::none);
   }
   SECTION("but not behind a batch that the client gives up") {
     answer_to(0, errc::too_large);
