@@ -27,7 +27,8 @@ PARTS = {
     "simulation": ["sim --seeds 1000", "sim --cluster --seeds 100000",
                    "sim --cluster --disks --seeds 10000", "sim --groups --seeds 100000"],
     "fuzzing": ["fuzz --minutes 20"],
-    "faults": ["fault --minutes 10", "fault --cluster --minutes 10", "kafka --faults --minutes 10"],
+    "faults": ["fault --minutes 10", "fault --cluster --minutes 10", "kafka --faults --minutes 10",
+               "kafka --elections --minutes 5"],
     "soak": ["soak --minutes 60", "soak --minutes 60 --cores 16"],
 }
 

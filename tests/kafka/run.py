@@ -4,6 +4,7 @@
     run.py <bindir> --reference [JARS] ...                         against Apache Kafka instead
     run.py <bindir> --bootstrap HOST:PORT ...                      against a broker that runs
     run.py <bindir> --faults [--minutes N] [--seed S]              under kills and restarts
+    run.py <bindir> --elections [--minutes N]                      producers while leaders change
     run.py <bindir> --delay [--reference [JARS]]                   behind 10 ms each way
     run.py <bindir> --frameworks [NAMES] [--nodes 3]               Streams, Debezium and others
     run.py <bindir> --speed                                        Kafka's performance tools
@@ -25,6 +26,7 @@ import brokers
 import churn
 import client_run
 import delay
+import elections
 import frameworks
 import harness
 import speed
@@ -48,7 +50,9 @@ def arguments(words):
                              "folder with its jars, else they are fetched")
     parser.add_argument("--bootstrap", metavar="HOST:PORT", help="a broker that runs already")
     parser.add_argument("--faults", action="store_true", help="kill nodes and consumers")
-    parser.add_argument("--minutes", type=float, default=10.0, help="how long, with --faults (10)")
+    parser.add_argument("--elections", action="store_true", help="freeze nodes under producers")
+    parser.add_argument("--minutes", type=float, default=10.0,
+                        help="how long, with --faults or --elections (10)")
     parser.add_argument("--seed", type=lambda text: int(text, 0), help="of --faults")
     parser.add_argument("--frameworks", metavar="NAMES", nargs="?", const=",".join(frameworks.ALL),
                         help=f"some of {', '.join(frameworks.ALL)}, while nodes and they are killed")
@@ -129,6 +133,10 @@ def run_faults(given):
     return 1 if failed else 0
 
 
+def run_elections(given):
+    return 0 if elections.run(60 * given.minutes) else 1
+
+
 def run_delay(given):
     """LANCE, then the reference if it is asked for."""
     kinds = {"LANCE": lambda way: brokers.Lance(way=way)}
@@ -171,7 +179,7 @@ def main(words):
     try:
         ways = {run_faults: given.faults, run_delay: given.delay, run_speed: given.speed,
                 run_frameworks: given.frameworks, run_suite: given.suite, run_churn: given.churn,
-                run_differences: given.differences is not None}
+                run_differences: given.differences is not None, run_elections: given.elections}
         run = next((way for way, wanted in ways.items() if wanted), run_clients)
         return run(given)
     except tools.Missing as missing:
