@@ -16,6 +16,7 @@ import time
 
 import brokers
 import churn
+import harness
 import tools
 
 TOPIC = "elections"
@@ -55,19 +56,20 @@ def produce(servers: str, number: int, stop: threading.Event) -> list[bytes]:
     return delivered
 
 
-def disturb(broker: brokers.Lance, seconds: float) -> int:
+def disturb(broker: brokers.Lance, seconds: float, rng: random.Random) -> int:
     """Freezes one node, freezes two, and restarts one, in turn. Returns the number of faults."""
     ends, faults = time.monotonic() + seconds, 0
     while time.monotonic() < ends:
         time.sleep(2)
         faults += 1
-        nodes = random.sample(list(broker.cluster), faults % 3 or 1)
+        nodes = rng.sample(list(broker.cluster), faults % 3 or 1)
         if faults % 3 == 0:
-            nodes[0].stop()
+            if (code := nodes[0].stop()) != 0:
+                raise AssertionError(f"SIGTERM ended node {nodes[0].number} with {code}")
             nodes[0].start()
             continue
         for each in nodes:
-            each.process.send_signal(signal.SIGSTOP)
+            harness.freeze(each.process)
         time.sleep(FREEZE_SECONDS)
         for each in nodes:
             each.process.send_signal(signal.SIGCONT)
@@ -94,16 +96,18 @@ def stored(servers: str) -> collections.Counter[bytes]:
     return found
 
 
-def run(seconds: float) -> bool:
+def run(seconds: float, seed: int | None) -> bool:
     """Returns true if each record is stored once."""
     sys.path.insert(0, tools.python_packages())
+    seed = random.getrandbits(32) if seed is None else seed
+    print(f"--seed {seed} repeats the order of the faults", flush=True)
     stop = threading.Event()
     with brokers.Lance(3) as broker, concurrent.futures.ThreadPoolExecutor(PRODUCERS) as threads:
         churn.make_topic(broker.servers, TOPIC, PARTITIONS)
         producers = [threads.submit(produce, broker.servers, number, stop)
                      for number in range(PRODUCERS)]
         try:
-            faults = disturb(broker, seconds)
+            faults = disturb(broker, seconds, random.Random(seed))
         finally:
             stop.set()
         delivered = [value for each in producers for value in each.result()]

@@ -53,7 +53,7 @@ def arguments(words):
     parser.add_argument("--elections", action="store_true", help="freeze nodes under producers")
     parser.add_argument("--minutes", type=float, default=10.0,
                         help="how long, with --faults or --elections (10)")
-    parser.add_argument("--seed", type=lambda text: int(text, 0), help="of --faults")
+    parser.add_argument("--seed", type=lambda text: int(text, 0), help="of --faults or --elections")
     parser.add_argument("--frameworks", metavar="NAMES", nargs="?", const=",".join(frameworks.ALL),
                         help=f"some of {', '.join(frameworks.ALL)}, while nodes and they are killed")
     parser.add_argument("--suite", choices=suites.ALL, help="a client's own tests")
@@ -134,7 +134,7 @@ def run_faults(given):
 
 
 def run_elections(given):
-    return 0 if elections.run(60 * given.minutes) else 1
+    return 0 if elections.run(60 * given.minutes, given.seed) else 1
 
 
 def run_delay(given):
