@@ -18,8 +18,6 @@ namespace {
 constexpr std::uint64_t placement_check_ns = 100 * ms_in_ns;
 /// While only another node should lead, or a replica may have been away for too long.
 constexpr std::uint64_t leader_check_ns = 1 * s_in_ns;
-/// A new leader that is not the preferred one stays for a while: elections come in groups.
-constexpr std::uint64_t least_term_ns = 10 * s_in_ns;
 
 } // namespace
 
@@ -145,6 +143,8 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
     return;
   const auto& placed = log_.config.group;
   const bool internal = log_.id == meta_log || is_group_log(log_.id);
+  const auto least_ns =
+      least_term_ns(is_group_log(log_.id), shard_.options.groups.self, placed.wanted, placed.mute);
   const auto next = next_placement_step(
       {.members = core().members(),
        .followers = core().followers(),
@@ -155,7 +155,7 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
        .connected = [this](node_id node) { return shard_.peers.contains(node); },
        .caught_up = [this](node_id node) { return core().caught_up(node); },
        .long_away = core().demotion_due(shard_.now()),
-       .may_hand_over = now_ns - leads_->since_ns > least_term_ns,
+       .may_hand_over = now_ns - leads_->since_ns > least_ns,
        // Internal logs are not paced, because a node cannot open its partitions without them.
        .takes_replica = [&](node_id node) { return internal || shard_.pace.may_add(node, now_ns); },
        .takes_lead =

@@ -96,6 +96,12 @@ placement_step next_placement_step(const placement_facts& facts) {
   return {};
 }
 
+std::uint64_t least_term_ns(bool coordinates_groups, node_id self,
+                            const std::vector<node_id>& wanted, const std::vector<node_id>& mute) {
+  const bool may_stay = names(wanted, self) && !names(mute, self);
+  return (coordinates_groups && may_stay ? 60 : 10) * s_in_ns;
+}
+
 bool placed_as_wanted(const cluster::membership& members, const std::vector<node_id>& wanted,
                       const std::vector<node_id>& mute) {
   return members.voters.size() + members.learners.size() == wanted.size() &&

@@ -4,6 +4,7 @@
 // Pure: facts go in, the next step comes out. log_leadership.cpp carries it out.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <variant>
@@ -33,6 +34,14 @@ using placement_step = std::variant<std::monostate, cluster::member_step, node_i
 
 /// Nothing, a change of one replica, or the node that is to lead.
 [[nodiscard]] placement_step next_placement_step(const placement_facts& facts);
+
+/// Returns how long `self` leads a log before it hands it to the preferred leader, because
+/// elections come in groups. A coordinator of consumer groups stays for longer than the usual
+/// session: each new one renews all sessions, also those of members that gave up their ids during
+/// the last change, and their groups cannot rebalance until those sessions end.
+[[nodiscard]] std::uint64_t least_term_ns(bool coordinates_groups, node_id self,
+                                          const std::vector<node_id>& wanted,
+                                          const std::vector<node_id>& mute);
 
 /// Whether replicas and votes are as wanted. Cheap: asked whenever a log changes.
 [[nodiscard]] bool placed_as_wanted(const cluster::membership& members,

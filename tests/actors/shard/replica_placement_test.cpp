@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "cluster/groups/classic_group.hpp"
+
 namespace lance::actors {
 namespace {
 
@@ -115,6 +117,16 @@ TEST_CASE("the preferred leader gets the log when it can lead") {
   CHECK(log.next() == placement_step{n2});
   log.disconnected = {n2}; // this node stays the leader: node 3 is not preferred
   CHECK(log.next() == placement_step{});
+}
+
+TEST_CASE("a coordinator stays until the sessions that it renewed have ended, unless it must go") {
+  constexpr auto session_of_kafka_ns = 45 * s_in_ns;
+  const auto renewed_ns = session_of_kafka_ns + cluster::classic_options{}.takeover_grace_ns;
+  const auto of_partition_ns = least_term_ns(false, n1, {n2, n1, n3}, {});
+  CHECK(least_term_ns(true, n1, {n2, n1, n3}, {}) > renewed_ns);
+  CHECK(of_partition_ns < renewed_ns);
+  CHECK(least_term_ns(true, n1, {n2, n3, n4}, {}) == of_partition_ns);
+  CHECK(least_term_ns(true, n1, {n2, n1, n3}, {n1}) == of_partition_ns);
 }
 
 TEST_CASE("a leader that is to lose its replica hands over to any wanted one") {
