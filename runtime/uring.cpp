@@ -518,10 +518,12 @@ void uring::wake() noexcept {
   [[maybe_unused]] const auto written = ::write(wake_event_, &one, sizeof one);
 }
 
+// IORING_SQ_TASKRUN does not count. The kernel may leave that flag set without any work, until the
+// next completion, and an idle lane would never block. A wait() runs what the kernel holds back.
 bool uring::ready() const noexcept {
   auto& raw = ring_->raw;
-  return ::io_uring_cq_ready(&raw) > 0 || (__atomic_load_n(raw.sq.kflags, __ATOMIC_RELAXED) &
-                                           (IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW)) != 0;
+  return ::io_uring_cq_ready(&raw) > 0 ||
+         (__atomic_load_n(raw.sq.kflags, __ATOMIC_RELAXED) & IORING_SQ_CQ_OVERFLOW) != 0;
 }
 
 void uring::arm_wake() {

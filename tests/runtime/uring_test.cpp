@@ -106,6 +106,18 @@ TEST_CASE("the probe says what a ring can do, or why there is none", "[uring]") 
   }
 }
 
+TEST_CASE("work that the kernel holds back keeps no lane from waiting, and ends the wait",
+          "[uring]") {
+  auto ring = make_ring();
+  if (!ring || !ring->capabilities().single_issuer)
+    return;
+  (void)ring->turn();
+  ring->wake();
+  CHECK_FALSE(ring->ready());
+  ring->wait(20 * s_in_ns);
+  CHECK(ring->ready());
+}
+
 TEST_CASE("written bytes are read back", "[uring]") {
   auto ring = make_ring();
   if (!ring)
