@@ -600,7 +600,7 @@ class Cluster(Tees):
         self.assertTrue(harness.wait_until(lambda: sorted(values("copies")) == expected, PATIENCE),
                         lnc("tee", "list").text)
         self.assertTrue(harness.wait_until(  # leadership comes back to where it was placed
-            lambda: len({row["node"] for row in lnc("tee", "list", "many", "--json").json_lines()}) == 3,
+            lambda: {row.get("node") for row in lnc("tee", "list", "many", "--json").json_lines()} == {1, 2, 3},
             PATIENCE), lnc("tee", "list").text)
 
 
