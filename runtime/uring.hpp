@@ -112,7 +112,7 @@ class uring {
   void wait(std::uint64_t timeout_ns);
   /// Any thread: ends a wait().
   void wake() noexcept;
-  /// True if a turn would find a completion. Cheap; does not enter the kernel.
+  /// Returns true if a completion waits, not counting work that the kernel holds back. Cheap.
   [[nodiscard]] bool ready() const noexcept;
 
   [[nodiscard]] std::uint64_t enters() const noexcept { return enters_; }
