@@ -109,8 +109,12 @@ TEST_CASE("the probe says what a ring can do, or why there is none", "[uring]") 
 TEST_CASE("work that the kernel holds back keeps no lane from waiting, and ends the wait",
           "[uring]") {
   auto ring = make_ring();
-  if (!ring || !ring->capabilities().single_issuer)
+  if (!ring)
     return;
+  if (!ring->capabilities().single_issuer) {
+    WARN("this kernel defers no task work: not tested");
+    return;
+  }
   (void)ring->turn();
   ring->wake();
   CHECK_FALSE(ring->ready());
