@@ -63,6 +63,11 @@ placement_step step_while_waiting(const placement_facts& facts) {
   return step && step->step != membership_step::remove ? placement_step{*step} : placement_step{};
 }
 
+bool must_leave(node_id leader, const std::vector<node_id>& wanted,
+                const std::vector<node_id>& mute) {
+  return !names(wanted, leader) || names(mute, leader);
+}
+
 // The preferred leader. A leader that loses its replica or its vote hands over to any wanted one.
 std::optional<node_id> next_leader(const placement_facts& facts) {
   const auto& wanted = facts.wanted;
@@ -73,8 +78,8 @@ std::optional<node_id> next_leader(const placement_facts& facts) {
                     !each.speed.evicted();
            });
   };
-  const bool must_leave = !names(wanted, facts.self) || names(facts.mute, facts.self);
-  const auto end = must_leave ? wanted.end() : std::next(wanted.begin());
+  const auto end =
+      must_leave(facts.self, wanted, facts.mute) ? wanted.end() : std::next(wanted.begin());
   if (wanted.front() == facts.self)
     return std::nullopt;
   const auto found = std::find_if(wanted.begin(), end, could_lead);
@@ -98,8 +103,7 @@ placement_step next_placement_step(const placement_facts& facts) {
 
 std::uint64_t least_term_ns(bool coordinates_groups, node_id self,
                             const std::vector<node_id>& wanted, const std::vector<node_id>& mute) {
-  const bool may_stay = names(wanted, self) && !names(mute, self);
-  return (coordinates_groups && may_stay ? 60 : 10) * s_in_ns;
+  return (coordinates_groups && !must_leave(self, wanted, mute) ? 60 : 10) * s_in_ns;
 }
 
 bool placed_as_wanted(const cluster::membership& members, const std::vector<node_id>& wanted,
