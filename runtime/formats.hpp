@@ -24,6 +24,7 @@
 //                          frames that name leaders and replicas in sync, which nodes send to those
 //                          that read this level
 //                          ACLs of Kafka; the address of the client in forwarded requests
+//                          write-ahead logs, and the file `deferred` of a log
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -45,6 +46,7 @@ inline constexpr std::uint32_t kafka_level =
 inline constexpr std::uint32_t kafka_reads_level = 4;
 inline constexpr std::uint32_t topic_settings_level = 4; ///< Topics take all settings of Kafka.
 inline constexpr std::uint32_t acl_level = 4;
+inline constexpr std::uint32_t wal_level = 4; ///< Shards have write-ahead logs.
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9.
 inline constexpr unsigned directory_uuid_version = 10;

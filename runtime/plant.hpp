@@ -40,6 +40,25 @@ enum class plant : std::uint8_t {
   gap_taken,                     ///< a batch is taken though the one before it is missing
   block_written_in_place,        ///< a block is written while the next batch is copied into it
   missing_unnoticed,             ///< a log begins wherever its first file does
+  // These bugs are in the write-ahead log.
+  wal_without_flush,          ///< Batches count before the flush of the write-ahead log.
+  direct_group_overtaken,     ///< A batch is deferred behind one that is not flushed.
+  deferred_before_name,       ///< A batch is deferred before its segment has a name.
+  wal_flush_retried,          ///< The write-ahead log is flushed again after a failure.
+  deferred_group_not_flushed, ///< The start passes a group that is only written.
+  wal_reused_early,           ///< The ring is reused before its start is durable.
+  index_follows_wal,          ///< The index has batches that are only deferred.
+  closed_with_deferred,       ///< A segment is left before its deferred batches are written.
+  closed_not_awaited,         ///< A log ends before its record `closed` is durable.
+  closed_ignored,             ///< The replay uses records that are void.
+  deferred_dropped,           ///< A fenced log gives up its deferred batches.
+  deferred_file_skipped,      ///< Opening a log ignores the file `deferred`.
+  old_lap_believed,           ///< The replay takes a write of an earlier lap.
+  replay_not_synced,          ///< The write-ahead log is deleted before segments are synced.
+  replay_skips_readable,      ///< The replay does not rewrite what reads correctly.
+  replay_of_whole_blocks,     ///< The replay overwrites the rest of the last block.
+  wal_corruption_ignored,     ///< The replay takes a corrupted write for a torn one.
+  other_shards_not_replayed,  ///< The replay leaves out the files of some shards.
   // Replication, from here on: found by the simulated cluster.
   vote_not_persisted,        ///< a vote is given and not written down
   vote_without_log_check,    ///< it is given to who lacks batches

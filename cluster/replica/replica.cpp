@@ -26,16 +26,16 @@ bool is_empty(const log_terms& terms) noexcept {
   return terms.start() == terms.end();
 }
 
-// The payload of a batch in a run, which may lie in several chunks; the later one counts.
+// The payload of a batch in a run, which may lie in several chunks.
 std::vector<std::byte> payload_in(const storage::sealed_run& run,
                                   const storage::sealed_batch& batch) {
   std::vector<std::byte> payload(batch.header.payload_length);
   const auto begin = batch.position + storage::batch_header_bytes;
   for (const auto& chunk : run.chunks) {
     const auto from = std::max(begin, chunk.file_begin);
-    const auto to = std::min(batch.file_end(), chunk.file_capacity_end());
+    const auto to = std::min(batch.file_end(), chunk.file_end());
     if (from < to)
-      std::memcpy(payload.data() + (from - begin), chunk.buffer.data() + (from - chunk.file_begin),
+      std::memcpy(payload.data() + (from - begin), chunk.bytes().data() + (from - chunk.file_begin),
                   to - from);
   }
   return payload;

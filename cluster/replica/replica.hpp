@@ -80,6 +80,8 @@ struct replica_places {
   raft_options chosen;
   node_id self;
   std::uint8_t actor = 0; ///< in sort keys
+  /// Followers share these buffers of `copies`. Without them each follower fills its own.
+  storage::append_arena* arena = nullptr;
 };
 
 /// Returns true if the owner must call make_room() of its replicas: more than half of the

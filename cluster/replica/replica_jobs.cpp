@@ -8,6 +8,7 @@
 #include "storage/format/layout.hpp"
 #include "storage/node/log_extents.hpp"
 #include "storage/recovery/cut_log.hpp"
+#include "storage/recovery/deferred_file.hpp"
 #include "storage/recovery/producer_recovery.hpp"
 
 namespace lance::cluster {
@@ -31,6 +32,8 @@ bool replica::let_log_go() {
   if (!feed_.idle() || !owner_.let_go(*this, *log_))
     return false;
   log_->pump(at_.now_ns);
+  if (!log_->leave_wal())
+    return false;
   const bool stands = log_->state() != log_state::open && log_->at_rest();
   if (!stands && !log_->idle())
     return false;
@@ -49,7 +52,7 @@ void replica::use_log(std::unique_ptr<storage::log> opened) {
   feed_.begin();
   copies_ = std::make_unique<storage::appender>(
       log_->start(), shared_.environment->chosen, *shared_.copies,
-      storage::stamp_identity{shared_.self, shared_.actor});
+      storage::stamp_identity{shared_.self, shared_.actor}, shared_.arena);
   told_durable_ = {};
   owner_.opened(*this);
 }
@@ -110,7 +113,10 @@ void replica::run() {
 result<> replica::run_reopen() {
   auto& door = *shared_.environment->door;
   const auto& directory = policy_.directory;
-  result<> done;
+  // The log's acknowledged batches must be in their segment before that is cut.
+  auto done = storage::restore_before_change(*shared_.environment, policy_);
+  if (!done)
+    return done;
   if (out_.begin_at) {
     const auto& begin = *out_.begin_at;
     if (shared_.environment->extents != nullptr)
@@ -133,8 +139,7 @@ result<> replica::run_reopen() {
   if (!done)
     return done;
   auto opened = open_replicated_log(*shared_.environment, policy_);
-  // Whole blocks are written, and ingestion may have put more batches into the last one than it
-  // handed over. Nobody was told of them.
+  // A failed write may have left batches that were never reported as durable.
   if (opened && (*opened)->durable_next() > job_end_) {
     opened->reset();
     const auto cut = storage::cut_log(

@@ -25,6 +25,8 @@ std::string_view validate(const options& chosen) noexcept {
     return "recycled_files must be at most 64";
   if (chosen.group_bytes < block_bytes || chosen.group_bytes > 256 * MiB)
     return "group_bytes must lie between 4 KiB and 256 MiB";
+  if (chosen.wal_step_bytes == 0 || chosen.wal_turns == 0)
+    return "wal_step_bytes and wal_turns must not be 0";
   if (chosen.read_depth == 0 || chosen.read_depth > 1024)
     return "read_depth must lie between 1 and 1024";
   if (chosen.open_segments == 0 || chosen.open_segments > 4096)

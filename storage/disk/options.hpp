@@ -34,7 +34,7 @@ struct options {
   /// allocated.
   std::uint64_t allocate_bytes = 36 * MiB;
   /// Bytes allocated ahead of a log's first batches, at most allocate_bytes. Steps grow with what
-  /// the log gets, so that many logs with a few records take little of the disk.
+  /// the log got in the last 10 s, so that many logs with a few records take little of the disk.
   std::uint64_t first_allocate_bytes = 1 * MiB;
   /// A log without a new batch for so long becomes quiescent: it gives back the space ahead of its
   /// end and all but one descriptor. Longer than clients pause between batches of one stream.
@@ -48,6 +48,23 @@ struct options {
   /// Bytes of one commit group: 4 MiB is where the device's bandwidth has levelled off; a larger
   /// group would only make its first batch wait.
   std::uint64_t group_bytes = 4 * MiB;
+  /// A commit group below this length goes into the shard's write-ahead log. For a longer one the
+  /// second write would cost more than the flush that it saves.
+  std::uint64_t wal_group_bytes = 32 * KiB;
+  /// For so many bytes that enter the write-ahead log, one log writes its deferred batches. That is
+  /// the usual length of such a write, and the memory that a busy log takes.
+  std::uint64_t wal_step_bytes = 128 * KiB;
+  /// No batch stays deferred for longer, unless the disk is slow.
+  std::uint64_t wal_age_ns = 10 * s_in_ns;
+  /// So many commit groups with deferred batches are under way at a time, in a shard.
+  std::uint32_t wal_turns = 32;
+  /// A log writes directly unless another log had a small group within this time, because the
+  /// write-ahead log would save no flush. With 0 a single log uses it, too.
+  std::uint64_t wal_company_ns = 100 * ms_in_ns;
+  /// The write-ahead log keeps so many of its newest bytes in memory for consumers.
+  std::uint64_t wal_cache_bytes = 32 * MiB;
+  /// After a failure, a new write-ahead log is made after this time.
+  std::uint64_t wal_retry_ns = 5 * s_in_ns;
   /// Bytes of append buffers kept for readers who follow, over all logs of a shard. Must be well
   /// below the append pool, which it lives in.
   std::uint64_t tail_cache_bytes = 64 * MiB;

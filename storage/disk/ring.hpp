@@ -16,12 +16,27 @@ class ring {
  public:
   [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
+  [[nodiscard]] std::size_t capacity() const noexcept { return slots_.size(); }
   [[nodiscard]] T& operator[](std::size_t at) noexcept { return slots_[index(at)]; }
   [[nodiscard]] const T& operator[](std::size_t at) const noexcept { return slots_[index(at)]; }
   [[nodiscard]] T& front() noexcept { return (*this)[0]; }
   [[nodiscard]] const T& front() const noexcept { return (*this)[0]; }
   [[nodiscard]] T& back() noexcept { return (*this)[size_ - 1]; }
   [[nodiscard]] const T& back() const noexcept { return (*this)[size_ - 1]; }
+
+  /// Returns how many leading values `is_before` holds for. It holds for no value behind them.
+  template <class IsBefore>
+  [[nodiscard]] std::size_t partition_point(IsBefore is_before) const noexcept {
+    std::size_t low = 0;
+    for (auto high = size_; low < high;) {
+      const auto middle = low + (high - low) / 2;
+      if (is_before((*this)[middle]))
+        low = middle + 1;
+      else
+        high = middle;
+    }
+    return low;
+  }
 
   /// `value` is none of its own.
   T& push(const T& value) { return next_slot() = value; }

@@ -13,6 +13,7 @@ constexpr std::string_view segment_suffix = ".lnc";
 constexpr std::string_view index_suffix = ".idx";
 constexpr std::string_view recycled_prefix = "recycled-";
 constexpr std::string_view spare_suffix = ".spare";
+constexpr std::string_view wal_suffix = ".wal";
 
 std::string number_text(std::uint64_t number) {
   std::array<char, digits + 1> text{};
@@ -47,6 +48,15 @@ bool take(std::string_view& text, std::string_view prefix) noexcept {
 std::string log_directory(std::string_view data_dir, std::string_view topic,
                           std::uint32_t partition) {
   return join(join(join(data_dir, segments_name), topic), std::to_string(partition));
+}
+
+std::string wal_path(std::string_view data_dir, std::uint32_t shard) {
+  return join(join(data_dir, wal_directory_name), std::to_string(shard).append(wal_suffix));
+}
+
+bool is_wal_name(std::string_view name) noexcept {
+  return name.ends_with(wal_suffix) && name.size() > wal_suffix.size() &&
+         name.find_first_not_of("0123456789") == name.size() - wal_suffix.size();
 }
 
 std::string active_name(segment_id segment) {

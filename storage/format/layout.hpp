@@ -3,13 +3,14 @@
 //
 // clang-format off
 //   <data_dir>/lance.lock, node.json, clock, cluster, votes.log, new_cluster, ballast, quarantine/,
-//       trash/
+//       trash/, wal/<shard>.wal
 //   <data_dir>/segments/<topic>/<partition>/
 //       <first batch>_<first ns>.lnc            active
 //       <first batch>_<first ns>-<last ns>.lnc  closed
 //       <first batch>_<first ns>.idx            batch index of either
 //       next.spare                              allocated ahead, not part of the log
 //       fenced                                  takes no writes (fence_note.hpp)
+//       deferred                                batches that the segment lacks (deferred_file.hpp)
 //       producers                               of idempotent producers (producer_table.hpp)
 //       producers.start                         the same at a committed place, of replicated logs
 //       replica                                 terms and memberships (replica_state.hpp)
@@ -49,6 +50,12 @@ inline constexpr std::string_view replica_name = "replica";
 inline constexpr std::string_view next_replica_name = "replica.next";
 inline constexpr std::string_view ballast_name = "ballast";
 inline constexpr std::string_view extents_name = "extents";
+inline constexpr std::string_view wal_directory_name = "wal";
+inline constexpr std::string_view deferred_name = "deferred";
+
+/// Returns <data_dir>/wal/<shard>.wal.
+[[nodiscard]] std::string wal_path(std::string_view data_dir, std::uint32_t shard);
+[[nodiscard]] bool is_wal_name(std::string_view name) noexcept;
 
 /// <data_dir>/segments/<topic>/<partition>
 [[nodiscard]] std::string log_directory(std::string_view data_dir, std::string_view topic,

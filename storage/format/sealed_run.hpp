@@ -23,15 +23,30 @@ struct sealed_batch {
   [[nodiscard]] std::uint64_t file_end() const noexcept { return position + header.image_bytes(); }
 };
 
-/// An append buffer: the exact image of its file from `file_begin` (a multiple of block_bytes) on.
+/// Bytes [file_begin, file_end()) of a segment's file, in an append buffer that may hold bytes of
+/// other logs, too. These bytes never change.
 struct image_chunk {
   runtime::buffer_ref buffer;
   std::uint64_t file_begin = 0;
+  std::uint32_t offset = 0; ///< The chunk begins at this byte of the buffer.
+  std::uint32_t length = 0;
 
-  [[nodiscard]] std::uint64_t file_capacity_end() const noexcept {
-    return file_begin + buffer.size();
+  [[nodiscard]] std::uint64_t file_end() const noexcept { return file_begin + length; }
+  [[nodiscard]] byte_view bytes() const noexcept { return {buffer.data() + offset, length}; }
+  /// Returns true if `next` follows this chunk in the file and in the buffer.
+  [[nodiscard]] bool continued_by(const image_chunk& next) const noexcept {
+    return next.buffer.data() == buffer.data() && next.offset == offset + length &&
+           next.file_begin == file_end();
   }
-  [[nodiscard]] image_chunk share() const noexcept { return {buffer.share(), file_begin}; }
+  /// Cuts off the bytes below a file position within the chunk, and returns them.
+  [[nodiscard]] image_chunk take_front(std::uint64_t end) noexcept {
+    const auto some = static_cast<std::uint32_t>(end - file_begin);
+    image_chunk front{buffer.share(), file_begin, offset, some};
+    file_begin = end;
+    offset += some;
+    length -= some;
+    return front;
+  }
 };
 
 /// What one turn of ingestion appended to one segment of one log, in order. Kept and reused:
@@ -42,9 +57,7 @@ struct sealed_run {
   bool starts_segment = false; ///< the first batch here is the segment's first
   std::uint64_t begin = 0;     ///< file range of all batches: [begin, end)
   std::uint64_t end = 0;
-  /// Chunks that hold [begin, end), ascending. A later chunk may begin before an earlier one ends
-  /// (when ingestion let an idle chunk go); then the later one counts where both have a byte. The
-  /// block of `end` is zero from `end` on until the next batch is written there.
+  /// The chunks follow each other, and hold exactly [begin, end).
   std::vector<image_chunk> chunks;
   std::vector<sealed_batch> batches;
 
@@ -78,6 +91,9 @@ struct append_grant {
   std::uint64_t next_limit = 0; ///< the same of the segment after it; 0: none may begin yet
   /// Behind this position the next segment is begun as soon as it is ready.
   std::uint64_t roll_at = ~std::uint64_t{0};
+  /// Batches may wait for long. The appender then fills buffers of its own, because each waiting
+  /// batch would keep a shared buffer from all other logs.
+  bool own_buffers = false;
 
   friend bool operator==(const append_grant&, const append_grant&) = default;
 };
@@ -95,7 +111,6 @@ struct append_start {
   segment_id segment;             ///< of it
   std::uint64_t position = 0;     ///< its end
   std::uint32_t previous_crc = 0; ///< header_crc of its last batch
-  std::vector<std::byte> tail;    ///< its last, partial block: position % block_bytes
   producer_table producers;
   append_grant grant;
   std::uint64_t segments_begun = 0; ///< since the opening of the log, as append_grant counts

@@ -46,6 +46,7 @@ active_segment::ended active_segment::end() {
   index_.close();
   zero_.end();
   failed_ = false;
+  path_.clear();
   return {std::exchange(segment_, nullptr), indexed};
 }
 
@@ -54,6 +55,7 @@ void active_segment::rest() {
   index_.release_memory();
   drop_index(false);
   zero_.release_memory();
+  std::string{}.swap(path_);
   prepared_ = false;
   if (segment_ != nullptr)
     zero_.begin(segment_->data(), written_end_);
@@ -114,8 +116,9 @@ bool active_segment::is_lost(std::uint64_t now_ns) {
   if (unnamed_ || (looked_for_ns_ != 0 && now_ns - looked_for_ns_ < looks_apart_ns))
     return false;
   looked_for_ns_ = now_ns;
-  return !segment_->data().is_at(
-      layout::join(shared_.policy.directory, layout::active_name(segment_->facts().id)));
+  if (path_.empty())
+    path_ = layout::join(shared_.policy.directory, layout::active_name(segment_->facts().id));
+  return !segment_->data().is_at(path_);
 }
 
 // -- index and zeros -----------------------------------------------------------------------------
@@ -125,10 +128,14 @@ std::uint64_t active_segment::unindexed_batches() const noexcept {
 }
 
 void active_segment::write_index() {
-  if (segment_ != nullptr && segment_->growing() != nullptr)
-    index_.write(*segment_->growing(), runtime::planted(runtime::plant::index_ahead_of_flush)
-                                           ? written_batches_
-                                           : flushed_batches_);
+  using runtime::plant;
+  if (segment_ == nullptr || segment_->growing() == nullptr)
+    return;
+  auto batches =
+      runtime::planted(plant::index_ahead_of_flush) ? written_batches_ : flushed_batches_;
+  if (runtime::planted(plant::index_follows_wal) && shared_.policy.level == durability::fsync)
+    batches = segment_->facts().batches;
+  index_.write(*segment_->growing(), batches);
 }
 
 void active_segment::drop_index(bool keep_recent) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "storage/disk/cold_job.hpp"
 #include "storage/log/index_writer.hpp"
@@ -100,6 +101,7 @@ class active_segment {
   bool prepared_ = false;
   bool failed_ = false;
   std::uint64_t looked_for_ns_ = 0;
+  std::string path_; // The path is kept for is_lost() while the log gets batches.
   index_writer index_;
   zero_writer zero_;
   cold_job job_;

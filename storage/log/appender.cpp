@@ -43,13 +43,10 @@ struct appender::place {
 };
 
 appender::appender(const append_start& start, const options& chosen, runtime::buffer_pool& pool,
-                   stamp_identity identity)
-    : at_(start), options_(chosen), pool_(pool), identity_(identity),
+                   stamp_identity identity, append_arena* shared)
+    : at_(start), options_(chosen), identity_(identity),
       keys_(identity.node, identity.actor, start.last_key), term_(start.last_term),
-      grant_(start.grant), producers_(start.producers) {
-  LANCE_CHECK(pool.buffer_bytes() >= block_bytes && pool.buffer_bytes() % block_bytes == 0,
-              pool.buffer_bytes());
-}
+      grant_(start.grant), own_(pool), shared_(shared), producers_(start.producers) {}
 
 result<sealed_batch> appender::append(const append_request& request) {
   const auto length = length_of(request.payload);
@@ -125,17 +122,21 @@ bool appender::collect(sealed_run& into) {
   auto& next = finished_.empty() ? filling_ : finished_;
   if (next.empty())
     return false;
-  if (finished_.empty() && head_.buffer)
-    zero_block_rest();
   std::swap(into, next);
   return true;
+}
+
+void appender::set_grant(const append_grant& grant) noexcept {
+  grant_ = grant;
+  if (&arena() != &own_)
+    (void)release_idle();
 }
 
 std::optional<segment_id> appender::end_segment() noexcept {
   if (!at_.in_segment)
     return std::nullopt;
   at_.in_segment = false;
-  leave_buffer();
+  (void)release_idle();
   return at_.segment;
 }
 
@@ -150,17 +151,6 @@ append_start appender::hand_over() {
   at_.producers = std::move(producers_);
   at_.grant = std::exchange(grant_, {.state = log_state::closed});
   return at_;
-}
-
-bool appender::release_idle() {
-  if (!head_.buffer || !filling_.empty() || !finished_.empty())
-    return false;
-  const auto block = align_down(at_.position, block_bytes);
-  if (at_.position > block)
-    at_.tail.assign(head_.buffer.data() + (block - head_.file_begin),
-                    head_.buffer.data() + (at_.position - head_.file_begin));
-  head_.buffer.reset();
-  return true;
 }
 
 // Where a batch of `image_bytes` goes, judged by the newest grant; nothing is changed.
@@ -188,27 +178,8 @@ result<appender::place> appender::find_place(std::uint64_t image_bytes, rolling 
   return place{true, 0};
 }
 
-// Takes every buffer the batch will need, or none.
 bool appender::reserve(const place& where, std::uint64_t image_bytes) {
-  LANCE_CHECK(reserved_.empty());
-  const bool fresh = where.rolls || !head_.buffer;
-  const auto in_block = where.position % block_bytes;
-  const auto room = fresh ? 0 : head_.file_capacity_end() - where.position;
-  const auto missing = fresh ? image_bytes + in_block : image_bytes - std::min(room, image_bytes);
-  if (missing == 0)
-    return true;
-  const auto wanted = (missing + pool_.buffer_bytes() - 1) / pool_.buffer_bytes();
-  if (!pool_.can_take(static_cast<std::uint32_t>(wanted)))
-    return false;
-  while (reserved_.size() < wanted) {
-    auto buffer = pool_.take();
-    if (!buffer) { // one more is on its way back at this moment
-      reserved_.clear();
-      return false;
-    }
-    reserved_.push_back(std::move(buffer));
-  }
-  return true;
+  return arena().reserve(at_.log, where.position, image_bytes);
 }
 
 void appender::stamp(batch_header& header, const append_request& request) {
@@ -249,11 +220,12 @@ result<sealed_batch> appender::seal(const place& where, batch_header& header,
     filling_.starts_segment = where.rolls;
     filling_.begin = at_.position;
   }
-  write(bytes);
+  auto& into = arena();
+  into.write(bytes, filling_.chunks);
   for (const auto& piece : payload)
-    write(piece);
-  LANCE_CHECK(reserved_.empty() && at_.position == batch.file_end(), reserved_.size());
-  filling_.end = at_.position;
+    into.write(piece, filling_.chunks);
+  filling_.end = at_.position = batch.file_end();
+  LANCE_CHECK(filling_.chunks.back().file_end() == at_.position, at_.position);
   filling_.batches.push_back(batch);
   producers_.appended(header);
 
@@ -269,7 +241,6 @@ result<sealed_batch> appender::seal(const place& where, batch_header& header,
 }
 
 void appender::begin_segment(segment_id segment) {
-  leave_buffer();
   if (!filling_.empty())
     std::swap(filling_, finished_);
   at_.in_segment = true;
@@ -277,54 +248,6 @@ void appender::begin_segment(segment_id segment) {
   at_.position = 0;
   at_.previous_crc = chain_seed(at_.log, segment.first);
   ++at_.segments_begun;
-}
-
-void appender::write(byte_view bytes) {
-  while (!bytes.empty()) {
-    if (!head_.buffer || at_.position == head_.file_capacity_end())
-      enter_next_chunk();
-    note_chunk();
-    const auto in_chunk = at_.position - head_.file_begin;
-    const auto some = std::min<std::uint64_t>(bytes.size(), head_.buffer.size() - in_chunk);
-    std::memcpy(head_.buffer.data() + in_chunk, bytes.data(), some);
-    at_.position += some;
-    bytes = bytes.subspan(some);
-  }
-}
-
-void appender::enter_next_chunk() {
-  LANCE_CHECK(!reserved_.empty());
-  const auto block = align_down(at_.position, block_bytes);
-  if (!head_.buffer && at_.position > block)
-    std::memcpy(reserved_.back().data(), at_.tail.data(), at_.position - block);
-  head_.buffer = std::move(reserved_.back());
-  reserved_.pop_back();
-  head_.file_begin = block;
-  zeroed_to_ = block;
-}
-
-// The run that is being filled names every chunk it has bytes in.
-void appender::note_chunk() {
-  auto& chunks = filling_.chunks;
-  if (chunks.empty() || chunks.back().buffer.data() != head_.buffer.data())
-    chunks.push_back(head_.share());
-}
-
-// The segment ends, perhaps with a run that is still to be collected.
-void appender::leave_buffer() {
-  if (head_.buffer && !filling_.empty())
-    zero_block_rest();
-  head_.buffer.reset();
-}
-
-// The write will take whole blocks: what follows the end of a run in its block must not be some
-// older use of the buffer.
-void appender::zero_block_rest() {
-  const auto block_end = align_up(at_.position, block_bytes);
-  if (at_.position >= block_end || block_end <= zeroed_to_)
-    return;
-  std::memset(head_.buffer.data() + (at_.position - head_.file_begin), 0, block_end - at_.position);
-  zeroed_to_ = block_end;
 }
 
 } // namespace lance::storage

@@ -13,6 +13,7 @@
 #include "runtime/formats.hpp"
 #include "storage/disk/options.hpp"
 #include "storage/format/sealed_run.hpp"
+#include "storage/log/append_arena.hpp"
 
 namespace lance::storage {
 
@@ -42,8 +43,10 @@ struct stamp_identity {
 
 class appender {
  public:
+  /// `shared` takes its buffers from `pool` and outlives the appender. Without it the appender
+  /// fills buffers of its own.
   appender(const append_start& start, const options& chosen, runtime::buffer_pool& pool,
-           stamp_identity identity);
+           stamp_identity identity, append_arena* shared = nullptr);
 
   /// Appends a batch in memory; nothing is durable. Errors, with nothing changed: too_large,
   /// invalid_request (no payload and not a control batch, flags that do not fit the rest, or
@@ -76,7 +79,7 @@ class appender {
     producers_.forget_silent(steady_ns, rows_left);
   }
 
-  void set_grant(const append_grant& grant) noexcept { grant_ = grant; }
+  void set_grant(const append_grant& grant) noexcept;
   /// The segment takes no more batches: the next one begins another. Returns which segment that is,
   /// for storage::log::end_segment() once all runs were collected; nothing when there is none.
   std::optional<segment_id> end_segment() noexcept;
@@ -87,10 +90,10 @@ class appender {
   /// All runs were collected; this one takes nothing more.
   [[nodiscard]] append_start hand_over();
 
-  /// Gives the head buffer back, keeping the partial block by copy. For idle logs when the pool is
-  /// short. False if there is none or it holds batches not collected yet.
-  bool release_idle();
-  [[nodiscard]] bool holds_buffer() const noexcept { return static_cast<bool>(head_.buffer); }
+  /// Stops filling the appender's own buffer, for idle logs when the pool is short. Returns false
+  /// if there is none.
+  bool release_idle() noexcept { return own_.release(); }
+  [[nodiscard]] bool holds_buffer() const noexcept { return own_.holds_buffer(); }
 
   [[nodiscard]] log_id log() const noexcept { return at_.log; }
   [[nodiscard]] batch_number next_number() const noexcept { return at_.next_number; }
@@ -114,22 +117,18 @@ class appender {
   void stamp(batch_header& header, const append_request& request);
   result<sealed_batch> seal(const place& where, batch_header& header, const std::byte* encoded,
                             std::span<const byte_view> payload);
-  void write(byte_view bytes);
-  void enter_next_chunk();
-  void note_chunk();
-  void zero_block_rest();
-  void leave_buffer();
+  [[nodiscard]] append_arena& arena() noexcept {
+    return shared_ != nullptr && !grant_.own_buffers ? *shared_ : own_;
+  }
 
   append_start at_;
   options options_;
-  runtime::buffer_pool& pool_;
   stamp_identity identity_;
   wire::sort_key_source keys_;
   term term_;
   append_grant grant_;
-  image_chunk head_;                          // the chunk being filled; may be empty
-  std::uint64_t zeroed_to_ = 0;               // file position up to which the head is defined
-  std::vector<runtime::buffer_ref> reserved_; // taken before writing, so that append is all or none
+  append_arena own_;
+  append_arena* shared_;
   producer_table producers_;
   sealed_run filling_;
   sealed_run finished_; // of the segment before, when a roll came before collect()

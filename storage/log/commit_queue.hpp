@@ -1,16 +1,15 @@
 // Sealed batches of one log that are not on disk yet, and the commit groups cut from them. Decides
-// what one group is and which aligned pieces of which buffers it writes; does no I/O.
+// what one group is; does no I/O.
 //
 // Part of a log, on its thread. Bounded by what ingestion was granted: the append pool.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <vector>
 
-#include "storage/disk/file.hpp"
 #include "storage/disk/ring.hpp"
 #include "storage/format/sealed_run.hpp"
+#include "storage/segments/chunk_row.hpp"
 
 namespace lance::storage {
 
@@ -24,9 +23,6 @@ struct commit_group {
 
   /// What is written: whole blocks. The first is written again with more in it than before; only
   /// one group is under way at a time, so no older content can come after.
-  [[nodiscard]] std::uint64_t write_begin() const noexcept {
-    return align_down(begin, block_bytes);
-  }
   [[nodiscard]] std::uint64_t write_end() const noexcept { return align_up(end, block_bytes); }
 };
 
@@ -41,50 +37,46 @@ class commit_queue {
 
   /// The next group: at most `group_bytes`, at least one batch. Not when empty().
   [[nodiscard]] commit_group next(std::uint64_t group_bytes) const noexcept;
-  /// The group's pieces, each from one buffer, ascending and adjoining, appended to `parts`. No
-  /// byte of them changes any more. So the last block, when the group fills only part of it, comes
-  /// from `last_block` (block_bytes of the caller's, aligned as the device wants it, in a buffer of
-  /// `pool` or none): a copy up to the group's end, and zeros. Into the buffer's own block
-  /// ingestion writes the next batch meanwhile.
-  void cut(const commit_group& group, byte_span last_block, const runtime::buffer_pool* pool,
-           std::vector<write_part>& parts) const;
-
-  struct written_chunk {
-    segment_id segment;
-    image_chunk chunk;
-    std::uint64_t begin = 0; ///< valid bytes of the file in the chunk
-    std::uint64_t end = 0;
-  };
-  /// The group is on disk: forgets its batches, hands each chunk with bytes up to the group's end
-  /// to `seen(chunk, begin, end)`, and lets go of chunks that have nothing more to write.
+  [[nodiscard]] bool holds_control_batch(const commit_group& group) const noexcept;
+  /// Calls `each(bytes, pool)` with the bytes of the group, in order.
+  template <class Each>
+  void visit(const commit_group& group, Each each) const;
+  /// The group is on disk: forgets its batches, and hands its chunks to `seen(chunk)`.
   template <class Seen>
   void pop(const commit_group& group, Seen seen);
   void clear();
 
   /// Bytes of the segment's file from `position` on, in a chunk here; empty when there are none.
-  [[nodiscard]] byte_view find(segment_id segment, std::uint64_t position) const noexcept;
+  [[nodiscard]] byte_view find(segment_id segment, std::uint64_t position) const noexcept {
+    return find_bytes(chunks_, segment, position);
+  }
 
  private:
-  void add_chunk(segment_id segment, image_chunk&& chunk, std::uint64_t end);
-
   ring<sealed_batch> batches_;
-  ring<written_chunk> chunks_; // ascending; a later one counts where two overlap
+  chunk_row chunks_;
   std::uint64_t bytes_ = 0;
 };
+
+template <class Each>
+void commit_queue::visit(const commit_group& group, Each each) const {
+  auto at = group.begin;
+  for (std::size_t i = 0; at < group.end; ++i) {
+    const auto& chunk = chunks_[i].chunk;
+    const auto end = std::min(chunk.file_end(), group.end);
+    each(chunk.bytes().first(end - at), chunk.buffer.home());
+    at = end;
+  }
+}
 
 template <class Seen>
 void commit_queue::pop(const commit_group& group, Seen seen) {
   bytes_ -= group.end - group.begin;
   batches_.drop(group.batches);
-  for (std::size_t i = 0; i < chunks_.size(); ++i) {
-    const auto& known = chunks_[i];
-    if (known.segment != group.segment || known.begin >= group.end)
-      break;
-    seen(known.chunk, known.begin, std::min(known.end, group.end));
+  for (auto at = group.begin; at < group.end;) {
+    auto& front = chunks_.front().chunk;
+    at = front.file_end();
+    seen(at > group.end ? front.take_front(group.end) : chunks_.pop().chunk);
   }
-  while (!chunks_.empty() && chunks_.front().segment == group.segment &&
-         chunks_.front().end <= group.end)
-    chunks_.pop();
 }
 
 } // namespace lance::storage

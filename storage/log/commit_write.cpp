@@ -1,27 +1,41 @@
 #include "storage/log/commit_write.hpp"
 
+#include <bit>
+
+#include "runtime/check.hpp"
 #include "runtime/plant.hpp"
 
 namespace lance::storage {
 
-void commit_write::start(file& to, const commit_queue& queue, const commit_group& group,
-                         bool flushed) {
+void commit_write::start(file& to, const deferred_batches& deferred, const commit_queue& queue,
+                         const commit_group& group, bool flushed) {
   group_ = group;
-  parts.clear();
-  if (environment_.blocks != nullptr)
-    lent_block_ = environment_.blocks->take();
-  if (!lent_block_ && own_block_ == nullptr) // a log that is only read needs none
-    own_block_ = std::make_unique<block_image>();
-  if (lent_block_)
-    queue.cut(group, {lent_block_.data(), block_bytes}, lent_block_.home(), parts);
-  else
-    queue.cut(group, own_block_->bytes, nullptr, parts);
+  only_flushes_ = false;
+  const auto begin = deferred.empty() ? group.begin : deferred.begin();
+  blocks_.begin(align_down(begin, block_bytes));
+  if (begin % block_bytes != 0) {
+    LANCE_CHECK(last_block_.size() == begin % block_bytes, last_block_.size(), begin);
+    blocks_.add(last_block_, nullptr);
+  }
+  deferred.visit([this](byte_view bytes) { blocks_.add(bytes, nullptr); });
+  byte_view last;
+  queue.visit(group, [&](byte_view bytes, const runtime::buffer_pool* pool) {
+    blocks_.add(bytes, pool);
+    last = bytes;
+  });
+  next_last_block_ = blocks_.finish();
+  if (runtime::planted(runtime::plant::block_written_in_place) && !next_last_block_.empty() &&
+      last.size() >= next_last_block_.size())
+    if (const auto* block = last.last(next_last_block_.size()).data();
+        std::bit_cast<std::uintptr_t>(block) % block_bytes == 0)
+      parts.back() = {parts.back().position, {block, block_bytes}, nullptr};
   flush = flushed;
   submit(to);
 }
 
 void commit_write::start_flush(file& to) {
   group_ = {};
+  only_flushes_ = true;
   parts.clear();
   flush = true;
   submit(to);
@@ -54,15 +68,20 @@ void commit_write::written(result<> outcome) {
     return target_->write(*this);
   }
   in_flight_ = false;
-  lent_block_.reset();
+  if (outcome && !only_flushes()) {
+    last_block_.reserve(block_bytes);
+    last_block_.assign(next_last_block_.begin(), next_last_block_.end());
+  }
+  blocks_.release();
   if (environment_.pulse != nullptr)
     environment_.pulse->end(pulse_);
   done_(outcome);
 }
 
 void commit_write::release_memory() {
-  own_block_.reset();
-  parts = {};
+  blocks_.release_memory();
+  last_block_ = std::vector<std::byte>(last_block_); // The copy has no spare capacity.
+  parts = std::vector<write_part>{};
   scratch.reset();
 }
 

@@ -4,34 +4,38 @@
 // Part of a log, on its thread.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
-#include <memory>
+#include <vector>
 
-#include "runtime/buffer_pool.hpp"
 #include "storage/disk/disk_pulse.hpp"
+#include "storage/log/block_gatherer.hpp"
 #include "storage/log/commit_queue.hpp"
+#include "storage/log/deferred_batches.hpp"
 #include "storage/segments/log_policy.hpp"
 
 namespace lance::storage {
 
 class commit_write final : private write_request {
  public:
-  /// `done` is told what the device answered.
-  commit_write(const log_environment& environment, std::function<void(const result<>&)> done)
-      : environment_(environment), done_(std::move(done)) {}
+  /// `done` is told what the device answered. The active segment has `last_block` in its last,
+  /// partial block.
+  commit_write(const log_environment& environment, std::vector<std::byte> last_block,
+               std::function<void(const result<>&)> done)
+      : environment_(environment), done_(std::move(done)), blocks_(environment.blocks, parts),
+        last_block_(std::move(last_block)) {}
 
-  /// Writes the group, whose batches stay in the queue until that has ended. `flushed`: it is
-  /// durable then.
-  void start(file& to, const commit_queue& queue, const commit_group& group, bool flushed);
+  /// Writes the deferred batches, and behind them the group, which may have no batches. All stay
+  /// where they are until the write has ended. `flushed`: they are durable then.
+  void start(file& to, const deferred_batches& deferred, const commit_queue& queue,
+             const commit_group& group, bool flushed);
   /// Makes durable what was written to the file before.
   void start_flush(file& to);
 
   /// The device reads the buffers.
   [[nodiscard]] bool in_flight() const noexcept { return in_flight_; }
   [[nodiscard]] const commit_group& group() const noexcept { return group_; }
-  [[nodiscard]] bool only_flushes() const noexcept { return group_.batches == 0; }
+  [[nodiscard]] bool only_flushes() const noexcept { return only_flushes_; }
   [[nodiscard]] bool is_flushed() const noexcept { return flush; }
   /// The device has taken all of the group: what failed then is the flush.
   [[nodiscard]] bool is_written() const noexcept { return is_written_; }
@@ -47,10 +51,6 @@ class commit_write final : private write_request {
   void release_memory();
 
  private:
-  struct alignas(block_bytes) block_image {
-    std::array<std::byte, block_bytes> bytes;
-  };
-
   void submit(file& to);
   void parts_written() override;
   void parts_flushed() override;
@@ -58,10 +58,10 @@ class commit_write final : private write_request {
 
   const log_environment& environment_;
   std::function<void(const result<>&)> done_;
-  // The last block of the group, when that fills only part of it: of the shard's, or where these
-  // are all in use one of its own.
-  runtime::buffer_ref lent_block_;
-  std::unique_ptr<block_image> own_block_;
+  block_gatherer blocks_;
+  // Each write begins with a whole block, so it repeats these bytes of the previous one.
+  std::vector<std::byte> last_block_;
+  byte_view next_last_block_; // The write under way has these bytes in its last block.
   commit_group group_;
   file* target_ = nullptr;
   disk_pulse::request pulse_;
@@ -70,6 +70,7 @@ class commit_write final : private write_request {
   std::uint64_t flush_began_ns_ = 0;
   bool is_written_ = false;
   bool in_flight_ = false;
+  bool only_flushes_ = true;
 };
 
 } // namespace lance::storage

@@ -112,6 +112,9 @@ bool log::at_rest() const noexcept {
 bool log::writing() const noexcept {
   return core_->writer.writing();
 }
+bool log::leave_wal() {
+  return core_->writer.leave_wal();
+}
 void log::close() {
   core_->writer.close();
 }

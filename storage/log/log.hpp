@@ -6,7 +6,8 @@
 // Between calls the log acts only in completions of its own files and jobs, on the same thread.
 //
 // Owned by the shard's storage actor, on its thread. Everything in log_environment outlives it.
-// Destroy it only when idle() (or, in a simulated crash, together with the disk's memory of it).
+// Destroy it only when idle() and leave_wal() (or, in a simulated crash, together with the disk's
+// memory of it).
 #pragma once
 
 #include <cstdint>
@@ -52,7 +53,9 @@ struct log_progress {
   bool grant_changed = false;
   append_grant grant;
 
-  std::uint64_t groups = 0; ///< finished since the last call
+  /// So many commit groups were written directly since the last call. Groups in the write-ahead log
+  /// count in wal_progress, and set only flush_ns here.
+  std::uint64_t groups = 0;
   std::uint64_t group_bytes = 0;
   std::uint64_t write_ns = 0; ///< of the last group
   std::uint64_t flush_ns = 0;
@@ -108,7 +111,7 @@ class log {
   /// segments that are not read any more are closed. ~0: never, if nothing comes.
   [[nodiscard]] std::uint64_t due_ns() const noexcept;
   [[nodiscard]] log_progress take_progress();
-  /// Nothing under way and nothing pending.
+  /// Nothing under way and nothing pending. Deferred batches are not pending: see leave_wal().
   [[nodiscard]] bool idle() const noexcept;
   /// False: idle, flushed and indexed; no tick() is needed, only pump() when due_ns() comes. Ask
   /// for both again after submit(), after log_changed() and after reads: most logs of a large node
@@ -116,8 +119,13 @@ class log {
   [[nodiscard]] bool needs_ticks() const noexcept;
   /// Nothing is under way, though something may be pending: it may be destroyed, and loses that.
   [[nodiscard]] bool at_rest() const noexcept;
-  /// A write or a flush is under way.
+  /// A write or a flush of the log's own is under way. A group of deferred batches alone does not
+  /// count, because no producer waits for it.
   [[nodiscard]] bool writing() const noexcept;
+  /// The log writes its deferred batches, and uses the write-ahead log no more. Returns true when
+  /// no replay will touch its files; until then the owner asks again after log_changed(). Only then
+  /// may a log that is not closed() be destroyed, and its files be cut, moved or opened again.
+  [[nodiscard]] bool leave_wal();
   /// Asks for an orderly end: pending batches are written, and the active segment is closed. That
   /// of a replicated log stays active, as its leader says where segments end; the next start goes
   /// on with it. Done when closed(); no submit() after. Keep ticking until then.

@@ -42,7 +42,7 @@ std::uint64_t log_space::step() const noexcept {
   return std::min(bytes, chosen.segment_bytes);
 }
 
-// As much as the log got since it woke up.
+// A log allocates as much as it got lately, so a thousand slow logs never take 36 MiB each.
 std::uint64_t log_space::ahead() const noexcept {
   const auto most = step();
   return std::clamp(align_up(accepted_, block_bytes),
@@ -122,9 +122,16 @@ void log_space::want(const space_needs& needs, std::uint64_t bytes, bool in_acti
 
 // -- allocating ----------------------------------------------------------------------------------
 
-void log_space::accepted(std::uint64_t bytes) noexcept {
+void log_space::accepted(std::uint64_t bytes, std::uint64_t now_ns) noexcept {
+  constexpr std::uint64_t window_length_ns = 10 * s_in_ns;
+  if (!awake_ || now_ns >= window_ns_ + window_length_ns) {
+    accepted_ = awake_ ? window_bytes_ : 0;
+    window_bytes_ = 0;
+    window_ns_ = now_ns;
+  }
   awake_ = true;
-  accepted_ += bytes;
+  window_bytes_ += bytes;
+  accepted_ = std::max(accepted_, window_bytes_);
 }
 
 void log_space::keep(const space_needs& needs) {

@@ -3,7 +3,7 @@
 //   promised    how far the appender may go without asking. Costs nothing, so a log that has no
 //               batches yet, or is quiescent, takes the next ones at once.
 //   allocated   what the file system has given. It runs ahead of a log that gets batches, in steps
-//               that grow with what the log got since it woke up, so that commit groups seldom wait
+//               that grow with what the log got lately, so that commit groups seldom wait
 //               for it. Only what was accepted is always allocated, whatever it takes.
 //
 // Where the promise ends at what is allocated: while space is held, and after a full disk.
@@ -57,7 +57,7 @@ class log_space {
 
   // -- keeping space -----------------------------------------------------------------------------
   /// So many bytes were accepted: the log is awake from now on.
-  void accepted(std::uint64_t bytes) noexcept;
+  void accepted(std::uint64_t bytes, std::uint64_t now_ns) noexcept;
   /// Starts the next allocation that is due, if none is under way.
   void keep(const space_needs& needs);
   /// The appender copies a batch of `bytes`, into the active segment or the one behind it, however
@@ -114,7 +114,11 @@ class log_space {
   spare_segment spare_;
   spare_shelf shelf_;
   std::uint64_t promise_bytes_; // that the appender may be ahead
-  std::uint64_t accepted_ = 0;  // bytes since the log woke up
+  // The log got accepted_ bytes in the current window of 10 s or in the previous one, whichever is
+  // more.
+  std::uint64_t accepted_ = 0;
+  std::uint64_t window_bytes_ = 0;
+  std::uint64_t window_ns_ = 0;
   bool awake_ = false;
   bool short_ = false;
   bool awaited_ = false;   // by accepted batches: the allocation under way

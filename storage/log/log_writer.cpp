@@ -12,28 +12,19 @@ namespace lance::storage {
 using runtime::plant;
 using runtime::planted;
 
-namespace {
-
-bool holds_control_batch(const commit_queue& queue, const commit_group& group) noexcept {
-  for (std::size_t i = 0; i < group.batches; ++i)
-    if (queue.batch(i).header.has(batch_flag::control))
-      return true;
-  return false;
-}
-
-} // namespace
-
 log_writer::log_writer(const log_environment& environment, const log_policy& policy,
                        opened_log& opened, std::vector<std::shared_ptr<segment>>& segments,
                        open_segments& kept_open, std::function<void()> changed)
     : environment_(environment), policy_(policy), segments_(segments), kept_open_(kept_open),
       changed_(std::move(changed)), line_(*environment.cache),
+      deferred_({*this, environment, policy_}, *this, queue_),
       active_({*this, environment, policy_},
               [this] {
                 go_on();
                 active_.write_zeros(zeros_wanted(true));
               }),
-      write_(environment, [this](const auto& outcome) { answered(outcome); }),
+      write_(environment, std::move(opened.last_block),
+             [this](const auto& outcome) { answered(outcome); }),
       space_({*this, environment, policy_}, opened.placed),
       closer_({*this, environment, policy_}, kept_open, opened.start.producers,
               std::move(opened.producers_owed), opened.producers_saved),
@@ -49,7 +40,6 @@ log_writer::log_writer(const log_environment& environment, const log_policy& pol
   const auto& facts = segments_.back()->facts();
   accepted_.segment = facts.id;
   accepted_.position = facts.file_bytes;
-  read_back_ = {facts.id, facts.file_bytes};
   active_.resume(segments_.back(), opened.indexed);
   space_.enter(segments_.back(), opened.allocated, opened.recycled);
 }
@@ -78,8 +68,8 @@ void log_writer::submit(sealed_run& run) {
     accepted_.previous = accepted_.position;
   accepted_.segment = run.segment;
   accepted_.position = run.end;
-  space_.accepted(run.end - run.begin);
   const auto now_ns = now();
+  space_.accepted(run.end - run.begin, now_ns);
   linger_.batch_came(now_ns);
   enqueue(run, now_ns);
   expose_what_may();
@@ -140,6 +130,7 @@ void log_writer::go_on() {
   expose_what_may();
   if (!stalled_)
     start_next(now());
+  save_deferred();
   try_finish_close();
 }
 
@@ -148,38 +139,79 @@ void log_writer::start_next(std::uint64_t now_ns) {
 }
 
 void log_writer::start_one(std::uint64_t now_ns) {
+  if (!writable() || deferred_.is_being_logged() || (busy_ && !writes_only_deferred()))
+    return;
+  if (!busy_ && flush_is_due(now_ns)) // also where one group follows the other
+    return start_flush();
+  if (!queue_.empty() && !lingers(now_ns) && !offer_to_wal(now_ns) && !busy_)
+    start_direct(now_ns);
   if (busy_ || !writable())
     return;
-  if (flush_is_due(now_ns)) // also where one group follows the other
-    return start_flush();
+  if (deferred_group_is_due())
+    return start_group({active_.get()->facts().id, false, 0, deferred_.end(), deferred_.end()},
+                       now_ns);
+  if (lost_)
+    return lose_file();
   if (queue_.empty()) {
     try_end_segment();
-    return try_finish_close();
+    try_finish_close();
   }
-  const auto group_bytes = environment_.chosen.group_bytes;
-  if (linger_.holds(policy_.linger_ns, closing_ || queue_.bytes() >= group_bytes, now_ns))
-    return;
-  const auto group = queue_.next(group_bytes);
-  if (!active_.is(group.segment) && (!enter_segment(group.segment) || !writable()))
-    return;
+}
+
+bool log_writer::lingers(std::uint64_t now_ns) noexcept {
+  return linger_.holds(policy_.linger_ns,
+                       closing_ || queue_.bytes() >= environment_.chosen.group_bytes, now_ns);
+}
+
+void log_writer::start_direct(std::uint64_t now_ns) {
+  const auto group = queue_.next(environment_.chosen.group_bytes);
+  if (!active_.is(group.segment)) {
+    if (!deferred_.empty() && planted(plant::closed_with_deferred))
+      deferred_.discard();
+    if (!deferred_.empty())
+      return deferred_.urge();
+    if (lost_ || !enter_segment(group.segment) || !writable())
+      return;
+  }
   if (group.write_end() > space_.allocated())
     return keep_space(); // goes on when there is some
+  if (!is_lost(now_ns))
+    start_group(group, now_ns);
+}
+
+// The deferred batches go in front of the group, which may have no batches of its own.
+void log_writer::start_group(const commit_group& group, std::uint64_t now_ns) {
   if (active_.zeros_block(group.write_end()))
     return;
-  if (active_.is_lost(now_ns))
-    return lose_file();
   active_.prepare();
-  if (!writable()) // that failed
+  if (!writable() || !deferred_.take_turn())
     return;
-  LANCE_CHECK(group.begin == active_.written_end(), group.begin, active_.written_end());
-  // Control batches are flushed at every level, because replicas that forget who their members are
-  // may never elect a leader again. The flush covers all earlier writes to the file.
-  const bool flushed = policy_.level == durability::fsync ? !planted(plant::group_without_flush)
-                                                          : holds_control_batch(queue_, group);
+  const auto begin = deferred_.empty() ? group.begin : deferred_.begin();
+  LANCE_CHECK(begin == active_.written_end(), begin, active_.written_end());
+  const bool flushed =
+      deferred_.empty() ? needs_flush(group) : !planted(plant::deferred_group_not_flushed);
   busy_ = true;
-  linger_.group_left(now_ns, group.batches == queue_.size());
+  if (group.batches > 0) {
+    linger_.group_left(now_ns, group.batches == queue_.size());
+    defers_ = !deferred_.empty();
+  }
+  deferred_.group_began();
   // record 6/9: written and synced
-  write_.start(active_.get()->data(), queue_, group, flushed);
+  write_.start(active_.get()->data(), deferred_, queue_, group, flushed);
+}
+
+// Control batches are flushed at every level, because replicas that forget who their members are
+// may never elect a leader again. The flush covers all earlier writes to the file.
+bool log_writer::needs_flush(const commit_group& group) const noexcept {
+  return policy_.level == durability::fsync ? !planted(plant::group_without_flush)
+                                            : queue_.holds_control_batch(group);
+}
+
+// A moved file still gets the deferred batches through its descriptor, before the log is fenced. So
+// it has all acknowledged batches when the operator moves it back.
+bool log_writer::is_lost(std::uint64_t now_ns) {
+  lost_ = lost_ || active_.is_lost(now_ns);
+  return lost_;
 }
 
 bool log_writer::flush_is_due(std::uint64_t now_ns) const noexcept {
@@ -203,6 +235,7 @@ void log_writer::answered(const result<>& outcome) {
     return flush_ended(outcome);
   if (!outcome) {
     busy_ = false;
+    deferred_.group_failed();
     const auto& why = outcome.error();
     // No room, or no memory: nothing was promised and nothing is lost, so it is tried again.
     // Anything else, and any failed flush, leaves open what the device has.
@@ -233,30 +266,35 @@ void log_writer::named() {
     conclude_group();
 }
 
+// The group's batches count as durable, and are about to leave the queue.
+void log_writer::expose(const commit_group& group) {
+  while (exposed_ < group.batches)
+    expose_next();
+  exposed_ -= group.batches;
+}
+
 void log_writer::conclude_group() {
   const auto group = write_.group();
   busy_ = false;
   stalled_ = false;
   note_descriptor_had();
-  while (exposed_ < group.batches)
-    expose_next();
-  exposed_ -= group.batches;
-  queue_.pop(group, [&](const image_chunk& chunk, std::uint64_t begin, std::uint64_t end) {
-    const bool also_old = group.segment == read_back_.segment;
-    line_.add(group.segment, chunk, also_old ? std::max(begin, read_back_.end) : begin, end);
-  });
+  expose(group);
+  queue_.pop(group, [&](image_chunk chunk) { line_.add(group.segment, std::move(chunk)); });
   const auto now_ns = now();
-  active_.written(group.end, group.batches);
+  const auto were_deferred = deferred_.group_flushed(line_.images());
+  active_.written(group.end, were_deferred + group.batches);
   if (write_.is_flushed()) {
     active_.flushed();
     last_flush_ns_ = now_ns;
   }
-  ++progress_.groups;
-  progress_.group_bytes += group.end - group.begin;
-  progress_.write_ns = write_.write_ns();
-  progress_.flush_ns = write_.flush_ns(now_ns);
-  progress_.took_ns = write_.took_ns(now_ns);
-  if (active_.unindexed_batches() >= environment_.chosen.index_group_entries)
+  if (group.batches > 0) {
+    ++progress_.groups;
+    progress_.group_bytes += group.end - group.begin;
+    progress_.write_ns = write_.write_ns();
+    progress_.flush_ns = write_.flush_ns(now_ns);
+    progress_.took_ns = write_.took_ns(now_ns);
+  }
+  if (were_deferred > 0 || active_.unindexed_batches() >= environment_.chosen.index_group_entries)
     active_.write_index();
   note_change();
   go_on();
@@ -297,6 +335,7 @@ void log_writer::drop_pending() {
   queue_.clear();
   exposed_ = 0;
   busy_ = false;
+  save_deferred();
 }
 
 // True: what failed is tried again. For want of descriptors the log stays open: what was granted is
@@ -309,6 +348,8 @@ bool log_writer::waits_out(const error& why) {
     return no_space(why);
   }
   kept_open_.let_go_all();
+  if (!descriptors_short_)
+    note_change(); // The grant tells the appender that its batches wait.
   if (!std::exchange(descriptors_short_, true))
     runtime::log(runtime::log_level::error, "log_waits_for_descriptor",
                  {{"log", policy_.log.value},
@@ -348,6 +389,7 @@ void log_writer::tick(std::uint64_t now_ns) {
     active_.write_zeros(zeros_wanted(false));
   }
   fence_.tick(now_ns);
+  save_deferred();
   try_finish_close();
 }
 
@@ -374,7 +416,10 @@ bool log_writer::idle() const noexcept {
 bool log_writer::needs_ticks() const noexcept {
   if (closed_)
     return false;
-  if (!idle() || closing_ || fence_.owes_note())
+  // The write-ahead log goes on with the batches that wait for it.
+  const bool waits = !queue_.empty() && !deferred_.is_enlisted() && !deferred_.is_being_logged();
+  if (waits || has_own_operation() || closing_ || fence_.owes_note() ||
+      (fence_.is_raised() && !deferred_.empty()))
     return true;
   const bool retries = stalled_ || active_.has_failed() || descriptors_short_ ||
                        space_.is_short() || closer_.owes_producers() || !closer_.empty();
@@ -389,7 +434,11 @@ std::uint64_t log_writer::due_ns() const noexcept {
 }
 
 bool log_writer::at_rest() const noexcept {
-  return !busy_ && !active_.busy() && !space_.busy() && !closer_.busy() && !fence_.busy();
+  return !has_own_operation() && !deferred_.busy();
+}
+
+bool log_writer::has_own_operation() const noexcept {
+  return busy_ || active_.busy() || space_.busy() || closer_.busy() || fence_.busy();
 }
 
 log_state log_writer::state() const noexcept {
@@ -410,8 +459,12 @@ log_state log_writer::state() const noexcept {
 }
 
 append_grant log_writer::grant() const noexcept {
-  return {state(), ordinal_, space_.limit(), space_.next_limit(),
-          roll_position(policy_.retention, environment_.chosen)};
+  return {state(),
+          ordinal_,
+          space_.limit(),
+          space_.next_limit(),
+          roll_position(policy_.retention, environment_.chosen),
+          descriptors_short_ || policy_.linger_ns > environment_.chosen.tick_ns};
 }
 
 append_grant log_writer::take_grant() {
@@ -440,10 +493,10 @@ void log_writer::note_change() {
 }
 
 byte_view log_writer::in_memory(segment_id segment, std::uint64_t position) noexcept {
-  if (segment == read_back_.segment && position < read_back_.end)
-    return line_.find(segment, position); // a reader has verified it
-  const auto pending = queue_.find(segment, position);
-  return pending.empty() ? line_.find(segment, position) : pending;
+  auto found = queue_.find(segment, position);
+  if (found.empty())
+    found = deferred_.find(segment, position);
+  return found.empty() ? line_.find(segment, position) : found;
 }
 
 } // namespace lance::storage

@@ -2,12 +2,13 @@
 // as durable, and moves from segment to segment. What each step needs has a type of its own; this
 // one says in which order they go.
 //
-//   commit_queue    accepted batches that are not on disk yet
-//   commit_write    the group that is under way
-//   active_segment  the file that takes it: name, index, zeros ahead
-//   log_space       space ahead of the batches
-//   segment_closer  segments that the log has left, and what is known of producers
-//   log_fence       a write or flush has failed
+//   commit_queue      accepted batches that are not on disk yet
+//   deferred_batches  those that only the write-ahead log has
+//   commit_write      the group that is under way
+//   active_segment    the file that takes it: name, index, zeros ahead
+//   log_space         space ahead of the batches
+//   segment_closer    segments that the log has left, and what is known of producers
+//   log_fence         a write or flush has failed
 //
 // Part of a log, on the storage actor's thread. Jobs run on the helper's and touch only what they
 // were given.
@@ -18,9 +19,11 @@
 #include <optional>
 #include <vector>
 
+#include "storage/disk/repeated_step.hpp"
 #include "storage/log/active_segment.hpp"
 #include "storage/log/commit_queue.hpp"
 #include "storage/log/commit_write.hpp"
+#include "storage/log/deferred_batches.hpp"
 #include "storage/log/group_linger.hpp"
 #include "storage/log/log.hpp"
 #include "storage/log/log_fence.hpp"
@@ -30,7 +33,7 @@
 
 namespace lance::storage {
 
-class log_writer final : private writer_host {
+class log_writer final : private writer_host, private deferral_host {
  public:
   /// `environment` outlives it. `segments` is the log's list: the writer appends to it and grows
   /// its last. Those it closes count in `kept_open`. `changed` is called whenever there is progress
@@ -48,6 +51,7 @@ class log_writer final : private writer_host {
   void tick(std::uint64_t now_ns);
   void close();
   void abandon();
+  [[nodiscard]] bool leave_wal();
   void set_level(durability level, std::uint64_t linger_ns);
   void set_retention(const retention_policy& policy);
   void set_replicated(bool replicated) noexcept { policy_.replicated = replicated; }
@@ -64,7 +68,9 @@ class log_writer final : private writer_host {
   [[nodiscard]] bool needs_ticks() const noexcept;
   [[nodiscard]] bool at_rest() const noexcept;
   [[nodiscard]] bool closed() const noexcept { return closed_; }
-  [[nodiscard]] bool writing() const noexcept { return write_.in_flight(); }
+  [[nodiscard]] bool writing() const noexcept {
+    return write_.in_flight() && !writes_only_deferred();
+  }
   [[nodiscard]] bool ending() const noexcept { return ending_.has_value() || !closer_.empty(); }
   [[nodiscard]] log_state state() const noexcept;
   [[nodiscard]] bool has_active() const noexcept { return active_.exists(); }
@@ -100,24 +106,6 @@ class log_writer final : private writer_host {
     std::uint64_t previous = 0; ///< the same in the segment before
   };
 
-  /// A step that may ask for itself while it runs: then it runs once more, and not within itself.
-  class repeated_step {
-   public:
-    template <class Step>
-    void run(Step step) {
-      again_ = true;
-      if (std::exchange(running_, true))
-        return;
-      while (std::exchange(again_, false))
-        step();
-      running_ = false;
-    }
-
-   private:
-    bool running_ = false;
-    bool again_ = false;
-  };
-
   // writer_host
   void go_on() override;
   void named() override;
@@ -126,10 +114,27 @@ class log_writer final : private writer_host {
   void note_descriptor_had() override;
   void fence(const error& why, std::string_view reason) override;
 
+  // log_writer_wal.cpp: small groups go into the write-ahead log
+  [[nodiscard]] bool may_defer() const noexcept override;
+  [[nodiscard]] bool enters_wal(const commit_group& group, std::uint64_t now_ns) override;
+  void left_wal_write(const commit_group& group, bool done) override;
+  [[nodiscard]] bool offer_to_wal(std::uint64_t now_ns);
+  [[nodiscard]] bool deferred_group_is_due() const noexcept;
+  void save_deferred();
+  [[nodiscard]] bool writes_only_deferred() const noexcept {
+    return busy_ && !write_.only_flushes() && write_.group().batches == 0;
+  }
+
   // log_writer.cpp: groups, and what they make durable
   void enqueue(sealed_run& run, std::uint64_t now_ns);
   void start_next(std::uint64_t now_ns);
   void start_one(std::uint64_t now_ns);
+  [[nodiscard]] bool lingers(std::uint64_t now_ns) noexcept;
+  void start_direct(std::uint64_t now_ns);
+  void start_group(const commit_group& group, std::uint64_t now_ns);
+  [[nodiscard]] bool needs_flush(const commit_group& group) const noexcept;
+  [[nodiscard]] bool is_lost(std::uint64_t now_ns);
+  void expose(const commit_group& group);
   [[nodiscard]] bool flush_is_due(std::uint64_t now_ns) const noexcept;
   void start_flush();
   void answered(const result<>& outcome);
@@ -139,6 +144,7 @@ class log_writer final : private writer_host {
   void expose_next();
   void lose_file() override;
   void drop_pending();
+  [[nodiscard]] bool has_own_operation() const noexcept;
   [[nodiscard]] append_grant grant() const noexcept;
   [[nodiscard]] std::uint64_t now() const noexcept { return environment_.clock->steady_ns(); }
 
@@ -165,13 +171,10 @@ class log_writer final : private writer_host {
   open_segments& kept_open_;
   std::function<void()> changed_;
   tail_line line_;
-  /// What recovery read of the active segment, and did not verify as a whole: not from memory.
-  struct {
-    segment_id segment;
-    std::uint64_t end = 0;
-  } read_back_;
 
   commit_queue queue_;
+  deferred_batches deferred_;
+  bool defers_ = false;                   // The last group went into the write-ahead log.
   std::optional<std::uint64_t> burst_ns_; // The queue was last long at this time.
   std::size_t exposed_ = 0; // leading batches of the queue that count as durable already
   accepted_end accepted_;
@@ -195,6 +198,7 @@ class log_writer final : private writer_host {
   std::optional<segment_id> ending_; // takes no more batches, though none follows
   bool descriptors_short_ = false;   // or memory: what failed for them is tried again
   bool stalled_ = false;             // the disk had no space for a group
+  bool lost_ = false;                // The segment's file was deleted or moved.
   bool damaged_ = false;
   bool closing_ = false;
   bool abandoned_ = false;

@@ -105,6 +105,8 @@ void log_writer::abandon() {
 void log_writer::try_finish_close() {
   if (!closing_ || closed_ || !idle())
     return;
+  if (!deferred_.leave())
+    return;
   if (!fence_.is_raised() && !damaged_) {
     if (active_.exists()) {
       if (!active_.is_flushed())
@@ -172,9 +174,11 @@ void log_writer::hold_space(bool held) {
     note_change();
 }
 
-// Only while nothing is pending.
+// Zeros are written only while nothing is pending. A log that defers needs none, because no
+// producer waits for the flush of its segment.
 std::uint64_t log_writer::zeros_wanted(bool going_on) const noexcept {
-  if (busy_ || !queue_.empty() || !closer_.empty() || closing_ || !writable() || space_.busy())
+  if (defers_ || busy_ || !queue_.empty() || !closer_.empty() || closing_ || !writable() ||
+      space_.busy())
     return 0;
   return active_.zeros_wanted(space_.zeros_ahead(), space_.allocated(), going_on);
 }
@@ -183,15 +187,17 @@ std::uint64_t log_writer::zeros_wanted(bool going_on) const noexcept {
 
 // All is done, and something is held that only a log needs that gets batches.
 bool log_writer::may_quiesce() const noexcept {
-  const bool settled = idle() && writable() && !closing_ && !ending() && !stalled_ &&
-                       !active_.has_failed() && !descriptors_short_ && !space_.is_short() &&
-                       !closer_.owes_producers() && active_.is_flushed() && !active_.index_lags();
+  const bool settled = idle() && deferred_.empty() && writable() && !closing_ && !ending() &&
+                       !stalled_ && !active_.has_failed() && !descriptors_short_ &&
+                       !space_.is_short() && !closer_.owes_producers() && active_.is_flushed() &&
+                       !active_.index_lags();
   return settled && (space_.awake() || space_.has_surplus(active_.written_end()));
 }
 
 // One descriptor stays, for readers. The next batch is taken as ever; its group waits for space.
 void log_writer::quiesce() {
   queue_ = {};
+  deferred_.release_memory();
   write_.release_memory();
   closer_.release_memory();
   active_.rest();

@@ -10,6 +10,7 @@
 #include "storage/format/batch_walk.hpp"
 #include "storage/format/index_file.hpp"
 #include "storage/format/log_start.hpp"
+#include "storage/recovery/deferred_file.hpp"
 #include "storage/recovery/missing_files.hpp"
 #include "storage/recovery/opening_log.hpp"
 #include "storage/recovery/producer_recovery.hpp"
@@ -259,6 +260,11 @@ result<> prepare_for_writes(opening_log& log) {
 result<opened_log> open_log_directory(const log_environment& environment,
                                       const log_policy& policy) {
   opening_log log{environment, policy};
+  const auto complete = planted(plant::deferred_file_skipped)
+                            ? result<bool>{true}
+                            : restore_deferred(environment, policy);
+  if (!complete)
+    return tl::unexpected(complete.error());
   auto listed = list_log_files(log.disk, policy.directory);
   if (!listed)
     return tl::unexpected(listed.error());
@@ -275,6 +281,8 @@ result<opened_log> open_log_directory(const log_environment& environment,
       done = recover_segments(log);
     if (done)
       done = continue_numbers(log);
+    if (done && !*complete && !log.made.damaged)
+      log.damage_from(log.made.start.next_number);
   }
   if (done)
     done = find_missing_files(log);

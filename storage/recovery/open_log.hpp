@@ -5,7 +5,8 @@
 // steps:
 //
 // 1. Without a directory the log was never written to. With the file `fenced` a write or flush had
-//    failed, and the log stays read-only.
+//    failed, and the log stays read-only. The batches of a file `deferred` go into their segment
+//    first (deferred_file.hpp); if they do not fit, the log is damaged.
 // 2. A last segment without any batch is removed: the crash came before its first batch was
 //    durable.
 // 3. Each segment, the oldest first (segment_opening.hpp): collect findings, decide by a table
@@ -35,6 +36,8 @@ struct opened_log {
   bool recycled = false;       ///< which is marked (recycled.hpp)
   std::size_t indexed = 0;     ///< entries in its index file; 0 also: not known
   append_start start;          ///< without the grant
+  /// The active segment has these bytes in its last, partial block.
+  std::vector<std::byte> last_block;
   /// Content of the file `producers` (producer_recovery.hpp) that the full disk did not take.
   std::vector<std::byte> producers_owed;
   bool producers_saved = true; ///< what the log says of producers is in a file

@@ -379,7 +379,7 @@ result<> segment_opening::append_to(candidate& one, bool index_complete) {
 
   // The next write contains the last, partial block once more.
   const auto block = align_down(found.facts.file_bytes, block_bytes);
-  auto& tail = made_.start.tail;
+  auto& tail = made_.last_block;
   tail.resize(found.facts.file_bytes - block);
   const auto got = one.data->read_now(block, tail);
   if (!got)

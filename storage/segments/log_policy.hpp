@@ -22,6 +22,7 @@ namespace lance::storage {
 
 class log;
 class log_extents;
+class write_ahead_log;
 
 /// Told when a log has progress to take. Called on the storage actor's thread, from within a call
 /// on the log or a completion; must not call the log back, only note it.
@@ -56,6 +57,8 @@ struct log_environment {
   options chosen;
   /// Which formats may be written; null: the newest (runtime::level_of).
   const runtime::formats_in_use* formats = nullptr;
+  /// Small commit groups go into this write-ahead log. Without one each log writes directly.
+  write_ahead_log* wal = nullptr;
 };
 
 /// How a log is kept; from its topic.

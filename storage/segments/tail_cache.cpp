@@ -1,9 +1,6 @@
 #include "storage/segments/tail_cache.hpp"
 
-#include <algorithm>
 #include <utility>
-
-#include "runtime/check.hpp"
 
 namespace lance::storage {
 
@@ -19,73 +16,70 @@ void tail_line::clear() {
     if (home_.order_[i] == this)
       home_.order_[i] = nullptr;
   while (!entries_.empty())
-    home_.held_bytes_ -= entries_.pop().chunk.buffer.size();
+    home_.let_go(entries_.pop().chunk.buffer);
   images_.clear();
-  handed_over_end_ = 0;
 }
 
-void tail_line::add(segment_id segment, const image_chunk& chunk, std::uint64_t begin,
-                    std::uint64_t end) {
+void tail_line::add(segment_id segment, image_chunk chunk) {
   home_.used_ = true;
-  if (!entries_.empty()) {
-    auto& newest = entries_.back();
-    if (newest.chunk.buffer.data() == chunk.buffer.data() && newest.segment == segment) {
-      newest.end = std::max(newest.end, end);
-      return;
-    }
-  }
-  const auto bytes = chunk.buffer.size();
-  if (bytes > home_.budget_bytes_)
-    return hand_over(segment, chunk, begin, end);
-  home_.shrink_to(home_.budget_bytes_ - bytes);
-  entries_.push({segment, chunk.share(), begin, end});
+  if (extend_newest(entries_, segment, chunk))
+    return;
+  if (chunk.buffer.size() > home_.budget_bytes_)
+    return hand_over(segment, chunk);
+  home_.hold(chunk.buffer);
+  entries_.push({segment, std::move(chunk)});
   home_.order_.push(this);
-  home_.held_bytes_ += bytes;
+  home_.shrink_to(home_.budget_bytes_);
+  // Tiny chunks would take more memory for their entries than they take of the buffers.
+  while (home_.order_.size() > home_.budget_bytes_ / KiB)
+    home_.drop_oldest();
 }
 
 byte_view tail_line::find(segment_id segment, std::uint64_t position) noexcept {
   home_.used_ = true;
-  const auto is_older = [&](const entry& oldest) {
-    return oldest.segment.first > segment.first ||
-           (oldest.segment == segment && oldest.begin > position);
-  };
-  if (entries_.empty() || is_older(entries_.front()))
-    return images_.find(segment, position);
-  for (auto i = entries_.size(); i-- > 0;) { // the later chunk counts, and followers are near it
-    const auto& known = entries_[i];
-    if (known.segment == segment && position >= known.begin && position < known.end)
-      return {known.chunk.buffer.data() + (position - known.chunk.file_begin),
-              known.end - position};
-  }
-  return images_.find(segment, position);
+  const auto found = find_bytes(entries_, segment, position);
+  return found.empty() ? images_.find(segment, position) : found;
 }
 
 void tail_line::drop_oldest() {
-  LANCE_CHECK(!entries_.empty());
+  constexpr std::size_t kept_entries = 64; // An empty line keeps memory for so many entries.
   const auto oldest = entries_.pop();
-  home_.held_bytes_ -= oldest.chunk.buffer.size();
-  hand_over(oldest.segment, oldest.chunk, oldest.begin, oldest.end);
+  if (entries_.empty() && entries_.capacity() > kept_entries)
+    entries_ = {};
+  home_.let_go(oldest.chunk.buffer);
+  hand_over(oldest.segment, oldest.chunk);
 }
 
-// To the image cache, but for what it got before.
-void tail_line::hand_over(segment_id segment, const image_chunk& chunk, std::uint64_t begin,
-                          std::uint64_t end) {
-  if (segment == handed_over_)
-    begin = std::max(begin, handed_over_end_);
-  if (begin >= end)
-    return;
-  images_.put(segment, begin, {chunk.buffer.data() + (begin - chunk.file_begin), end - begin},
-              image_source::written);
-  handed_over_ = segment;
-  handed_over_end_ = end;
+void tail_line::hand_over(segment_id segment, const image_chunk& chunk) {
+  images_.put(segment, chunk.file_begin, chunk.bytes(), image_source::written);
+}
+
+std::uint32_t& tail_cache::chunks_in(const runtime::buffer_ref& buffer) {
+  for (auto& each : pools_)
+    if (each.pool == buffer.home() && buffer.index() < each.chunks.size())
+      return each.chunks[buffer.index()];
+  pools_.push_back({buffer.home(), std::vector<std::uint32_t>(buffer.home()->count())});
+  return pools_.back().chunks[buffer.index()];
+}
+
+void tail_cache::hold(const runtime::buffer_ref& buffer) {
+  if (chunks_in(buffer)++ == 0)
+    held_bytes_ += buffer.size();
+}
+
+void tail_cache::let_go(const runtime::buffer_ref& buffer) {
+  if (--chunks_in(buffer) == 0)
+    held_bytes_ -= buffer.size();
+}
+
+void tail_cache::drop_oldest() {
+  if (auto* line = order_.pop(); line != nullptr)
+    line->drop_oldest();
 }
 
 void tail_cache::shrink_to(std::uint64_t bytes) {
-  while (held_bytes_ > bytes) {
-    auto* line = order_.pop();
-    if (line != nullptr)
-      line->drop_oldest();
-  }
+  while (held_bytes_ > bytes)
+    drop_oldest();
 }
 
 bool tail_cache::release_unused(std::uint64_t now_ns) {

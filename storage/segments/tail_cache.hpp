@@ -7,9 +7,11 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "storage/disk/ring.hpp"
 #include "storage/format/sealed_run.hpp"
+#include "storage/segments/chunk_row.hpp"
 #include "storage/segments/image_cache.hpp"
 
 namespace lance::storage {
@@ -24,8 +26,8 @@ class tail_line {
   tail_line(const tail_line&) = delete;
   tail_line& operator=(const tail_line&) = delete;
 
-  /// Bytes [begin, end) of the segment lie in `chunk` (and may already be known from it).
-  void add(segment_id segment, const image_chunk& chunk, std::uint64_t begin, std::uint64_t end);
+  /// The chunk lies behind all that were added before.
+  void add(segment_id segment, image_chunk chunk);
   /// The longest run of bytes of the segment's file known from `position` on; empty when none. The
   /// view holds until the next add() or drop on this cache.
   [[nodiscard]] byte_view find(segment_id segment, std::uint64_t position) noexcept;
@@ -35,27 +37,17 @@ class tail_line {
 
  private:
   friend class tail_cache;
-  struct entry {
-    segment_id segment;
-    image_chunk chunk;
-    std::uint64_t begin = 0;
-    std::uint64_t end = 0;
-  };
   void drop_oldest();
-  void hand_over(segment_id segment, const image_chunk& chunk, std::uint64_t begin,
-                 std::uint64_t end);
+  void hand_over(segment_id segment, const image_chunk& chunk);
 
   tail_cache& home_;
   image_line images_;
-  // A chunk may leave the cache while it is being filled, and come again with each commit.
-  segment_id handed_over_;            ///< the segment of what the image cache got last
-  std::uint64_t handed_over_end_ = 0; ///< and its end there
-  ring<entry> entries_;
+  chunk_row entries_;
 };
 
 class tail_cache {
  public:
-  /// `budget_bytes` counts whole buffers, as that is what they take from the pool.
+  /// `budget_bytes` counts whole buffers, as that is what they take from the pool, and each once.
   /// `images` may be null, and outlives the cache.
   explicit tail_cache(std::uint64_t budget_bytes, image_cache* images = nullptr) noexcept
       : budget_bytes_(budget_bytes), images_(images) {}
@@ -72,6 +64,16 @@ class tail_cache {
 
  private:
   friend class tail_line;
+  struct pool_use {
+    const runtime::buffer_pool* pool = nullptr;
+    std::vector<std::uint32_t> chunks; ///< The cache has so many chunks in each buffer.
+  };
+  [[nodiscard]] std::uint32_t& chunks_in(const runtime::buffer_ref& buffer);
+  void hold(const runtime::buffer_ref& buffer);
+  void let_go(const runtime::buffer_ref& buffer);
+  void drop_oldest();
+
+  std::vector<pool_use> pools_;
   std::uint64_t budget_bytes_;
   image_cache* images_;
   std::uint64_t held_bytes_ = 0;

@@ -37,7 +37,7 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
 # The rooms of a folder, from the bottom up: each may include itself and those before it. Files that
 # stand in no room are above all of them.
 ROOMS = {
-    "storage": ["disk", "format", "segments", "node", "integrity", "recovery", "log"],
+    "storage": ["disk", "format", "segments", "wal", "node", "integrity", "recovery", "log"],
     "cluster": ["raft", "entries", "replica", "metadata", "groups", "security", "health"],
     "client": ["records", "net", "admin", "producer", "consumer"],
     "client/cli": ["input", "output", "servers", "commands", "backup"],
