@@ -46,11 +46,20 @@ struct peer_condition {
   wire::node_condition what;
 };
 
+/// Batches that the appends to several followers share.
+using shared_batches = std::shared_ptr<const std::vector<std::byte>>;
+/// The bulk of a frame that is not among the bytes of its write.
+struct shared_bulk {
+  std::size_t at = 0;   ///< so many bytes of `frames` leave before it
+  shared_batches bytes; ///< not empty
+};
+
 /// To a link's broker: whole frames, written in this order behind all earlier ones, or lost with
 /// the connection.
 struct peer_write {
   std::vector<std::byte> frames;
-  caf::actor from; ///< hears peer_wrote; null: nobody does
+  caf::actor from;                   ///< hears peer_wrote; null: nobody does
+  std::vector<shared_bulk> shared{}; ///< in the order of their positions
 };
 /// Broker to who wrote: so many of its bytes have been taken by the kernel since the last word. Who
 /// writes keeps what is under way to one link within `peer_unsent_max`. Less than `peer_untold_max`

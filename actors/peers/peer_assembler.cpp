@@ -12,6 +12,8 @@ namespace {
 // A vector clears what it grows by. In such steps that happens in the processor's cache, right
 // before the bytes come, and memory that a header only speaks of is never touched.
 constexpr std::size_t step_bytes = 64 * KiB;
+// An idle connection keeps no more memory than this for the next body.
+constexpr std::size_t reused_bytes_max = 16 * KiB;
 
 } // namespace
 
@@ -26,6 +28,12 @@ byte_span peer_assembler::part::room() {
   if (there == bytes.size())
     bytes.resize(std::min(length, there + step_bytes));
   return byte_span{bytes}.subspan(there);
+}
+
+void peer_assembler::reuse(std::vector<std::byte> body) noexcept {
+  LANCE_CHECK(head_there_ == 0, head_there_);
+  if (body.capacity() <= reused_bytes_max)
+    body_.bytes = std::move(body);
 }
 
 byte_span peer_assembler::room() {

@@ -31,6 +31,10 @@ class peer_assembler {
   /// Errors: bad_frame, after which the stream means nothing.
   [[nodiscard]] result<std::optional<peer_frame>> filled(std::size_t bytes);
 
+  /// The body of the next frame uses the memory of a previous one, if that is small. The caller
+  /// has not called filled() since it got that frame.
+  void reuse(std::vector<std::byte> body) noexcept;
+
   /// Header and body are there, and the bulk is not.
   [[nodiscard]] bool in_bulk() const noexcept { return body_holds_; }
 

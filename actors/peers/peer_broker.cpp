@@ -1,6 +1,7 @@
 #include "actors/peers/peer_broker.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
@@ -88,8 +89,11 @@ caf::behavior peer_broker::make_behavior() {
       [this](peer_write& what) {
         if (stage_ != stage::open || what.frames.empty())
           return;
-        writers_.push_back({std::move(what.from), what.frames.size()});
-        stream_.write(std::move(what.frames));
+        auto bytes = what.frames.size();
+        for (const auto& each : what.shared)
+          bytes += each.bytes->size();
+        writers_.push_back({std::move(what.from), bytes});
+        stream_.write(std::move(what.frames), std::move(what.shared));
         flush();
       },
       [this](const peer_verdict& verdict) { take(verdict); },
@@ -238,6 +242,7 @@ void peer_broker::take_messages(peer_frame& frame) {
     heard_[shard].list.push_back({std::move(*message), std::move(frame.bulk)});
     heard_bytes_[shard] += std::exchange(before, sizeof(peer_message));
   }
+  stream_.reuse(std::move(frame.body));
 }
 
 // What one turn brought a shard travels together.
@@ -337,16 +342,21 @@ void peer_broker::flush() {
 // CAF has nothing of ours. It would copy the bytes, ask the kernel whether the socket takes them,
 // and send them in its next turn: so it gets only what the socket does not take now.
 void peer_broker::send_directly() {
-  for (auto next = stream_.plain(); !next.empty(); next = stream_.plain()) {
+  std::array<byte_view, send_pieces_max> pieces;
+  for (auto next = stream_.plain(pieces); !next.empty(); next = stream_.plain(pieces)) {
+    std::size_t offered = 0;
+    for (const auto& each : next)
+      offered += each.size();
     const auto taken = send_some(next);
     stream_.produced(taken);
     acknowledge(stream_.sent(taken));
-    if (taken < next.size())
+    if (taken < offered)
       break;
   }
   auto& out = wr_buf(socket_);
   for (stream_.produce(out); !out.empty(); stream_.produce(out)) {
-    const auto taken = send_some(std::as_bytes(std::span{out}));
+    const byte_view bytes = std::as_bytes(std::span{out});
+    const auto taken = send_some({&bytes, 1});
     out.erase(out.begin(), out.begin() + static_cast<std::ptrdiff_t>(taken));
     acknowledge(stream_.sent(taken));
     if (!out.empty())
@@ -355,9 +365,9 @@ void peer_broker::send_directly() {
 }
 
 // 0 also after an error, which CAF meets when it tries the same.
-std::size_t peer_broker::send_some(byte_view bytes) {
+std::size_t peer_broker::send_some(std::span<const byte_view> pieces) {
   said_ns_ = clock_.steady_ns();
-  const auto count = send_now(descriptor_, bytes);
+  const auto count = send_now(descriptor_, pieces);
   metrics_.add(counter::peer_bytes_out, count);
   return count;
 }

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
 #include <caf/io/broker.hpp>
@@ -104,7 +105,7 @@ class peer_broker final : public caf::io::broker {
   void write(wire::peer_kind kind, byte_view body);
   void flush();
   void send_directly();
-  [[nodiscard]] std::size_t send_some(byte_view bytes);
+  [[nodiscard]] std::size_t send_some(std::span<const byte_view> pieces);
   void acknowledge(std::size_t gone);
   void look();
   void look_after(std::uint64_t ns, peer_look what);

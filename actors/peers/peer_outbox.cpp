@@ -14,6 +14,8 @@ namespace {
 /// A frame of messages is closed here: half of what a body may have, and no message without batches
 /// is near the other half.
 constexpr std::size_t frame_bytes = wire::peer_body_bytes_max / 2;
+/// The header and the body of an ordinary frame fit into this.
+constexpr std::size_t head_room_bytes = 256;
 
 // What a leader puts into one append fits into a frame: as many batches as an append carries, or
 // the largest one, and the terms and memberships that it may name.
@@ -38,6 +40,8 @@ wire::peer_lane peer_outbox::lane_of(const cluster::message& what) noexcept {
 
 void peer_outbox::add(const cluster::message& what, std::span<const byte_view> beside) {
   if (lane_of(what) == wire::peer_lane::control) {
+    if (control_.empty())
+      control_.reserve(previous_control_bytes_ + head_room_bytes);
     if (control_.size() - open_at_ > frame_bytes)
       close_frame();
     if (control_.size() == open_at_)
@@ -45,20 +49,33 @@ void peer_outbox::add(const cluster::message& what, std::span<const byte_view> b
     cluster::append_message(control_, what);
     return;
   }
-  body_.clear();
-  cluster::append_message(body_, what);
   std::size_t size = 0;
   for (const auto& piece : beside)
     size += piece.size();
-  const auto head =
-      wire::encode_peer_header(wire::peer_kind::append, body_, static_cast<std::uint32_t>(size));
-  if (const auto needed = bulk_.size() + head.size() + body_.size() + size;
-      needed > bulk_.capacity())
-    bulk_.reserve(std::max(needed, 2 * bulk_.capacity()));
-  bulk_.insert(bulk_.end(), head.begin(), head.end());
-  bulk_.insert(bulk_.end(), body_.begin(), body_.end());
+  if (bulk_.empty())
+    bulk_.reserve(std::max(previous_bulk_bytes_, size) + head_room_bytes);
+  add_head(what, size);
   for (const auto& piece : beside)
     bulk_.insert(bulk_.end(), piece.begin(), piece.end());
+}
+
+void peer_outbox::add_shared(const cluster::message& what, shared_batches batches) {
+  if (bulk_.empty())
+    bulk_.reserve(previous_bulk_bytes_ + head_room_bytes);
+  add_head(what, batches->size());
+  shared_bytes_ += batches->size();
+  shared_.push_back({bulk_.size(), std::move(batches)});
+}
+
+// Encodes the header and the body of a frame on the bulk lane in their place.
+void peer_outbox::add_head(const cluster::message& what, std::size_t bulk_bytes) {
+  const auto at = bulk_.size();
+  bulk_.resize(at + wire::peer_header_bytes);
+  cluster::append_message(bulk_, what);
+  const auto body = byte_view{bulk_}.subspan(at + wire::peer_header_bytes);
+  const auto head = wire::encode_peer_header(wire::peer_kind::append, body,
+                                             static_cast<std::uint32_t>(bulk_bytes));
+  std::ranges::copy(head, bulk_.begin() + static_cast<std::ptrdiff_t>(at));
 }
 
 void peer_outbox::close_frame() {
@@ -68,13 +85,17 @@ void peer_outbox::close_frame() {
   open_at_ = control_.size();
 }
 
-std::vector<std::byte> peer_outbox::take(wire::peer_lane lane) {
-  if (lane == wire::peer_lane::bulk)
-    return std::exchange(bulk_, {});
+peer_write peer_outbox::take(wire::peer_lane lane) {
+  if (lane == wire::peer_lane::bulk) {
+    previous_bulk_bytes_ = bulk_.size();
+    shared_bytes_ = 0;
+    return {std::exchange(bulk_, {}), nullptr, std::exchange(shared_, {})};
+  }
   if (control_.size() > open_at_)
     close_frame();
   open_at_ = 0;
-  return std::exchange(control_, {});
+  previous_control_bytes_ = control_.size();
+  return {std::exchange(control_, {}), nullptr};
 }
 
 } // namespace lance::actors

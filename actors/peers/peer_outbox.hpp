@@ -9,6 +9,7 @@
 #include <span>
 #include <vector>
 
+#include "actors/messages/cluster_messages.hpp"
 #include "cluster/raft/raft_message.hpp"
 #include "runtime/bytes.hpp"
 #include "wire/peer.hpp"
@@ -21,23 +22,28 @@ class peer_outbox {
 
   /// Copies what travels beside: the views hold during the call.
   void add(const cluster::message& what, std::span<const byte_view> beside);
+  /// Adds an append without copying its batches, which are not empty.
+  void add_shared(const cluster::message& what, shared_batches batches);
 
-  [[nodiscard]] bool empty(wire::peer_lane lane) const noexcept {
-    return lane == wire::peer_lane::control ? control_.empty() : bulk_.empty();
-  }
+  [[nodiscard]] bool empty(wire::peer_lane lane) const noexcept { return bytes(lane) == 0; }
   [[nodiscard]] std::size_t bytes(wire::peer_lane lane) const noexcept {
-    return lane == wire::peer_lane::control ? control_.size() : bulk_.size();
+    return lane == wire::peer_lane::control ? control_.size() : bulk_.size() + shared_bytes_;
   }
   /// Whole frames; the lane is empty then.
-  [[nodiscard]] std::vector<std::byte> take(wire::peer_lane lane);
+  [[nodiscard]] peer_write take(wire::peer_lane lane);
 
  private:
   void close_frame();
+  void add_head(const cluster::message& what, std::size_t bulk_bytes);
 
   std::vector<std::byte> control_; // closed frames, then the one being filled
   std::size_t open_at_ = 0;        // where that one begins
   std::vector<std::byte> bulk_;
-  std::vector<std::byte> body_;
+  std::vector<shared_bulk> shared_;
+  std::size_t shared_bytes_ = 0;
+  // The sizes of the previous writes. A turn reserves as much, so that its vectors rarely grow.
+  std::size_t previous_control_bytes_ = 0;
+  std::size_t previous_bulk_bytes_ = 0;
 };
 
 } // namespace lance::actors

@@ -1,5 +1,6 @@
 #include "actors/peers/peer_socket.hpp"
 
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstring>
@@ -13,6 +14,7 @@
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "runtime/check.hpp"
@@ -112,8 +114,15 @@ void cut(int descriptor) noexcept {
   ::shutdown(descriptor, SHUT_RDWR);
 }
 
-std::size_t send_now(int descriptor, byte_view bytes) noexcept {
-  const auto taken = ::send(descriptor, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+std::size_t send_now(int descriptor, std::span<const byte_view> pieces) noexcept {
+  LANCE_CHECK(pieces.size() <= send_pieces_max, pieces.size());
+  std::array<iovec, send_pieces_max> places{};
+  for (std::size_t i = 0; i < pieces.size(); ++i)
+    places[i] = {const_cast<std::byte*>(pieces[i].data()), pieces[i].size()};
+  msghdr message{};
+  message.msg_iov = places.data();
+  message.msg_iovlen = pieces.size();
+  const auto taken = ::sendmsg(descriptor, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
   return taken > 0 ? static_cast<std::size_t>(taken) : 0;
 }
 

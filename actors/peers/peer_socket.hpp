@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 #include <thread>
 
@@ -41,8 +42,11 @@ using peer_socket_ptr = std::shared_ptr<peer_socket>;
 /// Ends both directions at once, whoever owns the descriptor: what waits to be sent is lost.
 void cut(int descriptor) noexcept;
 
+/// One call to the kernel sends at most so many pieces.
+inline constexpr std::size_t send_pieces_max = 16;
+
 /// So many bytes as the socket takes or has without waiting. 0 also at its end, and after an error.
-[[nodiscard]] std::size_t send_now(int descriptor, byte_view bytes) noexcept;
+[[nodiscard]] std::size_t send_now(int descriptor, std::span<const byte_view> pieces) noexcept;
 [[nodiscard]] std::size_t receive_now(int descriptor, byte_span into) noexcept;
 
 /// Accepts on a thread of its own, so that running out of descriptors costs pauses and not a core.

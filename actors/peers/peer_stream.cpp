@@ -38,15 +38,35 @@ byte_span peer_stream::room() {
   return tls_ || !assembler_.in_bulk() ? byte_span{} : assembler_.room();
 }
 
-byte_view peer_stream::plain() const noexcept {
-  if (tls_ || waiting_.empty())
-    return {};
-  return byte_view{waiting_.front().frames}.subspan(waiting_.front().taken);
+std::span<const byte_view> peer_stream::plain(std::span<byte_view> into) const noexcept {
+  const auto count = tls_ ? 0 : std::min(into.size(), waiting_.size());
+  for (std::size_t i = 0; i < count; ++i)
+    into[i] = waiting_[i].rest;
+  return into.first(count);
 }
 
-void peer_stream::write(std::vector<std::byte> frames) {
+void peer_stream::produced(std::size_t bytes) {
+  while (bytes > 0) {
+    const auto some = std::min(bytes, waiting_.front().rest.size());
+    take(some, some);
+    bytes -= some;
+  }
+}
+
+void peer_stream::write(std::vector<std::byte> frames, std::vector<shared_bulk> shared) {
   LANCE_CHECK(!frames.empty());
-  waiting_.push_back({std::move(frames)});
+  const byte_view own{frames};
+  std::size_t at = 0;
+  for (auto& each : shared) {
+    LANCE_CHECK(at < each.at && each.at <= own.size() && !each.bytes->empty(), at, each.at);
+    waiting_.push_back({own.subspan(at, each.at - at)});
+    const byte_view bulk{*each.bytes};
+    waiting_.push_back({bulk, std::move(each.bytes)});
+    at = each.at;
+  }
+  if (at < own.size())
+    waiting_.push_back({own.subspan(at)});
+  waiting_.back().frames = std::move(frames);
 }
 
 void peer_stream::produce(std::vector<char>& into) {
@@ -54,7 +74,7 @@ void peer_stream::produce(std::vector<char>& into) {
   while (into.size() < output_bytes_max) {
     byte_view rest;
     if (!waiting_.empty())
-      rest = byte_view{waiting_.front().frames}.subspan(waiting_.front().taken);
+      rest = waiting_.front().rest;
     const auto before = rest.size();
     std::size_t made = 0;
     if (tls_) {
@@ -81,11 +101,12 @@ void peer_stream::take(std::size_t bytes, std::size_t made) {
   if (bytes == 0)
     return; // of the handshake
   auto& first = waiting_.front();
-  first.taken += bytes;
-  if (first.taken < first.frames.size())
+  first.rest = first.rest.subspan(bytes);
+  if (!first.rest.empty())
     return;
+  if (!first.frames.empty())
+    ends_.push_back(produced_);
   waiting_.pop_front();
-  ends_.push_back(produced_);
 }
 
 std::size_t peer_stream::sent(std::size_t bytes) {

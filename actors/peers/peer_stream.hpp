@@ -7,8 +7,10 @@
 
 #include <deque>
 #include <optional>
+#include <span>
 #include <vector>
 
+#include "actors/messages/cluster_messages.hpp"
 #include "actors/peers/peer_assembler.hpp"
 #include "runtime/tls.hpp"
 
@@ -33,17 +35,20 @@ class peer_stream {
   [[nodiscard]] result<std::optional<peer_frame>> filled(std::size_t bytes) {
     return assembler_.filled(bytes);
   }
+  /// The body of the next frame uses the memory of this one.
+  void reuse(std::vector<std::byte> body) noexcept { assembler_.reuse(std::move(body)); }
   void greeted() noexcept { assembler_.greeted(); }
 
   // -- out
   /// Frames leave in the order in which they were written. Not empty.
-  void write(std::vector<std::byte> frames);
+  void write(std::vector<std::byte> frames, std::vector<shared_bulk> shared = {});
   /// Puts bytes for the socket behind `into`, up to output_bytes_max or a little more of them.
   void produce(std::vector<char>& into);
-  /// Without encryption: the next bytes for the socket, where they lie. Else empty.
-  [[nodiscard]] byte_view plain() const noexcept;
+  /// Without encryption: lists the next bytes for the socket in `into`, where they lie, and
+  /// returns the used part of it. Else empty.
+  [[nodiscard]] std::span<const byte_view> plain(std::span<byte_view> into) const noexcept;
   /// So many of them count as produced.
-  void produced(std::size_t bytes) { take(bytes, bytes); }
+  void produced(std::size_t bytes);
   /// All that was produced has been taken by the socket.
   [[nodiscard]] bool all_sent() const noexcept { return sent_ == produced_; }
   /// The socket has taken so many of them; answers how many further writes are gone whole.
@@ -54,8 +59,10 @@ class peer_stream {
 
  private:
   struct piece {
-    std::vector<std::byte> frames;
-    std::size_t taken = 0;
+    byte_view rest;          ///< not produced yet; never empty
+    shared_batches shared{}; ///< keeps `rest` alive if that is a shared bulk
+    /// The last piece of a write owns its frames, into which the earlier pieces point.
+    std::vector<std::byte> frames{};
   };
   void take(std::size_t bytes, std::size_t made);
 

@@ -43,21 +43,25 @@ bool peer_lines::say(const cluster::message& what, std::span<const byte_view> be
   const auto& lane = peer.lanes[static_cast<std::size_t>(which)];
   if (!lane.broker || lane.unsent + bytes + peer.out.bytes(which) > peer_unsent_max)
     return false;
-  peer.out.add(what, beside);
+  if (auto shared = copies_.share(what, beside, bytes))
+    peer.out.add_shared(what, std::move(shared));
+  else
+    peer.out.add(what, beside);
   return true;
 }
 
-void peer_lines::flush(
-    const std::function<void(const caf::actor& broker, std::vector<std::byte> frames)>& to) {
+void peer_lines::flush(const std::function<void(const caf::actor& broker, peer_write frames)>& to) {
+  copies_.clear();
   for (auto& [id, peer] : nodes_)
     for (const auto which : {wire::peer_lane::control, wire::peer_lane::bulk}) {
       if (peer.out.empty(which))
         continue;
+      const auto bytes = peer.out.bytes(which);
       auto frames = peer.out.take(which);
       auto& lane = peer.lanes[static_cast<std::size_t>(which)];
       if (!lane.broker)
         continue;
-      lane.unsent += frames.size();
+      lane.unsent += bytes;
       to(lane.broker, std::move(frames));
     }
 }

@@ -12,6 +12,7 @@
 #include <span>
 
 #include "actors/messages/cluster_messages.hpp"
+#include "actors/peers/append_copies.hpp"
 #include "actors/peers/peer_outbox.hpp"
 
 namespace lance::actors {
@@ -32,8 +33,7 @@ class peer_lines {
   /// False: the message is dropped. Copies `beside`.
   bool say(const cluster::message& what, std::span<const byte_view> beside);
   /// Hands over the messages since the last call.
-  void
-  flush(const std::function<void(const caf::actor& broker, std::vector<std::byte> frames)>& to);
+  void flush(const std::function<void(const caf::actor& broker, peer_write frames)>& to);
   void wrote(const peer_wrote& what);
   /// The next message to the node brings a follower so many bytes of its backlog.
   void backlog_follows(node_id node, std::uint64_t bytes);
@@ -59,6 +59,7 @@ class peer_lines {
     }
   };
   std::map<node_id, peer_state> nodes_;
+  append_copies copies_;
 };
 
 } // namespace lance::actors

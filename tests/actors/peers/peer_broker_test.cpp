@@ -118,8 +118,8 @@ TEST_CASE("messages, the largest appends and forwarded frames cross between node
   const auto batch = numbered_bytes(16 * MiB);
   const byte_view beside[] = {byte_view{batch}.first(1000), byte_view{batch}.subspan(1000)};
   out.add(append(log_id{4}), beside);
-  auto small = out.take(peer_lane::control);
-  auto large = out.take(peer_lane::bulk);
+  auto small = out.take(peer_lane::control).frames;
+  auto large = out.take(peer_lane::bulk).frames;
   const auto bytes = small.size() + large.size();
   const auto told = large.size();
   write(given.first, control, std::move(small));
@@ -156,6 +156,41 @@ TEST_CASE("messages, the largest appends and forwarded frames cross between node
   CHECK(given.second.metrics.total(counter::tls_handshakes) == (with_tls ? 2 : 0));
 }
 
+TEST_CASE("shared batches arrive in their frames, between those that were copied", "[caf]") {
+  const bool with_tls = GENERATE(false, true);
+  INFO(with_tls);
+  const certificates made;
+  const auto server = made.server(made.good);
+  const auto client = made.client(&made.good);
+  nodes given{with_tls ? server.get() : nullptr, with_tls ? client.get() : nullptr};
+  const auto bulk = given.first.heard.await_link(node_id{2}, peer_lane::bulk).value();
+  const auto large = std::make_shared<const std::vector<std::byte>>(numbered_bytes(MiB + 1));
+  const auto small = numbered_bytes(100);
+  const byte_view copied{small};
+  constexpr std::size_t rounds = send_pieces_max; // More pieces wait than one send takes.
+  peer_outbox out;
+  for (std::size_t i = 0; i < rounds; ++i) {
+    out.add(append(log_id{4}), {&copied, 1});
+    out.add_shared(append(log_id{4}), large);
+  }
+  const auto bytes = out.bytes(peer_lane::bulk);
+  auto frames = out.take(peer_lane::bulk);
+  frames.from = given.first.writer;
+  caf::anon_send(bulk.broker, std::move(frames));
+  bool intact = true;
+  CHECK(given.second.heard.await([&](auto& all) {
+    std::size_t count = 0;
+    for (const auto& heard : all.messages)
+      for (const auto& each : heard.second.list) {
+        intact = intact && each.beside == (count % 2 == 0 ? small : *large);
+        ++count;
+      }
+    return count == 2 * rounds;
+  }));
+  CHECK(intact);
+  CHECK(given.first.heard.await([&](auto& all) { return all.wrote == bytes; }));
+}
+
 TEST_CASE("metadata hears what another node says of itself, and nothing malformed", "[caf]") {
   nodes given;
   const auto link = given.first.heard.await_link(node_id{2}, peer_lane::control).value();
@@ -188,7 +223,7 @@ TEST_CASE("who writes little at a time is told of it together", "[caf]") {
     peer_outbox out;
     for (int i = 0; i < 100; ++i)
       out.add(beat(log_id{1}, ++frames), {});
-    auto some = out.take(peer_lane::control);
+    auto some = out.take(peer_lane::control).frames;
     bytes += some.size();
     write(given.first, control, std::move(some));
     if (frames == 100) {
@@ -355,7 +390,7 @@ TEST_CASE("a thousand strangers with random bytes change nothing", "[caf]") {
   CHECK(testing::falls_to(before));
   peer_outbox out;
   out.add(beat(log_id{1}, 1), {});
-  write(given.first, link, out.take(peer_lane::control));
+  write(given.first, link, out.take(peer_lane::control).frames);
   CHECK(given.second.heard.await([](auto& all) { return all.messages.size() == 1; }));
   CHECK(given.second.metrics.value(runtime::gauge::peer_connections) == 2);
 }

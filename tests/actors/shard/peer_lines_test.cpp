@@ -62,8 +62,8 @@ TEST_CASE("what was said leaves once") {
   lines_bench bench;
   bench.link(control, 1);
   std::size_t frames = 0;
-  const auto count = [&](const caf::actor&, const std::vector<std::byte>& bytes) {
-    CHECK_FALSE(bytes.empty());
+  const auto count = [&](const caf::actor&, const peer_write& written) {
+    CHECK_FALSE(written.frames.empty());
     ++frames;
   };
   CHECK(bench.lines.say({log_id{7}, node_id{1}, node_id{2}, term{1}, cluster::beat{}}, {}));
@@ -84,8 +84,38 @@ TEST_CASE("a probe travels behind the batches, and later bytes do not delay a ba
   CHECK(bench.lines.backlog_queued(node_id{2}) == 0); // The leader may still discard the read.
   for (int count = 0; count < 3; ++count)
     CHECK(bench.lines.say(probe, {&beside, 1}));
-  bench.lines.flush([](const caf::actor&, const std::vector<std::byte>&) {});
+  bench.lines.flush([](const caf::actor&, const peer_write&) {});
   CHECK(bench.lines.backlog_queued(node_id{2}) == 1000);
   bench.lines.wrote({node_id{2}, 2, 1100});
   CHECK(bench.lines.backlog_queued(node_id{2}) == 0);
+}
+
+TEST_CASE("followers share one copy of the same large batches, and of no others") {
+  lines_bench bench;
+  bench.link(bulk, 1);
+  bench.lines.linked({.peer = node_id{3}, .lane = bulk, .broker = bench.broker, .link = 2});
+  const std::vector<std::byte> batches(append_copies::bytes_min);
+  const byte_view beside{batches};
+  cluster::append range;
+  range.from = batch_number{5};
+  range.end = batch_number{6};
+  const cluster::message first{log_id{7}, node_id{1}, node_id{2}, term{1}, range};
+  auto second = first;
+  second.to = node_id{3};
+  const int difference = GENERATE(0, 1, 2, 3);
+  if (difference == 1)
+    second.log = log_id{8};
+  if (difference == 2)
+    second.in_term = term{2};
+  if (difference == 3)
+    std::get<cluster::append>(second.body).end = batch_number{7};
+  CHECK(bench.lines.say(first, {&beside, 1}));
+  CHECK(bench.lines.say(second, {&beside, 1}));
+  std::vector<shared_batches> sent;
+  bench.lines.flush([&](const caf::actor&, const peer_write& written) {
+    sent.push_back(written.shared.at(0).bytes);
+  });
+  REQUIRE(sent.size() == 2);
+  CHECK((sent[0] == sent[1]) == (difference == 0));
+  CHECK((*sent[1] == batches));
 }
