@@ -172,8 +172,9 @@ bool storage_actor::poll() {
   answers_.send(shard_.routes.networks, shard_.now_ns(), context());
   shard_.readers->send_replies();
   shard_.readers->send_news();
-  shard_.peers.flush([this](const caf::actor& broker, std::vector<std::byte> frames) {
-    send(broker, peer_write{std::move(frames), shard_.self()});
+  shard_.peers.flush([this](const caf::actor& broker, peer_write frames) {
+    frames.from = shard_.self();
+    send(broker, std::move(frames));
   });
   return true;
 }
