@@ -111,14 +111,15 @@ class Lance(Broker):
 
 class Reference(Broker):
     """Apache Kafka, one node. It acknowledges from the page cache, so kill -9 costs it nothing.
-    jars: as tools.kafka_jars() gives them."""
+    jars: as tools.kafka_jars() gives them; root: an empty directory for its files; jvm: further
+    options of Java."""
 
     numbers = (1,)
 
     def __init__(self, jars, secure=False, way=lambda address: address, session_ms=45_000,
-                 partitions=1, more_settings=""):
-        self._root = harness.temp_dir()
-        self._jars = jars
+                 partitions=1, more_settings="", root=None, jvm=()):
+        self._root = root or harness.temp_dir()
+        self._jars, self._jvm = jars, jvm
         self._process = None
         self._ports = clusters.free_ports(3)
         port, inner, controller = self._ports
@@ -164,8 +165,12 @@ num.partitions={partitions}
         self._run("kafka.tools.StorageTool", "format", "-t", "AAAAAAAAAAAAAAAAAAAAAQ", "-c",
                   self._config)
 
+    @property
+    def pid(self):
+        return self._process.pid
+
     def _java(self, *words):
-        return ["java", "-Xmx1g", "-XX:+UseG1GC", "-Djava.awt.headless=true",
+        return ["java", "-Xmx1g", "-XX:+UseG1GC", *self._jvm, "-Djava.awt.headless=true",
                 f"-Dlog4j2.configurationFile={self._jars}/log4j2.properties", "-cp",
                 f"{self._jars}/*", *words]
 
