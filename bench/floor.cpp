@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 
 #include "bench/floor_disk.hpp"
+#include "bench/floor_logs.hpp"
 #include "bench/floor_loopback.hpp"
 #include "bench/floor_server.hpp"
 #include "bench/floor_tls.hpp"
@@ -32,6 +33,14 @@ int main(int argc, char** argv) {
   read->add_option("files", reads.paths, "")->required();
   read->add_option("--size", reads.read_bytes, "of one read, multiple of 4096");
   read->add_flag("--buffered", buffered, "through the page cache instead of O_DIRECT");
+
+  many_logs_plan many;
+  auto* logs = app.add_subcommand("logs", "batches of one record into many logs, durably");
+  logs->add_option("--dir", many.directory, "its files are kept")->required();
+  logs->add_option("--logs", many.logs, "")->check(CLI::Range(1, 1 << 20));
+  logs->add_option("--record", many.record_bytes, "bytes")->check(CLI::Range(8, 1 << 19));
+  logs->add_option("--seconds", many.seconds, "");
+  logs->add_flag("--direct", many.direct, "each log writes and flushes alone: no write-ahead log");
 
   round_trip_plan trips;
   auto* trip = app.add_subcommand("trip", "loopback requests and replies, both sides blocking");
@@ -70,6 +79,7 @@ int main(int argc, char** argv) {
   reads.direct = !buffered;
   const auto json = write->parsed()  ? measure_disk_writes(writes)
                     : read->parsed() ? measure_disk_reads(reads)
+                    : logs->parsed() ? measure_many_logs(many)
                     : trip->parsed() ? measure_round_trips(trips)
                     : bulk->parsed() ? measure_bulk(bulks)
                                      : measure_handshakes(handshakes);

@@ -6,51 +6,16 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
-#include <memory>
-#include <random>
 
+#include "bench/floor_files.hpp"
 #include "bench/measured.hpp"
 
 namespace lance::bench {
 
 namespace {
 
-constexpr std::size_t block_bytes = 4096;
 constexpr std::size_t fill_bytes = 1024 * 1024;
-
-struct free_deleter {
-  void operator()(char* memory) const noexcept { std::free(memory); }
-};
-using aligned_memory = std::unique_ptr<char, free_deleter>;
-
-aligned_memory random_memory(std::size_t bytes) {
-  aligned_memory memory{static_cast<char*>(std::aligned_alloc(block_bytes, bytes))};
-  if (memory == nullptr)
-    give_up("out of memory");
-  std::mt19937_64 random{bytes};
-  for (std::size_t at = 0; at < bytes; at += sizeof(std::uint64_t)) {
-    const auto word = random();
-    std::memcpy(memory.get() + at, &word, sizeof word);
-  }
-  return memory;
-}
-
-class descriptor {
- public:
-  descriptor(const std::string& path, int flags) : number_(::open(path.c_str(), flags, 0644)) {
-    if (number_ < 0)
-      give_up_errno(path);
-  }
-  ~descriptor() { ::close(number_); }
-  descriptor(const descriptor&) = delete;
-  descriptor& operator=(const descriptor&) = delete;
-  [[nodiscard]] int get() const noexcept { return number_; }
-
- private:
-  int number_;
-};
 
 // Both deeds in one submission, the flush only after the write.
 class linked_writer {
