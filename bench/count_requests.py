@@ -2,12 +2,15 @@
 
 Frames are prepared before, so the client costs next to nothing and decides nothing."""
 
+import itertools
 import os
 import random
 import socket
 import struct
 import sys
 from collections.abc import Callable, Iterator
+
+from broker import Broker
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests",
                                 "system"))
@@ -17,6 +20,9 @@ KIB = 1 << 10
 RECORD_BYTES = 1_000
 BATCH_RECORDS = 16  # 16 KiB
 FRAMES = 32  # of one record each, that arrive together
+PARTITIONS = 1_000  # of the topic that gets spread batches
+SPREAD_BATCHES = 100  # of one record each, in one request
+PARTITION_REPLY = struct.Struct(">ihqqq")  # partition, error, offset, time, start of the log
 FETCH_SLACK = KIB  # Kafka's record batches are longer than their records
 REPLY_SECONDS = 60
 PRODUCE, PRODUCE_VERSION = 0, 7
@@ -26,9 +32,9 @@ TIMESTAMP_MS = 1_700_000_000_000
 Ask = Callable[[], None]  # sends the request and waits for its reply
 
 
-def requests(address: str) -> Iterator[tuple[str, Ask]]:
+def requests(broker: Broker) -> Iterator[tuple[str, Ask]]:
     """Each kind by its name. A fetch reads what the kind before it has written."""
-    host, _, port = address.rpartition(":")
+    host, _, port = broker.facts["lwp"].rpartition(":")
     place = (host, int(port))
     with lwp.Client(place) as control:
         for name, records in (("one record", 1), ("16 KiB", BATCH_RECORDS)):
@@ -45,6 +51,11 @@ def requests(address: str) -> Iterator[tuple[str, Ask]]:
         topic = control.create("lwp-together")["id"]
         with Lwp(place) as connection:
             yield f"LWP produce, {FRAMES} frames", connection.produce(topic, 1, FRAMES)
+    # This kind comes last, so that the upkeep of its partitions adds to no other count.
+    broker.lnc("--timeout", "600s", "topic", "create", "spread", "--partitions", str(PARTITIONS))
+    with Kafka(place) as connection_of_kafka:
+        yield (f"Kafka produce, {SPREAD_BATCHES} of {PARTITIONS} partitions",
+               connection_of_kafka.produce_spread("spread"))
 
 
 def values(records: int) -> list[bytes]:
@@ -104,13 +115,15 @@ class Kafka(Connection):
     def __enter__(self) -> "Kafka":
         return self
 
+    def _exchange(self, request: bytes) -> bytes:
+        self._send(request)
+        return self._receive(struct.unpack(">i", self._receive(4))[0])
+
     def _ask(self, key: int, version: int, body: bytes, least: int) -> Ask:
-        head = struct.pack(">hhih", key, version, 1, -1)
-        request = struct.pack(">i", len(head + body)) + head + body
+        request = kafka_request(key, version, body)
 
         def ask() -> None:
-            self._send(request)
-            reply = self._receive(struct.unpack(">i", self._receive(4))[0])
+            reply = self._exchange(request)
             if len(reply) < least:
                 raise RuntimeError(f"the broker's reply has only {len(reply)} bytes")
         return ask
@@ -121,11 +134,42 @@ class Kafka(Connection):
             f">hhiih{len(name)}siii", -1, -1, 30_000, 1, len(name), name, 1, 0, len(batch)) + batch,
             least=4 + 4 + 2 + len(name) + 4 + 30 + 4)
 
+    def produce_spread(self, topic: str) -> Ask:
+        """Sends the requests of spread_requests() in turns."""
+        turns = itertools.cycle(spread_requests(topic))
+
+        def ask() -> None:
+            if errors := produce_errors(self._exchange(next(turns)), topic):
+                raise RuntimeError(f"the broker rejected batches, with the errors {errors}")
+        return ask
+
     def fetch(self, topic: str, records: int) -> Ask:
         name, size = topic.encode(), records * RECORD_BYTES + FETCH_SLACK
         return self._ask(FETCH, FETCH_VERSION, struct.pack(
             f">iiiibih{len(name)}siiqi", -1, 0, 1, size, 0, 1, len(name), name, 1, 0, 0, size),
             least=records * RECORD_BYTES)
+
+
+def kafka_request(key: int, version: int, body: bytes) -> bytes:
+    head = struct.pack(">hhih", key, version, 1, -1)
+    return struct.pack(">i", len(head + body)) + head + body
+
+
+def spread_requests(topic: str) -> list[bytes]:
+    """Produce requests as producers with keys send them: each batch has one record, and goes to
+    another partition. Together the requests reach every partition once."""
+    name, batch = topic.encode(), record_batch(values(1))
+    head = struct.pack(f">hhiih{len(name)}si", -1, -1, 30_000, 1, len(name), name, SPREAD_BATCHES)
+    stride = PARTITIONS // SPREAD_BATCHES
+    return [kafka_request(PRODUCE, PRODUCE_VERSION, head + b"".join(
+        struct.pack(">ii", partition, len(batch)) + batch
+        for partition in range(first, PARTITIONS, stride))) for first in range(stride)]
+
+
+def produce_errors(reply: bytes, topic: str) -> set[int]:
+    """The error codes in the reply to a Produce request for one topic."""
+    first = 4 + 4 + 2 + len(topic.encode()) + 4
+    return {error for _, error, *_ in PARTITION_REPLY.iter_unpack(reply[first:-4]) if error}
 
 
 def varint(number: int) -> bytes:

@@ -14,6 +14,7 @@ import argparse
 import os
 import platform
 import re
+import resource
 import shutil
 import statistics
 import sys
@@ -30,7 +31,8 @@ REQUESTS = 50  # in one count
 COUNTS = 5
 SKIPPED = 77
 MEMORY = "/dev/shm"
-MEMORY_BYTES = 512 << 20  # for the files of a broker
+MEMORY_BYTES = 1024 << 20  # for the files of a broker
+OPEN_FILES = 8_192  # Each busy partition takes two descriptors.
 SMALL = {"IO_SEGMENT_BYTES": "32MiB", "DISK_BALLAST_BYTES": "0"}
 COMPILER = re.compile(rb"GCC: \([^)]*\) ([0-9.]+)|clang version ([0-9.]+)")
 LIBRARY = re.compile(r"/libcaf_core\.so\.([0-9.]+)$", re.MULTILINE)
@@ -49,9 +51,12 @@ def counted(ask: Ask, count: Callable[[counters.Work], tuple[int, ...]],
 
 def count_instructions(bindir: str, directory: str, cpu: list[str]) -> tuple[str, Figures]:
     tool = counters.Callgrind(directory)
+    # A program under valgrind cannot raise its own limit of open files.
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, OPEN_FILES)), hard))
     broker = Broker(bindir, directory, SMALL | {"IO_BACKEND": "pwritev"}, under=cpu + tool.under)
     figures: Figures = {}
-    for name, ask in requests(broker.facts["lwp"]):
+    for name, ask in requests(broker):
         # The least: a lane that shares its CPU looks around more often, never less.
         instructions, allocations = counted(ask, lambda work: tool.count(broker, work), min)
         # Upkeep allocates by time, less than once in two requests.
@@ -65,7 +70,7 @@ def count_calls(bindir: str, directory: str, cpu: list[str]) -> tuple[str, Figur
     broker = Broker(bindir, directory, {"IO_BACKEND": "uring"}, under=cpu)
     lane = counters.lane_of(broker)
     figures: Figures = {}
-    for name, ask in requests(broker.facts["lwp"]):
+    for name, ask in requests(broker):
         switches, = counted(ask, lambda work: (counters.thread_switches(broker, lane, work),),
                             statistics.median)
         calls, = counted(ask, lambda work: (counters.system_calls(lane, directory, work),),
