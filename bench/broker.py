@@ -34,6 +34,13 @@ def program(path: str, *fixed: object) -> Callable[..., dict[str, Any]]:
     return run
 
 
+def cpu_seconds_of(pid: int) -> float:
+    """User and system time of the process so far, in steps of 10 ms."""
+    with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as file:
+        fields = file.read().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
 def pretending(bindir: str, cores: int) -> list[str]:
     """For Broker's `under`: it lays out its lanes and its memory as on so many cores."""
     return ["env", f"LD_PRELOAD={os.path.join(bindir, 'many_cpus.so')}", f"PRETENDED_CPUS={cores}"]
@@ -105,10 +112,7 @@ class Broker:
             return next(int(line.split()[1]) << 10 for line in file if line.startswith("VmRSS"))
 
     def cpu_seconds(self) -> float:
-        """User and system time of the process so far, in steps of 10 ms."""
-        with open(f"/proc/{self.process.pid}/stat", encoding="ascii", errors="replace") as file:
-            fields = file.read().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        return cpu_seconds_of(self.process.pid)
 
     def segments(self, topic: str) -> list[str]:
         return sorted(glob.glob(os.path.join(self.data_dir, "segments", topic, "0", "*.lnc")))

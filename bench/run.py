@@ -7,6 +7,7 @@ measured in the same run on the same file system.
 Rounds alternate between broker and floor; medians are printed with their range. `--only scale` asks
 the questions of scale.py instead, which take minutes and much disk: of `--partitions`, 10,000 when
 not given. `--beside` measures another build in turns with this one instead of the floor (beside.py).
+`./dev bench --only partitions` runs partitions.py, which has options of its own.
 """
 
 import argparse
@@ -16,13 +17,13 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import time
 
 import beside
 import scale
 from behind_questions import BehindQuestions, log_bytes
 from broker import Broker, program
 from cluster_questions import ClusterQuestions
+from machine import machine
 from memory_questions import MemoryQuestions
 from metrics_questions import MetricsQuestions
 from questions import GB, MIB, WIDE_BYTES, Questions, enough_room
@@ -210,21 +211,6 @@ AGAINST = (("lwp_mb_s", "ratio to LANCE's protocol"),
            ("three_alone_cpu_s_per_gb", "ratio of CPU to three times alone"),
            ("plain_cpu_s_per_gb", "ratio of CPU to plain CPU"))
 STAGE_NAMES = ("parse", "queue", "write", "flush", "ack", "whole")
-
-
-def machine(directory):
-    with open("/proc/cpuinfo", encoding="utf-8") as file:
-        model = next((line.split(":")[1].strip() for line in file if line.startswith("model name")),
-                     os.uname().machine)
-    mounts = []
-    with open("/proc/mounts", encoding="utf-8") as file:
-        for line in file:
-            device, where, kind = line.split()[:3]
-            if os.path.realpath(directory).startswith(where):
-                mounts.append((len(where), f"{kind} on {device}"))
-    return {"date": time.strftime("%Y-%m-%d %H:%M"), "kernel": os.uname().release, "cpu": model,
-            "cpus": os.cpu_count(), "file_system": max(mounts)[1],
-            "load_average_before": os.getloadavg()[0]}
 
 
 def number(value):

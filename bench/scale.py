@@ -105,10 +105,13 @@ def wait_for(what: str, condition: Callable[[], bool]) -> None:
 
 
 class Nodes:
-    """One broker, or several that are a cluster, on directories that outlive them."""
+    """One broker, or several that are a cluster, on directories that outlive them. `more`:
+    settings of each, as Broker takes them."""
 
-    def __init__(self, bindir: str, root: str, count: int) -> None:
+    def __init__(self, bindir: str, root: str, count: int,
+                 more: dict[str, str] | None = None) -> None:
         self._bindir = bindir
+        self._more = more or {}
         self._places = [os.path.join(root, str(number)) for number in range(1, count + 1)]
         peers = [f"{number}@127.0.0.1:{port}"
                  for number, port in enumerate(free_ports(count), start=1)]
@@ -123,7 +126,7 @@ class Nodes:
         self.start()
 
     def start(self) -> None:
-        self.brokers = [Broker(self._bindir, place, settings, wait=False)
+        self.brokers = [Broker(self._bindir, place, settings | self._more, wait=False)
                         for place, settings in zip(self._places, self._settings, strict=True)]
         for each in self.brokers:
             each.wait_ready(PATIENCE_SECONDS)

@@ -5,7 +5,7 @@ foreach(check includes record_steps config_keys)
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/${check}.py" "${CMAKE_SOURCE_DIR}")
   set_tests_properties("check: ${check}" PROPERTIES LABELS check)
 endforeach()
-foreach(test bounds checks ratios runs)
+foreach(test bounds checks partitions ratios runs)
   add_test(NAME "check: the ${test}" COMMAND Python3::Interpreter -B
     "${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py")
   set_tests_properties("check: the ${test}" PROPERTIES LABELS check)

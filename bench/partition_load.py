@@ -1,0 +1,154 @@
+"""Runs the load of records with keys (tests/kafka/clients/go/keyed) on a broker, and reads the
+broker's CPU time and the disk's counters around the measured time."""
+
+import contextlib
+import dataclasses
+import json
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from broker import cpu_seconds_of
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "kafka"))
+import brokers  # type: ignore[import-not-found] # noqa: E402
+import tools  # type: ignore[import-not-found] # noqa: E402
+
+WINDOW_BYTES = 4 << 20  # in flight, of all producers at full load
+WINDOW_RECORDS_MAX = 1 << 16
+SECTOR_BYTES = 512
+SETTLE_SECONDS = 30  # A broker that is still busy after this time is measured as it is.
+IDLE_CORES = 0.1
+# These are the options of Kafka's own start script, with twice its heap.
+KAFKA_JVM = ("-Xms2g", "-Xmx2g", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
+             "-XX:+ExplicitGCInvokesConcurrent")
+# Kafka keeps the files of a deleted topic for a minute by default, which would fill the disk.
+KAFKA_SETTINGS = "log.segment.delete.delay.ms=100\n"
+
+Figures = dict[str, float]
+
+
+@dataclasses.dataclass(frozen=True)
+class Target:
+    """The nodes of one broker: their addresses with commas between them, and their processes."""
+
+    servers: str
+    pids: tuple[int, ...]
+
+    def cpu_seconds(self) -> float:
+        return sum(cpu_seconds_of(pid) for pid in self.pids)
+
+    def settle(self) -> None:
+        """Waits until the broker has deleted its topics, and the kernel has written what the broker
+        left in the page cache: that work must not fall into the next measurement."""
+        deadline = time.monotonic() + SETTLE_SECONDS
+        while time.monotonic() < deadline:
+            before = self.cpu_seconds()
+            time.sleep(1)
+            if self.cpu_seconds() - before <= IDLE_CORES * len(self.pids):
+                break
+        os.sync()
+
+
+@dataclasses.dataclass(frozen=True)
+class Load:
+    partitions: int = 1  # of all topics together
+    topics: int = 1
+    record_bytes: int = 1024
+    skew: float = 0
+    producers: int = 4
+    consumers: int = 0
+    rate: int = 0  # records a second; 0: full load
+    warm_up: float = 2
+    seconds: float = 6
+    # The caller injects a fault: producers have short timeouts, and the topics are not deleted.
+    with_fault: bool = False
+
+    def topic_names(self, name: str) -> list[str]:
+        return [f"{name}-{number}" for number in range(self.topics)]
+
+    def flags(self, name: str, target: Target) -> list[str]:
+        named = {"brokers": target.servers, "replicas": len(target.pids), "name": name,
+                 "topics": self.topics, "partitions": self.partitions // self.topics,
+                 "size": self.record_bytes, "skew": self.skew, "producers": self.producers,
+                 "consumers": self.consumers, "rate": self.rate,
+                 "window": min(WINDOW_BYTES // self.record_bytes, WINDOW_RECORDS_MAX),
+                 "warm-up": f"{self.warm_up}s", "duration": f"{self.seconds}s"}
+        return [f"-{flag}={value}" for flag, value in named.items()] + (
+            ["-impatient", "-keep"] if self.with_fault else [])
+
+
+def device_bytes(directory: str) -> int | None:
+    """Bytes written to the directory's block device so far; None if it has no such device."""
+    device = os.stat(directory).st_dev
+    path = f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat"
+    if not os.path.exists(path):
+        return None
+    with open(path, encoding="ascii") as file:
+        return int(file.read().split()[6]) * SECTOR_BYTES
+
+
+def build_load() -> str:
+    """Returns the path of the load's program."""
+    try:
+        return str(tools.go_program("keyed")[0][0])
+    except tools.Missing as reason:
+        sys.exit(f"the load needs Go: {reason}")
+
+
+@contextlib.contextmanager
+def apache_kafka(directory: str) -> Iterator[Target]:
+    """One node of Apache Kafka, which never flushes."""
+    try:
+        jars = tools.kafka_jars()
+    except tools.Missing as reason:
+        sys.exit(f"Apache Kafka needs Java 17 and Maven; --alone leaves it out: {reason}")
+    with brokers.Reference(jars, root=directory, jvm=KAFKA_JVM,
+                           more_settings=KAFKA_SETTINGS) as kafka:
+        yield Target(kafka.servers, (kafka.pid,))
+
+
+class Loader:
+    """Runs loads with the program of build_load(). The brokers write below `directory`."""
+
+    def __init__(self, program: str, directory: str) -> None:
+        self._program, self._directory = program, directory
+        self._runs = 0
+
+    @contextlib.contextmanager
+    def started(self, load: Load, target: Target,
+                name: str) -> Iterator[Callable[[], dict[str, Any]]]:
+        """Yields a function that waits for the next line of the program. The program ends by
+        itself when a broker hangs, and is killed when the block ends."""
+        words = [self._program, *load.flags(name, target)]
+        with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              text=True) as process:
+            def next_line() -> dict[str, Any]:
+                assert process.stdout is not None
+                if not (line := process.stdout.readline()):
+                    sys.exit("failed: " + " ".join(words))
+                return dict(json.loads(line))
+            try:
+                yield next_line
+            finally:
+                process.kill()
+
+    def measure(self, load: Load, target: Target) -> Figures:
+        self._runs += 1
+        with self.started(load, target, f"keyed{self._runs}") as next_line:
+            next_line()
+            cpu, written = target.cpu_seconds(), device_bytes(self._directory)
+            ended = next_line()
+            cpu, written_after = target.cpu_seconds() - cpu, device_bytes(self._directory)
+            figures: Figures = next_line()
+        target.settle()
+        produced = ended["records"] * load.record_bytes
+        if produced == 0:
+            sys.exit(f"{target.servers} acknowledged no record within {load.seconds} s")
+        figures |= {"mb_s": produced / 1e6 / ended["seconds"], "cpu_s_per_gb": cpu / produced * 1e9}
+        if written is not None and written_after is not None:
+            figures["device_bytes_per_byte"] = (written_after - written) / produced
+        return figures
