@@ -223,7 +223,8 @@ constexpr metric_table table{
     {
         row(gauge::connections_active, "lance_connections_active", "Open client connections."),
         row(gauge::peer_connections, "lance_peer_connections",
-            "Established connections to other nodes; two for each node."),
+            "Established connections to other nodes; two for each node, and two more for each "
+            "shard that has its own."),
         row(gauge::pending_io, "lance_pending_io", "File operations in progress."),
         row(gauge::fenced_logs, "lance_fenced_logs",
             "Logs that are read-only because a write or flush failed."),
@@ -384,6 +385,18 @@ bool exported(std::size_t bucket, std::uint64_t slowest_ns) noexcept {
 
 using family_list = std::vector<prometheus::MetricFamily>;
 
+// These families divide a counter of the table by the shard whose connections carried the bytes.
+constexpr std::array<metric_row, 2> peer_rows_by_shard{{
+    {static_cast<std::uint8_t>(counter::peer_bytes_in), "lance_shard_peer_bytes_in_total", "shard",
+     "none",
+     "Bytes received from other nodes on the connections of a shard; none: on those that all "
+     "shards share."},
+    {static_cast<std::uint8_t>(counter::peer_bytes_out), "lance_shard_peer_bytes_out_total",
+     "shard", "none",
+     "Bytes sent to other nodes on the connections of a shard; none: on those that all shards "
+     "share."},
+}};
+
 // The family of a row: the last one when the name goes on, else a new one.
 prometheus::MetricFamily& family_of(family_list& families, const metric_row& row,
                                     prometheus::MetricType type) {
@@ -515,6 +528,13 @@ metric_set& metrics_registry::make_set() {
   return *sets_.back();
 }
 
+metric_set& metrics_registry::make_peer_set(std::size_t shard) {
+  const std::lock_guard lock{mutex_};
+  sets_.push_back(std::make_unique<metric_set>(stages_));
+  peer_sets_.emplace_back(shard, sets_.back().get());
+  return *sets_.back();
+}
+
 void metrics_registry::set_info(info which, std::string text, std::optional<std::string> commit) {
   const std::lock_guard lock{mutex_};
   infos_[static_cast<std::size_t>(which)] = {std::move(text), std::move(commit)};
@@ -558,6 +578,25 @@ std::string metrics_registry::text() const {
     auto metric = labelled(row, row.label_value);
     metric.counter.value = static_cast<double>(total(static_cast<counter>(row.which)));
     family_of(families, row, MetricType::Counter).metric.push_back(std::move(metric));
+  }
+  for (const auto& row : peer_rows_by_shard) {
+    const auto which = static_cast<counter>(row.which);
+    const auto add = [&](std::string_view label, std::uint64_t bytes) {
+      auto metric = labelled(row, label);
+      metric.counter.value = static_cast<double>(bytes);
+      family_of(families, row, MetricType::Counter).metric.push_back(std::move(metric));
+    };
+    const std::lock_guard lock{mutex_};
+    std::uint64_t shared = 0;
+    for (const auto& set : sets_) {
+      const auto own = std::ranges::find_if(
+          peer_sets_, [&](const auto& each) { return each.second == set.get(); });
+      if (own == peer_sets_.end())
+        shared += set->read(which);
+      else
+        add(std::to_string(own->first), set->read(which));
+    }
+    add(row.label_value, shared);
   }
   for (const auto& row : table.gauge_rows) {
     auto metric = labelled(row, row.label_value);

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace lance::runtime {
@@ -299,6 +300,9 @@ class metrics_registry {
   void time_stages(bool wanted);
   /// A new set, at start; it lives as long as the registry.
   metric_set& make_set();
+  /// A new set for the connections of one shard to other nodes. text() also shows its
+  /// peer_bytes_in and peer_bytes_out with the shard as a label.
+  metric_set& make_peer_set(std::size_t shard);
   /// Sets the label of a fact; without it the fact is not exported. `commit`: a label of this name
   /// beside it.
   void set_info(info which, std::string text, std::optional<std::string> commit = {});
@@ -315,6 +319,7 @@ class metrics_registry {
  private:
   mutable std::mutex mutex_;
   std::vector<std::unique_ptr<metric_set>> sets_;
+  std::vector<std::pair<std::size_t, const metric_set*>> peer_sets_; // each with its shard
   struct stated {
     std::string text;
     std::optional<std::string> commit;

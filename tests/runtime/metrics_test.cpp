@@ -293,6 +293,16 @@ TEST_CASE("the build has its version and its commit as labels") {
         std::string::npos);
 }
 
+TEST_CASE("the bytes to other nodes are also shown for each shard") {
+  metrics_registry registry;
+  registry.make_set().add(counter::peer_bytes_out, 5);
+  registry.make_peer_set(3).add(counter::peer_bytes_out, 7);
+  const auto text = registry.text();
+  CHECK(text.find("lance_peer_bytes_out_total 12\n") != std::string::npos);
+  CHECK(text.find("lance_shard_peer_bytes_out_total{shard=\"3\"} 7\n") != std::string::npos);
+  CHECK(text.find("lance_shard_peer_bytes_out_total{shard=\"none\"} 5\n") != std::string::npos);
+}
+
 TEST_CASE("every row of the table appears in the text") {
   metrics_registry registry;
   registry.set_info(info::build_version, "0");
