@@ -66,7 +66,7 @@ encode_peer_header(peer_kind kind, byte_view body, std::uint32_t bulk_bytes) noe
 
 using uuid = std::array<std::byte, 16>;
 
-/// Which of the two connections between two nodes: so that elections never wait behind bulk data.
+/// Which of the two connections of a pair: so that elections never wait behind bulk data.
 enum class peer_lane : std::uint8_t { control = 0, bulk = 1 };
 
 /// Versions of everything behind the hello that this build speaks, both ends included.
@@ -82,6 +82,25 @@ inline constexpr std::uint8_t peer_version_max = 1;
 /// The node takes frames of the kind `condition`. Others would cut the connection.
 inline constexpr std::uint64_t takes_condition = 1U << 8U;
 
+/// The node offers a pair of connections for each of its shards, whose number is in bits 16 to 23.
+inline constexpr std::uint64_t offers_shard_pairs = 1U << 9U;
+inline constexpr unsigned shards_shift = 16;
+
+/// Returns the features with which a node of so many shards, at most 255, offers their pairs.
+[[nodiscard]] constexpr std::uint64_t shard_features(std::size_t shards) noexcept {
+  return shards < 2 ? 0 : offers_shard_pairs | (std::uint64_t{shards} << shards_shift);
+}
+
+/// Returns how many pairs for shards join two nodes with these features: none, or at least two.
+[[nodiscard]] constexpr std::uint8_t shard_pairs(std::uint64_t a, std::uint64_t b) noexcept {
+  const auto fewer = std::min(static_cast<std::uint8_t>(a >> shards_shift),
+                              static_cast<std::uint8_t>(b >> shards_shift));
+  return (a & b & offers_shard_pairs) != 0 && fewer >= 2 ? fewer : std::uint8_t{0};
+}
+
+/// The pair that all nodes have. The pairs for shards are numbered from 1.
+inline constexpr std::uint8_t main_pair = 0;
+
 inline constexpr std::size_t cluster_name_bytes_max = 64;
 inline constexpr std::size_t rack_bytes_max = 64;
 
@@ -89,9 +108,10 @@ struct peer_hello {
   std::uint8_t version_min = peer_version_min;
   std::uint8_t version_max = peer_version_max;
   peer_lane lane = peer_lane::control;
+  std::uint8_t pair = main_pair; ///< at most shard_pairs() of the two nodes
   node_id node;
   std::uint64_t incarnation = 0; ///< counts the starts of the process on its data directory
-  /// See formats_read() and takes_condition; bits that mean nothing to the other side are ignored.
+  /// See formats_read(), takes_condition and shard_pairs(). The other side ignores unknown bits.
   std::uint64_t features = 0;
   uuid cluster{};               ///< of the cluster that was formed; zero: none yet
   uuid identity{};              ///< of the data directory: a wiped node is another one
@@ -101,7 +121,7 @@ struct peer_hello {
   static void layout(auto& self, auto& io) {
     io.all(self.version_min, self.version_max);
     io(self.lane, up_to(peer_lane::bulk));
-    io.gap(1);
+    io(self.pair);
     io(self.node);
     io.gap(2);
     io.all(self.incarnation, self.features, self.cluster, self.identity);

@@ -58,12 +58,27 @@ TEST_CASE("a greeting that is cut, longer or out of its ranges is none") {
   CHECK(changed(8, 9));
   CHECK_FALSE(changed(0, 2));   // begins behind its end
   CHECK_FALSE(changed(2, 2));   // no such lane
-  CHECK_FALSE(changed(3, 1));   // a gap is zero
+  CHECK_FALSE(changed(6, 1));   // a gap is zero
   CHECK_FALSE(changed(56, 0));  // a cluster has a name
   CHECK_FALSE(changed(56, 65)); // up to 64 bytes
   auto longer = good;
   longer.push_back(std::byte{0});
   CHECK_FALSE(decode_peer_hello(longer));
+}
+
+TEST_CASE("two nodes have a pair of connections for each shard of the smaller one") {
+  CHECK(shard_features(4) == 0x04'02'00);
+  CHECK(shard_features(1) == 0);
+  CHECK(shard_pairs(shard_features(4), shard_features(16)) == 4);
+  CHECK(shard_pairs(shard_features(16), shard_features(3)) == 3);
+  CHECK(shard_pairs(shard_features(4), shard_features(1)) == 0);
+  CHECK(shard_pairs(shard_features(4), takes_condition | 4U) == 0); // An older node offers none.
+  CHECK(shard_pairs(shard_features(4), 0x04'00'00) == 0);
+  CHECK(shard_pairs(shard_features(4), 0x01'02'00) == 0);
+  auto hello = example_hello();
+  hello.pair = 2;
+  CHECK(to_hex(encode(hello)).starts_with("01010102"));
+  CHECK(decode_peer_hello(encode(hello)) == hello);
 }
 
 TEST_CASE("two nodes speak the newest version both know") {
