@@ -27,7 +27,8 @@ namespace lance::actors {
 // -- connections between nodes ---------------------------------------------------------------
 
 /// The directory of peers to storage, metadata and the forwarder: a connection to another node was
-/// greeted, or is gone (`broker` is null). Each node pair has one of each lane at most.
+/// greeted, or is gone (`broker` is null). Two nodes have at most one for each lane and pair. Only
+/// the storage actors that use a pair for shards hear of it.
 struct peer_link {
   node_id peer;
   wire::peer_lane lane = wire::peer_lane::control;
@@ -37,6 +38,8 @@ struct peer_link {
   std::string client_address{};                    ///< of the peer, as it says itself
   std::uint32_t formats = runtime::oldest_formats; ///< the newest that it reads
   bool takes_condition = false;                    ///< and frames of that kind
+  std::uint8_t pair = wire::main_pair;
+  std::uint8_t shard_pairs = 0; ///< The two nodes have so many pairs beside the main one.
 };
 
 /// A peer's broker tells the metadata and storage actors what the other node says of itself.
@@ -72,6 +75,9 @@ struct peer_wrote {
 /// Bytes that one actor may have under way to one link: a few of the largest batches. Beyond it
 /// messages of groups are dropped, as the network may drop them, and forwarded frames wait.
 inline constexpr std::uint64_t peer_unsent_max = 64 * MiB;
+/// The shards of a node divide `peer_unsent_max` among them on their own pairs, but each gets at
+/// least this: the windows of two busy logs.
+inline constexpr std::uint64_t shard_unsent_min = 16 * MiB;
 inline constexpr std::uint64_t peer_untold_max = 256 * KiB;
 
 /// Counts bytes that a broker has handed on until the message that brought them is gone: a broker

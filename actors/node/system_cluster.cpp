@@ -203,6 +203,9 @@ result<> cluster_parts::start(const places& where, runtime::metrics_registry& me
     options.tls_server = &certificates_->source();
     options.tls_client = &*own_certificate_;
   }
+  if (where.shards.size() > 1)
+    for (std::size_t shard = 0; shard < where.shards.size(); ++shard)
+      options.shards.push_back({where.shards[shard].io_lane, &metrics.make_peer_set(shard)});
   auto started = start_peers(*where.system, options, metrics.make_set(), explanation);
   if (!started) {
     explanation = "network.peer_bind: " + explanation;

@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 
 #include <caf/actor.hpp>
@@ -21,6 +22,7 @@
 #include "config/config.hpp"
 #include "config/peers.hpp"
 #include "runtime/metrics.hpp"
+#include "runtime/placement.hpp"
 #include "storage/node/data_dir.hpp"
 #include "storage/node/votes.hpp"
 
@@ -56,6 +58,7 @@ class cluster_parts {
     std::uint16_t networks = 0; ///< network actors
     std::string client_address; ///< as bound
     std::uint32_t max_frame_bytes = 0;
+    std::span<const runtime::shard_plan> shards;
   };
   /// Opens the port for nodes and spawns votes, forwarder and the directory of peers, if other
   /// nodes can join. Errors: as of listen_on().

@@ -113,6 +113,8 @@ peer_judgement peer_book::judge(const peer_greeting& greeting) {
     return {refuse(refusal_reason::version, "this node supports protocol versions " +
                                                 std::to_string(own_.version_min) + " to " +
                                                 std::to_string(own_.version_max))};
+  if (hello.pair > shard_pairs(hello))
+    return {refuse(refusal_reason::malformed, "the two nodes have no such pair of connections")};
   auto objected = objection(hello);
   // A cluster looks for this node, which knows of none: its data directory is empty. It can dial
   // who inquired, and then sees whose certificate is shown there.
@@ -156,9 +158,10 @@ peer_judgement peer_book::judge(const peer_greeting& greeting) {
   return out;
 }
 
-wire::peer_hello peer_book::own(wire::peer_lane lane) const {
+wire::peer_hello peer_book::own(wire::peer_lane lane, std::uint8_t pair) const {
   auto hello = own_;
   hello.lane = lane;
+  hello.pair = pair;
   return hello;
 }
 

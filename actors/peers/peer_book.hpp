@@ -62,8 +62,13 @@ class peer_book {
   /// Whether what a peer said when it greeted us still agrees with the table.
   [[nodiscard]] std::optional<wire::peer_refusal> objection(const wire::peer_hello& hello) const;
 
-  /// What we say of ourselves on this lane.
-  [[nodiscard]] wire::peer_hello own(wire::peer_lane lane) const;
+  /// What we say of ourselves on this connection.
+  [[nodiscard]] wire::peer_hello own(wire::peer_lane lane,
+                                     std::uint8_t pair = wire::main_pair) const;
+  /// Returns how many pairs for shards lead to the node that greeted so.
+  [[nodiscard]] std::uint8_t shard_pairs(const wire::peer_hello& hello) const noexcept {
+    return wire::shard_pairs(own_.features, hello.features);
+  }
   /// Where a node is: as configured, else as the table has it; empty: nobody knows.
   [[nodiscard]] std::string address_of(node_id node) const;
   /// The nodes that this one dials. Of two with one address only the one that answers there:

@@ -5,8 +5,6 @@
 #include <chrono>
 #include <utility>
 
-#include <caf/io/middleman.hpp>
-#include <caf/io/network/default_multiplexer.hpp>
 #include <caf/io/network/scribe_impl.hpp>
 #include <caf/send.hpp>
 
@@ -61,9 +59,25 @@ class peer_scribe final : public caf::io::network::scribe_impl {
 } // namespace
 
 peer_broker::peer_broker(caf::actor_config& config, peer_call call, runtime::metric_set& metrics)
-    : caf::io::broker(config), call_(std::move(call)), metrics_(metrics) {
+    : caf::io::broker(config), loop_(dynamic_cast<default_multiplexer&>(*config.host)),
+      on_shard_(call.handover != nullptr), call_(std::move(call)), metrics_(metrics) {
   last_word_.number = call_.number;
 }
+
+// These skip abstract_broker, which would schedule on the middleman's multiplexer.
+// NOLINTBEGIN(bugprone-parent-virtual-call)
+void peer_broker::enqueue(caf::mailbox_element_ptr message, caf::execution_unit*) {
+  caf::scheduled_actor::enqueue(std::move(message), &loop_);
+}
+
+void peer_broker::launch(caf::execution_unit*, bool lazy, bool hide) {
+  caf::scheduled_actor::launch(&loop_, lazy, hide);
+}
+
+caf::resumable::resume_result peer_broker::resume(caf::execution_unit*, std::size_t messages_max) {
+  return caf::scheduled_actor::resume(&loop_, messages_max);
+}
+// NOLINTEND(bugprone-parent-virtual-call)
 
 caf::behavior peer_broker::make_behavior() {
   set_default_handler(caf::drop);
@@ -108,6 +122,8 @@ caf::behavior peer_broker::make_behavior() {
 
 void peer_broker::begin() {
   began_ns_ = heard_ns_ = clock_.steady_ns();
+  if (on_shard_)
+    return take_over();
   if (call_.tls != nullptr) {
     auto made = call_.dialled ? runtime::tls_session::connect(call_.tls, call_.host)
                               : runtime::tls_session::accept(call_.tls);
@@ -117,19 +133,22 @@ void peer_broker::begin() {
       made->begin();
     stream_ = peer_stream{std::move(*made)};
   }
-  auto& backend = dynamic_cast<default_multiplexer&>(system().middleman().backend());
-  descriptor_ = call_.socket->release();
-  auto scribe = caf::make_counted<peer_scribe>(backend, descriptor_);
+  add_socket(*call_.socket);
+  if (call_.dialled)
+    write(peer_kind::hello, wire::encode(call_.own));
+  flush();
+  look();
+}
+
+void peer_broker::add_socket(peer_socket& socket) {
+  descriptor_ = socket.release();
+  auto scribe = caf::make_counted<peer_scribe>(loop_, descriptor_);
   socket_ = scribe->hdl();
   add_scribe(std::move(scribe));
   last_word_.from = remote_addr(socket_);
   ack_writes(socket_, true);
   read_bytes_ = greeting_read_bytes;
   configure_read(socket_, receive_policy::at_most(read_bytes_));
-  if (call_.dialled)
-    write(peer_kind::hello, wire::encode(call_.own));
-  flush();
-  look();
 }
 
 // -- in --------------------------------------------------------------------------------------
@@ -192,6 +211,8 @@ void peer_broker::fit_reads(std::size_t came) {
 void peer_broker::take(peer_frame& frame) {
   if (stage_ == stage::greeting || frame.kind == peer_kind::refusal)
     return take_greeting(frame);
+  if (on_shard_ && frame.kind != peer_kind::messages && frame.kind != peer_kind::append)
+    return refuse(refusal_reason::malformed, "unexpected frame on a connection of a shard");
   switch (frame.kind) {
   case peer_kind::messages:
   case peer_kind::append:

@@ -2,8 +2,9 @@
 // concern, frames out in order. Spawned by the directory of peers for every connection, accepted or
 // dialled; ends with it.
 //
-// Runs on the middleman's thread, as the directory does. Bounded: `peer_untaken_max` in, what its
-// writers keep to (`peer_unsent_max`) out.
+// Runs on the middleman's thread, as the directory does. A connection of a shard's pair is greeted
+// there, and then continues with another broker on that shard's multiplexer. Bounded:
+// `peer_untaken_max` in, what its writers keep to (`peer_unsent_max`) out.
 #pragma once
 
 #include <atomic>
@@ -15,6 +16,7 @@
 #include <string>
 
 #include <caf/io/broker.hpp>
+#include <caf/io/network/default_multiplexer.hpp>
 
 #include "actors/messages/cluster_messages.hpp"
 #include "actors/peers/peer_book.hpp"
@@ -31,9 +33,17 @@ inline constexpr std::uint64_t peer_greeting_ns = 5 * s_in_ns;
 /// A refusal is to arrive: its reader hangs up. Who does not within this time is hung up on.
 inline constexpr std::uint64_t peer_parting_ns = 1 * s_in_ns;
 /// Bytes handed on to storage actors and the forwarder and not taken by them, of one lane of one
-/// peer: a few of the largest frames. Beyond it the lane is not read.
+/// peer, all pairs together: a few of the largest frames. Beyond it the lane is not read.
 inline constexpr std::uint64_t peer_untaken_max = 64 * MiB;
 using untaken_bytes = std::shared_ptr<std::atomic<std::uint64_t>>;
+
+/// A greeted connection on its way from the middleman's thread to a shard's lane.
+struct peer_handover {
+  peer_socket_ptr socket;
+  peer_stream stream;
+  std::vector<std::byte> early; ///< The greeting broker has read these bytes behind the hello.
+  node_id peer;
+};
 
 /// How a broker begins.
 struct peer_call {
@@ -47,6 +57,9 @@ struct peer_call {
   std::shared_ptr<const peer_routes> routes{};
   caf::actor directory{};
   std::uint64_t election_ns = s_in_ns;
+  /// A shard's broker gets these two instead of `socket` and `tls`.
+  std::shared_ptr<peer_handover> handover{};
+  untaken_bytes untaken{};
 };
 
 /// Broker to directory: it was greeted. Answered by peer_verdict; it reads no further before.
@@ -59,6 +72,7 @@ struct peer_verdict {
   std::optional<wire::peer_refusal> refusal;
   wire::peer_hello own{};
   untaken_bytes untaken{}; ///< of the lane, whichever connection brought them
+  bool hands_over = false; ///< The broker ends, and its last word has the connection.
 };
 /// Broker to directory: its last word.
 struct peer_ended {
@@ -69,6 +83,7 @@ struct peer_ended {
   std::string words;                         ///< for the log
   std::optional<node_id> claimed;            ///< who it said it is
   std::string from;                          ///< the other side's IP address
+  std::shared_ptr<peer_handover> handover;   ///< The connection lives on, unless this is null.
 };
 /// A broker's or the directory's own: time to look.
 struct peer_look {
@@ -77,11 +92,18 @@ struct peer_look {
 
 class peer_broker final : public caf::io::broker {
  public:
+  /// The host of `config` is the multiplexer that runs the broker, and `metrics` is that thread's.
   peer_broker(caf::actor_config& config, peer_call call, runtime::metric_set& metrics);
 
   caf::behavior make_behavior() override;
   void on_exit() override;
   const char* name() const override { return "peer"; }
+
+  // CAF's brokers know only the middleman's multiplexer. These three keep this one on its own.
+  using caf::io::broker::enqueue;
+  void enqueue(caf::mailbox_element_ptr message, caf::execution_unit*) override;
+  void launch(caf::execution_unit*, bool lazy, bool hide) override;
+  resume_result resume(caf::execution_unit*, std::size_t messages_max) override;
 
  private:
   enum class stage : std::uint8_t {
@@ -93,6 +115,9 @@ class peer_broker final : public caf::io::broker {
   };
 
   void begin();
+  void add_socket(peer_socket& socket);
+  void hand_over();
+  void take_over();
   void take(byte_view bytes);
   void take(peer_frame& frame);
   void read_bulk();
@@ -115,6 +140,8 @@ class peer_broker final : public caf::io::broker {
   void end(std::string words);
   void steer();
 
+  caf::io::network::default_multiplexer& loop_;
+  const bool on_shard_;
   peer_call call_;
   runtime::metric_set& metrics_;
   runtime::real_clock clock_;

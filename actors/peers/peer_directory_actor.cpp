@@ -12,6 +12,7 @@
 #include "actors/peers/peer_loop_actor.hpp"
 #include "runtime/check.hpp"
 #include "runtime/lane_scheduler.hpp"
+#include "runtime/placement.hpp"
 
 namespace lance::actors {
 
@@ -45,17 +46,25 @@ wire::peer_hello own_hello(const peer_options& options) {
   hello.cluster_name = options.cluster_name;
   hello.client_address = options.client_address;
   hello.rack = options.rack;
-  hello.features = runtime::newest_formats | wire::takes_condition;
+  hello.features =
+      runtime::newest_formats | wire::takes_condition | wire::shard_features(options.shards.size());
   return hello;
+}
+static_assert(runtime::shards_max <= 255); // The hello has a byte for the number.
+
+// Returns when the multiplexer knows its thread, which it must before a broker is spawned on it.
+caf::actor run_on_lane(caf::actor_system& system, peer_multiplexer& loop, std::size_t lane) {
+  std::promise<void> begun;
+  auto runner = runtime::lane_scheduler::of(system).spawn_on<peer_loop_actor>(lane, std::ref(loop),
+                                                                              std::ref(begun));
+  begun.get_future().wait();
+  return runner;
 }
 
 } // namespace
 
 void configure_middleman(caf::actor_system_config& config, bool on_lane) {
-  if (on_lane)
-    config.load<caf::io::middleman, peer_multiplexer>();
-  else
-    config.load<caf::io::middleman>();
+  config.load<caf::io::middleman, peer_multiplexer>();
   config.set("middleman.manual-multiplexing", on_lane);
   config.set("scheduler.max-throughput", messages_per_turn);
   config.set("middleman.max-consecutive-reads", reads_per_turn);
@@ -67,33 +76,38 @@ result<started_peers> start_peers(caf::actor_system& system, const peer_options&
   auto listening = listen_on(options.listen, explanation);
   if (!listening)
     return tl::unexpected{listening.error()};
-  auto& backend = system.middleman().backend();
-  caf::actor loop;
-  if (auto* ours = dynamic_cast<peer_multiplexer*>(&backend); ours != nullptr) {
-    std::promise<void> begun; // before anybody else speaks to it: it learns its thread
-    loop = runtime::lane_scheduler::of(system).spawn_on<peer_loop_actor>(0, std::ref(*ours),
-                                                                         std::ref(begun));
-    begun.get_future().wait();
+  auto& backend = dynamic_cast<peer_multiplexer&>(system.middleman().backend());
+  std::vector<caf::actor> loops;
+  if (caf::get_or(system.config(), "middleman.manual-multiplexing", false))
+    loops.push_back(run_on_lane(system, backend, 0));
+  std::vector<caf::execution_unit*> shard_loops;
+  for (const auto& shard : options.shards) {
+    auto& loop = backend.make_another();
+    loops.push_back(run_on_lane(system, loop, shard.lane));
+    shard_loops.push_back(&loop);
   }
   caf::actor_config config{&backend};
   return started_peers{system.spawn_class<peer_directory_actor, caf::no_spawn_options>(
-                           config, options, listening->descriptor, metrics),
-                       std::move(loop), std::move(listening->address)};
+                           config, options, listening->descriptor, metrics, std::move(shard_loops)),
+                       std::move(loops), std::move(listening->address)};
 }
 
 void stop_peers(caf::actor_system& system, const started_peers& peers) {
   caf::scoped_actor self{system};
-  for (const auto& each : {peers.directory, peers.loop})
-    if (each) {
-      self->send_exit(each, caf::exit_reason::user_shutdown);
-      self->wait_for(each);
-    }
+  const auto stop = [&self](const caf::actor& one) {
+    self->send_exit(one, caf::exit_reason::user_shutdown);
+    self->wait_for(one);
+  };
+  if (peers.directory)
+    stop(peers.directory); // The directory waits for its brokers, which need their loops.
+  std::ranges::for_each(peers.loops, stop);
 }
 
 peer_directory_actor::peer_directory_actor(caf::actor_config& config, const peer_options& options,
-                                           int listener, runtime::metric_set& metrics)
+                                           int listener, runtime::metric_set& metrics,
+                                           std::vector<caf::execution_unit*> shard_loops)
     : caf::io::broker(config), options_(options), metrics_(metrics),
-      book_(own_hello(options), options.peers) {
+      shard_loops_(std::move(shard_loops)), book_(own_hello(options), options.peers) {
   acceptor_.emplace(listener, [to = caf::actor_cast<caf::actor>(this)](peer_socket_ptr socket) {
     caf::anon_send(to, peer_arrived{0, std::move(socket)});
   });
@@ -193,9 +207,14 @@ void peer_directory_actor::take(peer_arrived& arrived) {
     return begin(next_number_++, std::move(arrived.socket));
   }
   const auto found = connections_.find(arrived.number);
+  const auto line = *found->second.dialled;
+  // The main pair may have ended meanwhile, and the node may be back with a version without pairs.
+  if (line.pair != wire::main_pair && !redial_.wants(line)) {
+    connections_.erase(found);
+    return redial_.broke(line, clock_.steady_ns(), random_());
+  }
   if (arrived.socket != nullptr)
     return begin(arrived.number, std::move(arrived.socket));
-  const auto line = *found->second.dialled;
   const bool inquired = found->second.inquires;
   connections_.erase(found);
   if (inquired)
@@ -218,13 +237,23 @@ void peer_directory_actor::make_room() {
   caf::anon_send_exit(oldest->broker, caf::exit_reason::kill);
 }
 
-void peer_directory_actor::begin(std::uint64_t number, peer_socket_ptr socket) {
-  auto& one = connections_[number];
+peer_call peer_directory_actor::call_of(std::uint64_t number) {
   peer_call call;
   call.number = number;
+  call.dialled = connections_.at(number).dialled;
+  call.hosts = book_.hosts();
+  call.routes = routes_;
+  call.directory = caf::actor_cast<caf::actor>(this);
+  call.election_ns = options_.election_ns;
+  return call;
+}
+
+void peer_directory_actor::begin(std::uint64_t number, peer_socket_ptr socket) {
+  auto& one = connections_[number];
+  auto call = call_of(number);
   call.socket = std::move(socket);
-  call.dialled = one.dialled;
-  call.own = book_.own(one.dialled ? one.dialled->lane : wire::peer_lane::control);
+  call.own = one.dialled ? book_.own(one.dialled->lane, one.dialled->pair)
+                         : book_.own(wire::peer_lane::control);
   if (const auto address = book_.address_of(options_.node); one.inquires && !address.empty())
     call.own.client_address = address;
   if (one.dialled)
@@ -232,10 +261,6 @@ void peer_directory_actor::begin(std::uint64_t number, peer_socket_ptr socket) {
   const auto* certificates = one.dialled ? options_.tls_client : options_.tls_server;
   if (certificates != nullptr)
     call.tls = certificates->current();
-  call.hosts = book_.hosts();
-  call.routes = routes_;
-  call.directory = caf::actor_cast<caf::actor>(this);
-  call.election_ns = options_.election_ns;
   caf::actor_config config{&system().middleman().backend()};
   one.broker =
       system().spawn_class<peer_broker, caf::no_spawn_options>(config, std::move(call), metrics_);
@@ -250,32 +275,62 @@ void peer_directory_actor::take(const peer_heard& heard) {
   const auto& hello = heard.greeting.hello;
   auto judged = book_.judge(heard.greeting);
   redial_.want(book_.dialled());
-  if (judged.seen)
+  if (judged.seen && hello.pair == wire::main_pair)
     send(routes_->metadata,
          peer_seen{std::move(*judged.seen), hello.cluster, judged.refusal.has_value()});
   if (judged.refusal) {
     send(found->second.broker, peer_verdict{std::move(judged.refusal)});
     return;
   }
+  auto& one = found->second;
+  one.version = judged.version;
+  if (hello.pair != wire::main_pair) {
+    one.admitted = hello;
+    send(one.broker, peer_verdict{.refusal = std::nullopt, .hands_over = true});
+    return;
+  }
   // The broker and this actor have one thread: before it has this word, everybody has heard of the
   // link, and nobody writes to it earlier.
+  send(one.broker, peer_verdict{std::nullopt, book_.own(hello.lane), untaken_of(hello)});
+  link(heard.number, hello);
+}
+
+// Returns false if the connection is no longer wanted; its socket then closes with the message.
+bool peer_directory_actor::move_to_shard(const peer_ended& ended) {
+  auto& one = connections_.at(ended.number);
+  const auto hello = *one.admitted;
+  if (ending_ || book_.objection(hello) || (one.dialled && !redial_.wants(*one.dialled)))
+    return false;
+  auto call = call_of(ended.number);
+  call.own = book_.own(hello.lane, hello.pair);
+  call.handover = ended.handover;
+  call.untaken = untaken_of(hello);
+  const std::size_t shard = hello.pair - 1U;
+  caf::actor_config config{shard_loops_.at(shard)};
+  one.broker = system().spawn_class<peer_broker, caf::no_spawn_options>(
+      config, std::move(call), *options_.shards.at(shard).metrics);
+  link(ended.number, hello);
+  return true;
+}
+
+// All pairs to a node share the count of a lane.
+untaken_bytes peer_directory_actor::untaken_of(const wire::peer_hello& hello) {
   auto& untaken = untaken_[{hello.node, hello.lane}];
   if (untaken == nullptr)
     untaken = std::make_shared<std::atomic<std::uint64_t>>(0);
-  send(found->second.broker, peer_verdict{std::nullopt, book_.own(hello.lane), untaken});
-  link(heard.number, heard.greeting, judged.version);
+  return untaken;
 }
 
-void peer_directory_actor::link(std::uint64_t number, const peer_greeting& greeting,
-                                std::uint8_t version) {
-  const auto& hello = greeting.hello;
-  const peer_redial::line line{hello.node, hello.lane};
+void peer_directory_actor::link(std::uint64_t number, const wire::peer_hello& hello) {
+  const peer_redial::line line{hello.node, hello.lane, hello.pair};
   // Its dialler dials when its own end has gone: the old connection is dead, whatever it looks like
   // from here.
   if (const auto old = links_.find(line); old != links_.end()) {
-    const auto dead = connections_.at(old->second).broker;
+    const auto& dead = connections_.at(old->second);
     lose(line, "replaced by a new connection");
-    caf::anon_send_exit(dead, caf::exit_reason::kill);
+    caf::anon_send_exit(dead.broker, caf::exit_reason::kill);
+    if (book_.shard_pairs(*dead.greeted) > 0)
+      lose_all(hello.node, "replaced by a new connection");
   }
   auto& one = connections_.at(number);
   one.greeted = hello;
@@ -283,16 +338,24 @@ void peer_directory_actor::link(std::uint64_t number, const peer_greeting& greet
   if (one.dialled)
     redial_.held(line, clock_.steady_ns());
   told_.erase(hello.node);
-  tell({hello.node, hello.lane, one.broker, number, version, hello.client_address,
-        wire::formats_read(hello.features), (hello.features & wire::takes_condition) != 0},
+  const auto pairs = book_.shard_pairs(hello);
+  tell({hello.node, hello.lane, one.broker, number, one.version, hello.client_address,
+        wire::formats_read(hello.features), (hello.features & wire::takes_condition) != 0,
+        hello.pair, pairs},
        {});
+  if (one.dialled && pairs > 0 && line == peer_redial::line{hello.node, wire::peer_lane::control}) {
+    redial_.want_shard_pairs(hello.node, pairs);
+    dial();
+  }
 }
 
 // -- and go ----------------------------------------------------------------------------------
 
 void peer_directory_actor::take(const peer_ended& ended) {
+  if (ended.handover != nullptr && move_to_shard(ended))
+    return;
   const auto found = connections_.find(ended.number);
-  const auto gone = std::move(found->second);
+  const auto gone = found->second;
   const auto node = gone.dialled ? std::optional{gone.dialled->peer} : ended.claimed;
   const bool is_well =
       gone.inquires && ended.refusal && ended.refusal->reason == wire::refusal_reason::duplicate;
@@ -304,12 +367,16 @@ void peer_directory_actor::take(const peer_ended& ended) {
       note("peer_refused", node, ended.from, ended.refusal->sentence);
   }
   if (gone.greeted) {
-    const peer_redial::line line{gone.greeted->node, gone.greeted->lane};
-    if (const auto held = links_.find(line); held != links_.end() && held->second == ended.number)
+    const peer_redial::line line{gone.greeted->node, gone.greeted->lane, gone.greeted->pair};
+    const bool has_shard_pairs = book_.shard_pairs(*gone.greeted) > 0;
+    if (const auto held = links_.find(line); held != links_.end() && held->second == ended.number) {
       lose(line, ended.words);
+      if (has_shard_pairs)
+        lose_all(line.peer, ended.words);
+    }
     // The other lane gives no signs of life: who waits there for an answer would do so for long.
     if (const auto other = links_.find({line.peer, wire::peer_lane::bulk});
-        ended.silent && other != links_.end())
+        ended.silent && !has_shard_pairs && other != links_.end())
       caf::anon_send_exit(connections_.at(other->second).broker, caf::exit_reason::kill);
   } else if (!ended.refusal) {
     note("peer_handshake_failed", node, ended.from, ended.words);
@@ -327,11 +394,32 @@ void peer_directory_actor::lose(peer_redial::line line, std::string_view why) {
   const auto held = links_.find(line);
   const auto number = held->second;
   links_.erase(held);
-  tell({line.peer, line.lane, nullptr, number}, why);
+  peer_link lost{line.peer, line.lane, nullptr, number};
+  lost.pair = line.pair;
+  lost.shard_pairs = book_.shard_pairs(*connections_.at(number).greeted);
+  tell(lost, why);
+}
+
+// Between nodes with pairs for shards all connections end together, so that the shards, the
+// metadata actor and the other node agree on whether the two are connected. The links are lost at
+// once: the later ends of their brokers leave newer connections alone.
+void peer_directory_actor::lose_all(node_id node, std::string_view why) {
+  redial_.want_shard_pairs(node, 0);
+  for (auto next = links_.lower_bound({node}); next != links_.end() && next->first.peer == node;) {
+    const auto [line, number] = *next++;
+    lose(line, why);
+    caf::anon_send_exit(connections_.at(number).broker, caf::exit_reason::kill);
+  }
 }
 
 void peer_directory_actor::tell(const peer_link& what, std::string_view why) {
   metrics_.set(runtime::gauge::peer_connections, static_cast<double>(links_.size()));
+  if (what.pair != wire::main_pair) { // The log has the main pair, which stands for all.
+    for (std::size_t shard = what.pair - 1U; shard < routes_->storage.size();
+         shard += what.shard_pairs)
+      send(routes_->storage[shard], what);
+    return;
+  }
   const auto* lane = what.lane == wire::peer_lane::control ? "control" : "bulk";
   if (const auto told = linked_lines_.take(clock_.steady_ns()); told && what.broker)
     runtime::log(log_level::info, "peer_connected",

@@ -1,6 +1,6 @@
 // The directory of peers: listens and dials, has each connection greeted by a broker of its own,
 // and tells storage actors, metadata and the forwarder of those that hold. One per node, on the
-// middleman's thread as its brokers are.
+// middleman's thread, as are the brokers that greet and those of the main pairs.
 #pragma once
 
 #include <map>
@@ -20,6 +20,12 @@
 
 namespace lance::actors {
 
+/// Where the connections of one shard run.
+struct peer_shard {
+  std::size_t lane = 0;                   ///< the shard's I/O lane
+  runtime::metric_set* metrics = nullptr; ///< written by that lane alone
+};
+
 struct peer_options {
   node_id node;
   wire::uuid identity{};         ///< of the data directory
@@ -37,6 +43,8 @@ struct peer_options {
   /// Accepted connections that were not greeted yet: both lanes of all nodes a cluster can have.
   /// Beyond it the oldest is closed: who means well has greeted long since.
   std::size_t strangers_max = 2 * cluster::nodes_max;
+  /// Either one for each shard, or none: the node then offers only the main pair.
+  std::vector<peer_shard> shards{};
 };
 
 /// Loads the middleman into the actor system that is made from `config`, with settings under which
@@ -46,7 +54,8 @@ void configure_middleman(caf::actor_system_config& config, bool on_lane);
 
 struct started_peers {
   caf::actor directory;
-  caf::actor loop;     ///< runs the middleman on a lane; null: it has a thread
+  /// These run multiplexers on lanes: the shards', and the middleman's unless that has a thread.
+  std::vector<caf::actor> loops;
   std::string address; ///< as bound
 };
 
@@ -70,9 +79,9 @@ struct peer_arrived {
 class peer_directory_actor final : public caf::io::broker {
  public:
   /// `listener` is a listening socket, the actor's from now on. `metrics` is written by the
-  /// middleman's thread alone.
+  /// middleman's thread alone. `shard_loops` has the multiplexer of each of `options.shards`.
   peer_directory_actor(caf::actor_config& config, const peer_options& options, int listener,
-                       runtime::metric_set& metrics);
+                       runtime::metric_set& metrics, std::vector<caf::execution_unit*> shard_loops);
 
   caf::behavior make_behavior() override;
   void on_exit() override;
@@ -83,8 +92,11 @@ class peer_directory_actor final : public caf::io::broker {
     caf::actor broker; ///< null while it is dialled
     std::optional<peer_redial::line> dialled;
     std::optional<wire::peer_hello> greeted; ///< what it said, once it was let in
-    bool made_room = false;                  ///< ends because there are too many strangers
-    bool inquires = false;                   ///< see inquire()
+    /// A connection of a shard's pair was judged so, and is on its way to that shard.
+    std::optional<wire::peer_hello> admitted;
+    std::uint8_t version = 0;
+    bool made_room = false; ///< ends because there are too many strangers
+    bool inquires = false;  ///< see inquire()
   };
 
   void take(const peer_table& table);
@@ -92,11 +104,15 @@ class peer_directory_actor final : public caf::io::broker {
   void take(const peer_ended& ended);
   void take(peer_arrived& arrived);
   void begin(std::uint64_t number, peer_socket_ptr socket);
+  [[nodiscard]] peer_call call_of(std::uint64_t number);
+  [[nodiscard]] bool move_to_shard(const peer_ended& ended);
+  [[nodiscard]] untaken_bytes untaken_of(const wire::peer_hello& hello);
   void make_room();
   void dial();
   void inquire();
-  void link(std::uint64_t number, const peer_greeting& greeting, std::uint8_t version);
+  void link(std::uint64_t number, const wire::peer_hello& hello);
   void lose(peer_redial::line line, std::string_view why);
+  void lose_all(node_id node, std::string_view why);
   void tell(const peer_link& what, std::string_view why);
   void end();
   void note(runtime::log_name event, std::optional<node_id> node, std::string_view address,
@@ -104,6 +120,7 @@ class peer_directory_actor final : public caf::io::broker {
 
   const peer_options options_;
   runtime::metric_set& metrics_;
+  const std::vector<caf::execution_unit*> shard_loops_;
   runtime::real_clock clock_;
   std::mt19937_64 random_{std::random_device{}()};
   peer_book book_;

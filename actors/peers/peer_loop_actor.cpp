@@ -21,8 +21,14 @@ template struct finder<&default_multiplexer::epollfd_>;
 /// So often it looks before clients, disks and timers have their turn: to hear a batch, and to
 /// answer.
 constexpr int looks_per_turn = 2;
+/// The sockets of ended brokers are closed within a few looks.
+constexpr int last_looks_max = 64;
 
 } // namespace
+
+peer_multiplexer& peer_multiplexer::make_another() {
+  return *others_.emplace_back(std::make_unique<peer_multiplexer>(&system()));
+}
 
 bool peer_multiplexer::turn(runtime::lane& home) {
   due_ = false;
@@ -52,6 +58,12 @@ caf::behavior peer_loop_actor::make_behavior() {
   loop_.thread_id(std::this_thread::get_id());
   begun_.set_value();
   return {[](caf::unit_t) {}}; // it is told to end, and nothing else
+}
+
+// CAF keeps the socket of an ended broker until a write that was under way has failed.
+void peer_loop_actor::on_exit() {
+  for (int left = last_looks_max; left > 0 && loop_.poll_once(false);)
+    --left;
 }
 
 bool peer_loop_actor::poll() {

@@ -5,14 +5,36 @@
 namespace lance::actors {
 
 void peer_redial::want(const std::vector<node_id>& peers) {
+  peers_ = peers;
+  update_lines();
+}
+
+void peer_redial::want_shard_pairs(node_id peer, std::uint8_t count) {
+  if (count == 0)
+    shard_pairs_.erase(peer);
+  else
+    shard_pairs_[peer] = count;
+  update_lines();
+}
+
+bool peer_redial::wants(line which) const noexcept {
+  const auto found = lines_.find(which);
+  return found != lines_.end() && found->second.wanted;
+}
+
+void peer_redial::update_lines() {
   for (auto& [which, what] : lines_)
-    what.wanted = std::ranges::find(peers, which.peer) != peers.end();
+    what.wanted = false;
+  for (const auto peer : peers_) {
+    const auto found = shard_pairs_.find(peer);
+    const unsigned last = found == shard_pairs_.end() ? 0U : found->second;
+    for (unsigned pair = wire::main_pair; pair <= last; ++pair)
+      for (const auto lane : {wire::peer_lane::control, wire::peer_lane::bulk})
+        lines_[{peer, lane, static_cast<std::uint8_t>(pair)}].wanted = true;
+  }
   // What is under way ends by itself: begun a second time beside it, each would break the other.
   std::erase_if(lines_,
                 [](const auto& each) { return !each.second.wanted && !each.second.under_way; });
-  for (const auto peer : peers)
-    for (const auto lane : {wire::peer_lane::control, wire::peer_lane::bulk})
-      lines_.try_emplace({peer, lane});
 }
 
 std::vector<peer_redial::line> peer_redial::take_due(std::uint64_t now_ns) {

@@ -1,5 +1,5 @@
 // When to dial which node: at once, then with growing pauses. Of two nodes the one with the lower
-// number dials, once for each lane.
+// number dials, once for each lane of each pair.
 //
 // Plain; one owner. Time and chance are arguments. Bounded by the cluster's nodes.
 #pragma once
@@ -25,11 +25,15 @@ class peer_redial {
   struct line {
     node_id peer;
     wire::peer_lane lane = wire::peer_lane::control;
+    std::uint8_t pair = wire::main_pair;
     friend auto operator<=>(const line&, const line&) = default;
   };
 
   /// Those to whom lines are wanted; new ones are due at once, others forgotten.
   void want(const std::vector<node_id>& peers);
+  /// So many pairs for shards are wanted to this node, whenever its main pair is.
+  void want_shard_pairs(node_id peer, std::uint8_t count);
+  [[nodiscard]] bool wants(line which) const noexcept;
 
   /// The lines to dial now. Each is under way until broke().
   [[nodiscard]] std::vector<line> take_due(std::uint64_t now_ns);
@@ -50,6 +54,10 @@ class peer_redial {
     bool under_way = false;
     bool wanted = true;
   };
+  void update_lines();
+
+  std::vector<node_id> peers_;
+  std::map<node_id, std::uint8_t> shard_pairs_; // only nodes that have some
   std::map<line, state> lines_;
 };
 

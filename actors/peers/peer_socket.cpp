@@ -110,6 +110,11 @@ peer_socket::~peer_socket() {
     ::close(mine);
 }
 
+peer_socket_ptr duplicate_socket(int descriptor) {
+  const int other = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+  return other < 0 ? nullptr : std::make_shared<peer_socket>(other);
+}
+
 void cut(int descriptor) noexcept {
   ::shutdown(descriptor, SHUT_RDWR);
 }

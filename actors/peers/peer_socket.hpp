@@ -39,6 +39,9 @@ class peer_socket {
 };
 using peer_socket_ptr = std::shared_ptr<peer_socket>;
 
+/// Returns another descriptor of the same connection, or null if the process has none left.
+[[nodiscard]] peer_socket_ptr duplicate_socket(int descriptor);
+
 /// Ends both directions at once, whoever owns the descriptor: what waits to be sent is lost.
 void cut(int descriptor) noexcept;
 

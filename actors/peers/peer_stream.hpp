@@ -51,6 +51,8 @@ class peer_stream {
   void produced(std::size_t bytes);
   /// All that was produced has been taken by the socket.
   [[nodiscard]] bool all_sent() const noexcept { return sent_ == produced_; }
+  /// All that was written has been taken by the socket.
+  [[nodiscard]] bool drained() const noexcept { return all_sent() && waiting_.empty(); }
   /// The socket has taken so many of them; answers how many further writes are gone whole.
   [[nodiscard]] std::size_t sent(std::size_t bytes);
 

@@ -1,8 +1,10 @@
 // The connections of a shard's Raft groups to other nodes, and the messages that one turn of the
-// lane has for them.
+// lane has for them. Partitions use the shard's own pair of connections to a node that has such
+// pairs. Internal logs, and all logs to other nodes, use the main pair.
 //
 // Plain; owned by the shard's storage actor, its thread. What is under way to a node is bounded by
-// peer_unsent_max; more is dropped, as by a network.
+// peer_unsent_max, on the shard's own pair by its share of that and one frame; more is dropped, as
+// by a network.
 #pragma once
 
 #include <array>
@@ -19,13 +21,16 @@ namespace lance::actors {
 
 class peer_lines {
  public:
+  /// `shards`: of this node.
+  explicit peer_lines(unsigned shards = 1) noexcept;
+
   enum class change : std::uint8_t {
     none,
     gained, ///< the node can be reached
     lost,   ///< its last connection broke
   };
   change linked(const peer_link& link);
-  [[nodiscard]] bool contains(node_id node) const { return nodes_.contains(node); }
+  [[nodiscard]] bool contains(node_id node) const;
   /// All connected nodes know idle Raft groups. The formats of a node are known before it gets its
   /// first message.
   [[nodiscard]] bool know_idle_groups() const;
@@ -49,15 +54,25 @@ class peer_lines {
     std::uint64_t unsent = 0;
     std::uint64_t backlog_end = 0; // the position in the unsent bytes
   };
-  struct peer_state {
+  struct pair_state {
     std::array<peer_lane_state, 2> lanes; // by wire::peer_lane
-    std::uint32_t formats = 0;
     peer_outbox out;
 
     [[nodiscard]] std::uint64_t bulk_queued() const noexcept {
       return lanes[1].unsent + out.bytes(wire::peer_lane::bulk);
     }
   };
+  struct peer_state {
+    std::array<pair_state, 2> pairs; // the main pair, and the shard's own
+    std::uint32_t formats = 0;
+    bool has_own_pair = false;
+    bool own_pair_gained = false; // The own pair and the main control lane have all been there.
+
+    /// Returns the index of the pair that partitions use.
+    [[nodiscard]] std::size_t of_partitions() const noexcept { return has_own_pair ? 1 : 0; }
+  };
+
+  const std::uint64_t own_unsent_max_;
   std::map<node_id, peer_state> nodes_;
   append_copies copies_;
 };

@@ -36,6 +36,7 @@ class notes {
   struct contents {
     std::vector<peer_link> links;                                ///< as the forwarder heard of them
     std::vector<std::pair<std::size_t, peer_messages>> messages; ///< and by which shard
+    std::vector<std::pair<std::size_t, peer_link>> shard_links;  ///< of pairs for shards, by shard
     std::vector<peer_forward> forwards;
     std::vector<peer_seen> seen;
     std::vector<peer_condition> conditions;
@@ -70,6 +71,19 @@ class notes {
         limit));
     return found;
   }
+  /// Returns the link of a shard's own pair, once there is one that is newer than `after`.
+  std::optional<peer_link> await_shard_link(std::size_t shard, wire::peer_lane lane,
+                                            std::uint64_t after = 0) {
+    std::optional<peer_link> found;
+    static_cast<void>(await([&](contents& all) {
+      found.reset();
+      for (const auto& [hearer, each] : all.shard_links)
+        if (hearer == shard && each.lane == lane && each.link > after)
+          found = each.broker ? std::optional{each} : std::nullopt;
+      return found.has_value();
+    }));
+    return found;
+  }
   bool await_loss(std::uint64_t link, milliseconds limit = milliseconds{20'000}) {
     return await(
         [&](contents& all) {
@@ -100,6 +114,8 @@ class listener_actor final : public caf::event_based_actor {
         [this](const peer_link& what) {
           if (place_ == forwarder_place)
             heard_.note([&](auto& all) { all.links.push_back(what); });
+          else if (what.pair != wire::main_pair)
+            heard_.note([&](auto& all) { all.shard_links.emplace_back(place_, what); });
         },
         [this](peer_messages& what) {
           heard_.note([&](auto& all) { all.messages.emplace_back(place_, std::move(what)); });
@@ -127,11 +143,18 @@ class listener_actor final : public caf::event_based_actor {
 class node {
  public:
   /// Peers, certificates and whatever else differs are in `options`; what is left out is made up.
-  explicit node(peer_options options) {
-    std::vector<runtime::lane_options> lanes(1);
-    lanes[0].use_uring = false;
-    lanes[0].receive_buffers = 4;
-    lanes[0].receive_buffer_bytes = 4096;
+  /// The node offers pairs for so many `shards`, each on a lane of its own.
+  explicit node(peer_options options, std::size_t shards = 0) {
+    std::vector<runtime::lane_options> lanes(std::max<std::size_t>(shards, 1));
+    for (auto& each : lanes) {
+      each.use_uring = false;
+      each.receive_buffers = 4;
+      each.receive_buffer_bytes = 4096;
+    }
+    for (std::size_t shard = 0; shard < shards; ++shard) {
+      shard_metrics.push_back(&metrics.make_peer_set(shard));
+      options.shards.push_back({shard, shard_metrics.back()});
+    }
     config_.set("scheduler.max-threads", std::size_t{1});
     configure_middleman(config_, options.node.value % 2 == 0); // both ways, and with each other
     runtime::lane_scheduler::install(config_, std::move(lanes));
@@ -156,7 +179,7 @@ class node {
     directory = started_.directory;
     address = started_.address;
     peer_routes routes;
-    for (std::size_t shard = 0; shard < 2; ++shard)
+    for (std::size_t shard = 0; shard < std::max<std::size_t>(shards, 2); ++shard)
       routes.storage.push_back(listener(shard));
     routes.metadata = listener(metadata_place);
     routes.forwarder = listener(forwarder_place);
@@ -187,6 +210,7 @@ class node {
   }
 
   runtime::metrics_registry metrics;
+  std::vector<runtime::metric_set*> shard_metrics;
   notes heard;
   caf::actor directory;
   caf::actor writer; ///< hears peer_wrote

@@ -62,15 +62,18 @@ struct certificates {
 
 /// Two nodes, of which the first dials.
 struct nodes {
-  explicit nodes(const tls_source* server = nullptr, const tls_source* client = nullptr)
+  explicit nodes(const tls_source* server = nullptr, const tls_source* client = nullptr,
+                 std::size_t first_shards = 0, std::size_t second_shards = 0)
       : second{{.node = node_id{2},
                 .peers = {{node_id{1}, nowhere}},
                 .tls_server = server,
-                .tls_client = client}},
+                .tls_client = client},
+               second_shards},
         first{{.node = node_id{1},
                .peers = {{node_id{2}, second.address}},
                .tls_server = server,
-               .tls_client = client}} {
+               .tls_client = client},
+              first_shards} {
     second.table();
     first.table();
   }
@@ -189,6 +192,49 @@ TEST_CASE("shared batches arrive in their frames, between those that were copied
   }));
   CHECK(intact);
   CHECK(given.first.heard.await([&](auto& all) { return all.wrote == bytes; }));
+}
+
+TEST_CASE("each shard's pair carries its messages, also to a node with fewer shards", "[caf]") {
+  const bool with_tls = GENERATE(false, true);
+  INFO(with_tls);
+  const certificates made;
+  const auto server = made.server(made.good);
+  const auto client = made.client(&made.good);
+  nodes given{with_tls ? server.get() : nullptr, with_tls ? client.get() : nullptr, 4, 3};
+  const auto batch = numbered_bytes(MiB);
+  const byte_view beside{batch};
+  for (std::uint32_t shard = 0; shard < 4; ++shard)
+    for (const auto lane : {peer_lane::control, peer_lane::bulk}) {
+      const auto link = given.first.heard.await_shard_link(shard, lane).value();
+      CHECK(link.pair == shard % 3 + 1);
+      peer_outbox out;
+      out.add(beat(log_id{shard}, 1), {});
+      out.add(append(log_id{shard}), {&beside, 1});
+      write(given.first, link, out.take(lane).frames);
+    }
+  CHECK(given.second.heard.await([&](auto& all) {
+    std::size_t count = 0;
+    for (const auto& [shard, what] : all.messages)
+      for (const auto& each : what.list)
+        if (each.what.log.value % 3 == shard && (each.beside.empty() || each.beside == batch))
+          ++count;
+    return count == 8;
+  }));
+  for (std::size_t shard = 0; shard < 3; ++shard)
+    CHECK(given.second.shard_metrics[shard]->read(counter::peer_bytes_in) / MiB ==
+          (shard == 0 ? 2U : 1U));
+  CHECK(given.first.shard_metrics[3]->read(counter::peer_bytes_out) == 0);
+  // Metadata and the forwarder know only the main pair.
+  REQUIRE(given.first.heard.await_link(node_id{2}, peer_lane::bulk));
+  CHECK(given.first.heard.await([](auto& all) { return all.links.size() == 2; }));
+}
+
+TEST_CASE("a shard's pair takes only the messages of Raft groups", "[caf]") {
+  nodes given{nullptr, nullptr, 2, 2};
+  const auto link = given.first.heard.await_shard_link(1, peer_lane::bulk).value();
+  write(given.first, link, testing::client_frame(peer_kind::forwarded, numbered_bytes(24)));
+  CHECK(given.second.counts(counter::peer_refusals_malformed));
+  CHECK(given.second.heard.await([](auto& all) { return all.forwards.empty(); }));
 }
 
 TEST_CASE("metadata hears what another node says of itself, and nothing malformed", "[caf]") {

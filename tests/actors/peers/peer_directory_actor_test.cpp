@@ -186,6 +186,79 @@ TEST_CASE("a new connection of a lane takes the place of the old one", "[caf]") 
   }));
 }
 
+TEST_CASE("when one connection to a node with shards ends, all end and return", "[caf]") {
+  node second{second_options(), 2};
+  node first{first_options(second), 2};
+  second.table();
+  first.table();
+  const auto await_all = [&](std::uint64_t after) {
+    std::vector<peer_link> links;
+    for (const auto lane : lanes) {
+      links.push_back(first.heard.await_link(node_id{2}, lane, after).value());
+      for (std::size_t shard = 0; shard < 2; ++shard)
+        links.push_back(first.heard.await_shard_link(shard, lane, after).value());
+    }
+    return links;
+  };
+  std::uint64_t newest = 0;
+  for (std::size_t victim = 0; victim < 3; ++victim) {
+    const auto links = await_all(newest);
+    newest = std::ranges::max(links, {}, &peer_link::link).link;
+    caf::anon_send_exit(links[2 * victim].broker, caf::exit_reason::kill);
+  }
+  CHECK(await_all(newest).size() == 6);
+}
+
+TEST_CASE("a node that returns without shards gets only the main pair", "[caf]") {
+  auto second = std::make_unique<node>(second_options(), std::size_t{2});
+  second->table();
+  node first{first_options(*second), 2};
+  first.table();
+  std::uint64_t newest = 0;
+  for (const auto lane : lanes)
+    for (std::size_t shard = 0; shard < 2; ++shard)
+      newest = std::max(newest, first.heard.await_shard_link(shard, lane).value().link);
+  auto again = second_options();
+  again.listen = second->address;
+  again.incarnation = 2;
+  second.reset();
+  second = std::make_unique<node>(again);
+  second->table();
+  for (const auto lane : lanes)
+    CHECK(first.heard.await_link(node_id{2}, lane, newest).value().shard_pairs == 0);
+  CHECK(first.metrics.value(runtime::gauge::peer_connections) == 2);
+  CHECK(second->metrics.total(counter::peer_refusals_malformed) == 0);
+}
+
+TEST_CASE("a pair that the two nodes do not have is rejected", "[caf]") {
+  node given{second_options(), 2};
+  given.table();
+  auto hello = greeting_of(1);
+  hello.features = wire::shard_features(GENERATE(1U, 4U));
+  hello.pair = hello.features == 0 ? 1 : 3;
+  stranger caller{given.address};
+  caller.greet(hello);
+  CHECK(caller.hear_refusal() == refusal_reason::malformed);
+}
+
+TEST_CASE("a silent main pair ends the pairs for shards", "[caf]") {
+  auto options = second_options();
+  options.election_ns = 100 * ms_in_ns;
+  node given{options, 2};
+  given.table();
+  auto hello = greeting_of(1);
+  hello.features = wire::shard_features(2);
+  hello.pair = 2;
+  stranger of_shard{given.address};
+  of_shard.greet(hello);
+  REQUIRE(given.heard.await_shard_link(1, peer_lane::control));
+  REQUIRE(of_shard.hear()->kind == wire::peer_kind::hello);
+  hello.pair = wire::main_pair;
+  stranger silent{given.address};
+  silent.greet(hello);
+  CHECK(of_shard.ended(milliseconds{20'000}));
+}
+
 TEST_CASE("a table that contradicts a link ends it", "[caf]") {
   node given{second_options()};
   given.table();

@@ -47,6 +47,24 @@ TEST_CASE("pauses begin anew only after a connection that held") {
   CHECK(pause_after(redial_most_ns) == 4 * redial_first_ns);
 }
 
+TEST_CASE("the pairs for shards are dialled until they are given up") {
+  peer_redial given;
+  given.want({node_id{2}});
+  CHECK(given.take_due(1).size() == 2);
+  given.want_shard_pairs(node_id{2}, 3);
+  given.want({node_id{2}});
+  CHECK(given.take_due(1).size() == 6);
+  const redial_line last{node_id{2}, peer_lane::bulk, 3};
+  given.broke(last, 1, 0);
+  CHECK(given.take_due(s_in_ns) == std::vector<redial_line>{last});
+  given.want_shard_pairs(node_id{2}, 0);
+  CHECK_FALSE(given.wants(last));
+  given.broke(last, s_in_ns, 0);
+  CHECK_FALSE(given.next_due_ns());
+  given.want_shard_pairs(node_id{2}, 3); // The other five are still under way.
+  CHECK(given.take_due(s_in_ns) == std::vector<redial_line>{last});
+}
+
 TEST_CASE("who is no longer wanted is not dialled") {
   peer_redial given;
   given.want({node_id{2}, node_id{3}});

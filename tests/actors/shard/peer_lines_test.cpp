@@ -21,12 +21,21 @@ struct lines_bench {
   peer_lines::change end(wire::peer_lane lane, std::uint64_t number) {
     return lines.linked({.peer = node_id{2}, .lane = lane, .broker = nullptr, .link = number});
   }
+  /// Adds a connection to a node that has pairs for shards.
+  peer_lines::change link_pair(std::uint8_t pair, wire::peer_lane lane, std::uint64_t number) {
+    return lines.linked({.peer = node_id{2},
+                         .lane = lane,
+                         .broker = broker,
+                         .link = number,
+                         .pair = pair,
+                         .shard_pairs = 8});
+  }
 
   caf::actor_system_config config;
   caf::actor_system system{config};
   caf::actor broker =
       system.spawn([](caf::event_based_actor*) -> caf::behavior { return {[](int) {}}; });
-  peer_lines lines;
+  peer_lines lines{8};
 };
 
 constexpr auto control = wire::peer_lane::control;
@@ -118,4 +127,47 @@ TEST_CASE("followers share one copy of the same large batches, and of no others"
   REQUIRE(sent.size() == 2);
   CHECK((sent[0] == sent[1]) == (difference == 0));
   CHECK((*sent[1] == batches));
+}
+
+TEST_CASE("partitions wait for the shard's own pair, and internal logs use the main pair") {
+  lines_bench bench;
+  const auto says = [&](log_id log) {
+    return bench.lines.say({log, node_id{1}, node_id{2}, term{1}, cluster::beat{}}, {});
+  };
+  CHECK(bench.link_pair(wire::main_pair, control, 1) == change::none);
+  CHECK(says(log_id{cluster::internal_logs}));
+  CHECK_FALSE(says(log_id{7}));
+  CHECK(bench.link_pair(3, control, 2) == change::none);
+  CHECK_FALSE(bench.lines.contains(node_id{2}));
+  CHECK(bench.link_pair(3, bulk, 3) == change::gained);
+  CHECK(bench.lines.contains(node_id{2}));
+  CHECK(says(log_id{7}));
+  std::size_t writes = 0;
+  bench.lines.flush([&](const caf::actor&, const peer_write&) { ++writes; });
+  CHECK(writes == 2);
+  const auto ends = [&](wire::peer_lane lane, std::uint64_t number) {
+    return bench.lines.linked(
+        {.peer = node_id{2}, .lane = lane, .broker = nullptr, .link = number, .pair = 3});
+  };
+  CHECK(ends(bulk, 3) == change::none);
+  CHECK(bench.end(control, 1) == change::none);
+  CHECK(ends(control, 2) == change::lost);
+}
+
+TEST_CASE("a shard queues its share for a node, and one frame of any size beyond it") {
+  lines_bench bench;
+  bench.link_pair(3, bulk, 1);
+  const std::vector<std::byte> batches(wire::peer_bulk_bytes_max);
+  const auto says = [&](std::size_t bytes) {
+    const auto beside = byte_view{batches}.first(bytes);
+    return bench.lines.say({log_id{7}, node_id{1}, node_id{2}, term{1}, cluster::append{}},
+                           {&beside, 1});
+  };
+  CHECK(says(shard_unsent_min - MiB));
+  CHECK(says(batches.size()));
+  CHECK_FALSE(says(1));
+  bench.lines.flush([](const caf::actor&, const peer_write&) {});
+  CHECK_FALSE(says(1));
+  bench.lines.wrote({node_id{2}, 1, batches.size()});
+  CHECK(says(1));
 }
