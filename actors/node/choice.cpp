@@ -21,6 +21,13 @@ std::uint64_t bytes_of_all_pools(const config::config& values, const runtime::pl
   return memory.total + plan.network_lanes.size() * of_lane + plan.shards.size() * of_shard;
 }
 
+/// Returns the descriptors that the shards' own connections take: a multiplexer has three, and each
+/// configured node counts with two.
+std::uint64_t descriptors_of_shard_pairs(const config::config& values, std::size_t shards) {
+  const auto nodes = values.replication.peers.size();
+  return nodes == 0 || shards < 2 ? 0 : shards * (3 + 2 * nodes);
+}
+
 /// Places the lanes with fewer buffers if the pools would leave too little for the memory_shares.
 runtime::placement place_within(const config::config& values, const choice& made,
                                 runtime::placement_request request) {
@@ -71,7 +78,6 @@ choice choose(const config::config& values, const runtime::machine& machine,
   if (const auto wanted = values.node.memory_bytes;
       wanted != 0 && (machine.memory_limit_bytes == 0 || wanted < machine.memory_limit_bytes))
     made.machine.memory_limit_bytes = wanted;
-  made.max_connections = connections_allowed(values, made.memory_limit_bytes(), machine.open_files);
   if (values.numa.nic_node >= 0)
     made.machine.nic_node = static_cast<int>(values.numa.nic_node);
   if (values.numa.nvme_node >= 0)
@@ -89,6 +95,10 @@ choice choose(const config::config& values, const runtime::machine& machine,
   request.memory_bytes = values.io.buffer_bytes;
   request.chunk_bytes = values.io.batch_size;
   made.plan = place_within(values, made, request);
+  const auto for_shards = descriptors_of_shard_pairs(values, made.plan.shards.size());
+  made.max_connections =
+      connections_allowed(values, made.memory_limit_bytes(),
+                          machine.open_files - std::min(machine.open_files, for_shards));
   auto& memory = made.plan.memory;
   if (values.io.read_depth <= memory.reads_max())
     memory.make_room_for_reads(static_cast<std::uint32_t>(values.io.read_depth));

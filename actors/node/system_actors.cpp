@@ -54,7 +54,7 @@ result<> node_actors::start(const config::config& values, const client_sockets& 
   if (const auto done = with_.cluster.start(
           {&*system_, plan.network_lanes.front(),
            static_cast<std::uint16_t>(plan.network_lanes.size()), with_.addresses.lwp,
-           static_cast<std::uint32_t>(values.network.max_frame_bytes)},
+           static_cast<std::uint32_t>(values.network.max_frame_bytes), plan.shards},
           with_.metrics, explanation);
       !done)
     return done;

@@ -82,7 +82,7 @@ struct shard_context final : private catch_up_host {
   runtime::metric_set& metrics;
   shard_routes routes;
   replica_routes cluster_routes;
-  peer_lines peers;
+  peer_lines peers{options.shards};
   catch_up_window catch_up{*this};
   placement_pace pace{options.shards};
   std::atomic<bool> has_turn{false};
