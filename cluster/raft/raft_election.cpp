@@ -109,6 +109,10 @@ void raft::on(const message& what, const vote_request& body, raft_output& out) {
   bool granted = fresh && fit_ && has_committed(body.last);
   if (body.pre) {
     granted = granted && what.in_term > term_ && (!leader_alive() || leader_ == what.from);
+    // The sender may have refused this member's pre-vote while it still waited for an idle leader.
+    // Now it has given that leader up, and only the longer log here can win.
+    if (!fresh && role_ == role::pre_candidate)
+      deadline_ns_ = std::min(deadline_ns_, at_.now_ns + chosen_.heartbeat_ns);
   } else {
     granted = granted && (!vote_ || *vote_ == what.from) && !leader_;
     if (granted) {

@@ -69,6 +69,24 @@ TEST_CASE("heartbeats: a busy leader that falls silent is replaced within two el
   CHECK(group.has_another_leader());
 }
 
+TEST_CASE("heartbeats: a paused leader is replaced soon after its connections are closed") {
+  idle_trio group;
+  SECTION("the group is idle") {}
+  SECTION("its last append has reached one follower") {
+    group.lose<append>(node_id{3});
+    group.append();
+    group.loses = nullptr;
+  }
+  group.cut_off = node_id{1};
+  group.pass(3 * group.chosen.election_ns - 4 * group.chosen.heartbeat_ns);
+  group.member(2).unlinked(group.at(2), node_id{1});
+  group.pass(4 * group.chosen.heartbeat_ns);
+  REQUIRE_FALSE(group.has_another_leader());
+  group.member(3).unlinked(group.at(3), node_id{1});
+  group.pass(6 * group.chosen.heartbeat_ns);
+  CHECK(group.has_another_leader());
+}
+
 TEST_CASE("heartbeats: a follower whose appends wait in a congested link gets them") {
   idle_trio group;
   group.append_every(group.chosen.heartbeat_ns / 2, 10);
