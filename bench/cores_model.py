@@ -5,6 +5,8 @@ import dataclasses
 import math
 
 GB = 1e9
+KEYED_BATCH_BYTES = 1024
+SENT_MEMORY_BYTES = 5  # A byte for a follower moves through memory as one for a consumer.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -16,6 +18,10 @@ class Assumptions:
     disk_gb_s: float = 12  # four NVMe disks of 3 GB/s as one file system
     memory_gb_s: float = 120  # 0.6 of eight channels of DDR4-3200
     far_line_factor: float = 10  # a cache line that many cores write, to one that two write
+    replicas: float = 3  # of each partition, in a cluster whose nodes lead equal shares
+    tls_s_per_gb: float = 0.45  # to encrypt or to decrypt
+    keyed_batch_us: float = 10  # of an I/O lane, for each replica of a batch of one record
+    keyed_disk_bytes: float = 2.4  # for each byte of such batches, with the write-ahead log
 
 
 @dataclasses.dataclass(frozen=True)
@@ -28,6 +34,9 @@ class Costs:
     messages: float  # each writes the cache line of its shard's mailbox twice
     memory_bytes: float  # moved to and from memory for each byte, if no cache has it
     writes_disk: bool
+    disk_bytes: float = 1  # written for each byte
+    network_bytes: float = 1  # in the busier direction of the network card, for each byte
+    socket_bytes: float = 1  # in both directions
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,6 +45,26 @@ class Placement:
     cores: int
     shards: int
     lanes: int
+
+
+def replicated(alone: Costs, assumed: Assumptions, keyed: bool) -> Costs:
+    """Returns the costs of a GB that a node of a cluster gets from producers, all with TLS. The node
+    sends it to each follower, and gets as much from other leaders. A shard's I/O lane does all of
+    that. `keyed`: each batch has one record, and goes to another of 1,000 partitions."""
+    followers = assumed.replicas - 1
+    stages = alone.stages_s
+    replication_s = followers * (2 * (stages["network"] + assumed.tls_s_per_gb)
+                                 + stages["ingest"] + stages["I/O"])
+    if keyed:
+        replication_s += assumed.replicas * assumed.keyed_batch_us / 1e6 * GB / KEYED_BATCH_BYTES
+    return dataclasses.replace(
+        alone, fused_s=alone.fused_s + assumed.tls_s_per_gb + replication_s,
+        stages_s=stages | {"network": stages["network"] + assumed.tls_s_per_gb,
+                           "I/O": stages["I/O"] + replication_s},
+        helpers_s=assumed.replicas * alone.helpers_s, commits=assumed.replicas * alone.commits,
+        memory_bytes=assumed.replicas * alone.memory_bytes + followers * SENT_MEMORY_BYTES,
+        disk_bytes=assumed.replicas * (assumed.keyed_disk_bytes if keyed else 1),
+        network_bytes=assumed.replicas, socket_bytes=1 + 2 * followers)
 
 
 def limits(costs: Costs, placed: Placement, line_ns: float,
@@ -52,9 +81,9 @@ def limits(costs: Costs, placed: Placement, line_ns: float,
     line_writes_s = 1e9 / (line_ns * assumed.far_line_factor)
     return found | {
         "free cores": allowed(placed.cores - placed.lanes,
-                              costs.helpers_s + assumed.network_cpu_s_per_gb),
+                              costs.helpers_s + costs.socket_bytes * assumed.network_cpu_s_per_gb),
         "shared line": allowed(line_writes_s, 4 * costs.commits),
         "mailboxes": allowed(line_writes_s * placed.shards, 2 * costs.messages),
         "memory": allowed(assumed.memory_gb_s, costs.memory_bytes),
-        "disk": assumed.disk_gb_s if costs.writes_disk else math.inf,
-        "network": assumed.network_gbit_s / 8 * assumed.network_payload_share}
+        "disk": assumed.disk_gb_s / costs.disk_bytes if costs.writes_disk else math.inf,
+        "network": assumed.network_gbit_s / 8 * assumed.network_payload_share / costs.network_bytes}
