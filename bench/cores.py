@@ -16,7 +16,7 @@ from collections.abc import Callable
 from typing import Any
 
 from broker import Broker, pretending, program
-from cores_model import GB, Assumptions, Costs, Placement, limits
+from cores_model import GB, Assumptions, Costs, Placement, limits, replicated
 from questions import KIB, ONE_A_FRAME, WARM_FRAMES, Program
 
 CORES = (2, 4, 8, 16, 32, 64)
@@ -140,7 +140,12 @@ def main() -> None:
     print("assumed:", ", ".join(f"{key} {value:g}" for key, value in vars(assumed).items()))
     print(f"measured: a write to a cache line that two cores write takes {line:.0f} ns")
     for name, prepare, memory_bytes in LOADS:
-        show(name, costs_of(chosen, prepare, memory_bytes), placed, line, assumed)
+        costs = costs_of(chosen, prepare, memory_bytes)
+        show(name, costs, placed, line, assumed)
+        if costs.writes_disk:
+            keyed = prepare is LOADS[1][1]
+            show(f"{name}{', 1,000 partitions' if keyed else ''}: calculated for replicas and TLS",
+                 replicated(costs, assumed, keyed), placed, line, assumed)
 
 
 if __name__ == "__main__":
