@@ -10,6 +10,7 @@
 #include <sched.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
 #include "runtime/cgroup.hpp"
@@ -120,6 +121,17 @@ int node_above(const fs::path& device) {
   return -1;
 }
 
+// Before the first start, the nearest parent of the directory answers for it.
+std::uint64_t disk_size(const std::string& data_dir) {
+  std::error_code ignored;
+  struct statvfs status {};
+  for (auto path = fs::absolute(data_dir, ignored); ::statvfs(path.c_str(), &status) != 0;
+       path = path.parent_path())
+    if (path == path.parent_path())
+      return 0;
+  return std::uint64_t{status.f_blocks} * status.f_frsize;
+}
+
 int disk_node(const std::string& root, const std::string& data_dir) {
   // The directory may not exist before the first start: its nearest parent is on the same disk.
   std::error_code ignored;
@@ -180,8 +192,10 @@ machine read_machine(const machine_question& question, const machine_sources& so
     answer.nic_found = fs::exists(card, ignored);
     answer.nic_node = node_above(card);
   }
-  if (!question.data_dir.empty())
+  if (!question.data_dir.empty()) {
     answer.nvme_node = disk_node(sources.root, question.data_dir);
+    answer.disk_bytes = disk_size(question.data_dir);
+  }
   return answer;
 }
 

@@ -26,6 +26,8 @@ struct machine {
   bool nic_found = false; ///< the named network card is there
   int nic_node = -1;      ///< memory node of the named network card; -1: unknown
   int nvme_node = -1;     ///< memory node of the disk under the data directory; -1: unknown
+  /// The file system of the data directory has this size; 0 if it is unknown.
+  std::uint64_t disk_bytes = 0;
 };
 
 struct machine_question {
