@@ -97,6 +97,12 @@ void log::tick(std::uint64_t now_ns) {
 std::uint64_t log::due_ns() const noexcept {
   return std::min(core_->writer.due_ns(), core_->release_due_ns());
 }
+bool log::has_progress() const noexcept {
+  return core_->writer.has_progress();
+}
+bool log::has_deferred() const noexcept {
+  return core_->writer.has_deferred();
+}
 log_progress log::take_progress() {
   return core_->writer.take_progress();
 }

@@ -54,12 +54,14 @@ struct log_progress {
   append_grant grant;
 
   /// So many commit groups were written directly since the last call. Groups in the write-ahead log
-  /// count in wal_progress, and set only flush_ns here.
+  /// count in wal_progress, and set only flush_ns and logged_bytes here.
   std::uint64_t groups = 0;
   std::uint64_t group_bytes = 0;
   std::uint64_t write_ns = 0; ///< of the last group
   std::uint64_t flush_ns = 0;
   std::uint64_t took_ns = 0; ///< both, which may overlap
+  /// So many bytes of batches went into the write-ahead log. Their deferred group does not count.
+  std::uint64_t logged_bytes = 0;
 
   std::uint64_t closed_segments = 0; ///< since the last call: these retention may drop
 };
@@ -110,7 +112,12 @@ class log {
   /// Steady time at which pump() is next due: a group has lingered, the log becomes quiescent, or
   /// segments that are not read any more are closed. ~0: never, if nothing comes.
   [[nodiscard]] std::uint64_t due_ns() const noexcept;
+  /// Returns false if take_progress() would report nothing new.
+  [[nodiscard]] bool has_progress() const noexcept;
   [[nodiscard]] log_progress take_progress();
+  /// Returns true if the write-ahead log has batches that the segment lacks. The log_owner hears
+  /// when their deferred group has ended.
+  [[nodiscard]] bool has_deferred() const noexcept;
   /// Nothing under way and nothing pending. Deferred batches are not pending: see leave_wal().
   [[nodiscard]] bool idle() const noexcept;
   /// False: idle, flushed and indexed; no tick() is needed, only pump() when due_ns() comes. Ask

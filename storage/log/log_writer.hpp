@@ -59,7 +59,10 @@ class log_writer final : private writer_host, private deferral_host {
   void want_segment(std::uint64_t bytes);
   void want_space(std::uint64_t bytes);
   void hold_space(bool held);
+  /// The grant can change without a call of `changed`, for example within submit().
+  [[nodiscard]] bool has_progress() const noexcept { return noted_ || grant() != granted_; }
   [[nodiscard]] log_progress take_progress();
+  [[nodiscard]] bool has_deferred() const noexcept { return !deferred_.empty(); }
   /// The grant as of now; counts as taken.
   [[nodiscard]] append_grant take_grant();
 

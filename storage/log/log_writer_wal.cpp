@@ -43,6 +43,7 @@ void log_writer::left_wal_write(const commit_group& group, bool done) {
   if (done && writable()) {
     expose(group);
     queue_.pop(group, [](const image_chunk&) {});
+    progress_.logged_bytes += group.end - group.begin;
     progress_.flush_ns = environment_.wal->last_times().flush_ns;
   }
   note_change();
