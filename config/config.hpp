@@ -66,6 +66,7 @@ struct io_section {
   std::uint64_t segment_bytes = 128 * MiB;
   std::uint64_t preallocate = 4 * MiB;
   std::uint64_t recycle_bytes = 1 * GiB;
+  std::int64_t wal_bytes = -1; ///< The node chooses the size if this is -1.
   double read_cache = 0.5;
   std::uint64_t reread_bytes = 1 * GiB;
   std::uint64_t linger_us = 0;

@@ -53,6 +53,8 @@ class judgement {
       wrong("io.segment_bytes", "must be a multiple of 4KiB, which O_DIRECT writes in");
     if (io.preallocate > io.segment_bytes)
       wrong("io.preallocate", "must not be larger than io.segment_bytes");
+    if (io.wal_bytes > 0 && static_cast<std::uint64_t>(io.wal_bytes) < runtime::wal_bytes_min)
+      wrong("io.wal_bytes", "must be -1 (automatic), 0 (no write-ahead log) or at least 4MiB");
     if (const auto limit = values_.node.memory_bytes; limit != 0 && limit < 64 * MiB)
       wrong("node.memory_bytes", "must be 0 (automatic) or at least 64MiB");
     if (io.buffer_bytes != 0 && io.buffer_bytes < runtime::shard_memory_min)

@@ -175,6 +175,11 @@ constexpr key key_table[] = {
     {"io", "recycle_bytes", kind::size, [](config& c) -> field { return &c.io.recycle_bytes; },
      "Disk space of deleted segments that is kept for new ones, for faster flushes; 0: none.", 0,
      1024 * 1024 * mib},
+    {"io", "wal_bytes", kind::size, [](config& c) -> field { return &c.io.wal_bytes; },
+     "Size of each shard's write-ahead log, in which small batches of all partitions share one "
+     "flush; it takes as much disk and, under load, memory. 0: none; -1: 256MiB, but for all "
+     "shards at most a sixteenth of the memory and a hundredth of the disk.",
+     -1, 4096 * mib},
     {"io", "read_cache", kind::ratio, [](config& c) -> field { return &c.io.read_cache; },
      "Fraction of the free memory that may keep records for consumers with lag; 0: none."},
     {"io", "reread_bytes", kind::size, [](config& c) -> field { return &c.io.reread_bytes; },

@@ -144,8 +144,8 @@ std::optional<std::int64_t> number_of(const key& key, const raw_value& value, bo
   if (const auto* plain = std::get_if<std::int64_t>(&value))
     number = *plain;
   else if (const auto* text = std::get_if<std::string>(&value)) {
-    if (key.is == kind::size)
-      number = parse_size(*text);
+    if (key.is == kind::size) // A key may take -1, which means automatic.
+      number = *text == "-1" ? std::optional<std::int64_t>{-1} : parse_size(*text);
     else if (key.is == kind::duration)
       number = parse_duration(*text, unit_of(key));
     else if (from_text)
@@ -353,7 +353,11 @@ std::string to_toml(const key& key, const config& values) {
 std::string readable(const key& key, const config& values) {
   if (key.is != kind::size)
     return {};
-  const auto bytes = *std::get<std::uint64_t*>(field_of(key, values));
+  const auto member = field_of(key, values);
+  const auto* const with_sign = std::get_if<std::int64_t*>(&member);
+  const auto bytes = with_sign != nullptr
+                         ? static_cast<std::uint64_t>(std::max<std::int64_t>(**with_sign, 0))
+                         : *std::get<std::uint64_t*>(member);
   return bytes < KiB ? std::string{} : size_text(bytes);
 }
 

@@ -37,10 +37,20 @@ memory_plan plan_memory(unsigned network_lanes, unsigned shards, std::uint64_t m
                          receive_buffer_bytes, 1);
   plan.read = {reads_at_least, reply_buffer_bytes};
   plan.append = buffers(shard, chunk_bytes, 2);
+  plan.blocks = buffers(plan.append.total() / 8, staging_block_bytes, staging_blocks_min);
   plan.largest_frame_bytes = plan.append.total() - chunk_bytes;
   plan.total =
       network_lanes * plan.receive.total() + shards * (plan.reply.total() + plan.append.total());
   return plan;
+}
+
+std::uint64_t plan_wal_bytes(std::uint64_t shards, std::uint64_t memory_limit_bytes,
+                             std::uint64_t disk_bytes) noexcept {
+  LANCE_CHECK(shards > 0, shards);
+  auto bytes = std::min(wal_bytes_automatic, memory_limit_bytes / 16 / shards);
+  if (disk_bytes != 0)
+    bytes = std::min(bytes, disk_bytes / 100 / shards);
+  return bytes < wal_bytes_min ? 0 : align_down(bytes, MiB);
 }
 
 } // namespace lance::runtime

@@ -19,6 +19,16 @@ inline constexpr std::uint32_t reads_at_least = 8;
 inline constexpr std::uint64_t shard_memory_min = 48 * MiB;
 /// With more, start-up pays for page faults that no load repays.
 inline constexpr std::uint64_t shard_memory_max = 192 * MiB;
+/// The device takes writes in blocks of this size.
+inline constexpr std::uint64_t staging_block_bytes = 4 * KiB;
+/// A shard has staging blocks for at least 64 commit groups, which copy their first and last block.
+inline constexpr std::uint64_t staging_blocks_min = 128;
+/// A write-ahead log grows and shrinks in memory by buffers of this size.
+inline constexpr std::uint64_t wal_buffer_bytes = 256 * KiB;
+/// A smaller write-ahead log would be full after a few writes.
+inline constexpr std::uint64_t wal_bytes_min = 4 * MiB;
+/// With this size, 1,500 busy logs of a shard write their segments in groups of 128 KiB.
+inline constexpr std::uint64_t wal_bytes_automatic = 256 * MiB;
 
 struct buffers_plan {
   std::uint32_t count = 0;
@@ -27,10 +37,12 @@ struct buffers_plan {
 };
 
 struct memory_plan {
-  buffers_plan receive;                  ///< of each network lane
-  buffers_plan append;                   ///< of each shard; the tail cache keeps some of them
-  buffers_plan reply;                    ///< of each shard, at least the largest batch
-  buffers_plan read;                     ///< of each shard: what comes from disk for a reply
+  buffers_plan receive; ///< of each network lane
+  buffers_plan append;  ///< of each shard; the tail cache keeps some of them
+  buffers_plan reply;   ///< of each shard, at least the largest batch
+  buffers_plan read;    ///< of each shard: what comes from disk for a reply
+  /// Commit groups of each shard copy packed and deferred batches into these blocks.
+  buffers_plan blocks;
   std::uint64_t largest_frame_bytes = 0; ///< fits a shard beside one chunk in flight
   std::uint64_t total = 0;               ///< of all lanes and shards
 
@@ -46,5 +58,11 @@ struct memory_plan {
 [[nodiscard]] memory_plan plan_memory(unsigned network_lanes, unsigned shards,
                                       std::uint64_t memory_bytes,
                                       std::uint64_t chunk_bytes) noexcept;
+
+/// Returns the automatic size of each shard's write-ahead log, or 0 if it would be too small. All
+/// of them together take at most a sixteenth of the memory and a hundredth of the disk. A disk of
+/// unknown size, 0, sets no limit.
+[[nodiscard]] std::uint64_t plan_wal_bytes(std::uint64_t shards, std::uint64_t memory_limit_bytes,
+                                           std::uint64_t disk_bytes) noexcept;
 
 } // namespace lance::runtime

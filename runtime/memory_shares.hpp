@@ -40,7 +40,8 @@ class memory_share {
   std::atomic<std::uint64_t> used_{0};
 };
 
-/// Beside these, connections take up to an eighth of the limit and buffers up to three eighths.
+/// Beside these, connections take up to an eighth of the limit, buffers up to three eighths, and
+/// write-ahead logs up to a sixteenth.
 struct memory_shares {
   explicit memory_shares(std::uint64_t limit_bytes) noexcept
       : groups(limit_bytes / 16), fetch_sessions(limit_bytes / 32),

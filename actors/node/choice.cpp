@@ -17,7 +17,8 @@ std::uint64_t bytes_of_all_pools(const config::config& values, const runtime::pl
       values.tls.cert.empty() ? 0 : memory.receive.total() + cipher_buffers * secure_buffer_bytes;
   const auto of_lane = assembly_buffers(values) * runtime::receive_buffer_bytes +
                        send_buffers * send_buffer_bytes + for_tls;
-  const auto of_shard = memory.append.total() + memory.read.total(); // followers append, too
+  // Followers have append buffers of their own.
+  const auto of_shard = memory.append.total() + memory.read.total() + memory.blocks.total();
   return memory.total + plan.network_lanes.size() * of_lane + plan.shards.size() * of_shard;
 }
 
@@ -47,6 +48,21 @@ runtime::placement place_within(const config::config& values, const choice& made
                        std::to_string(made.memory_limit_bytes() / MiB) +
                        " MiB this process may use.");
   return plan;
+}
+
+/// Chooses the size of the write-ahead logs, and gives the reason if the machine limits it.
+void choose_wal(const config::config& values, choice& made) {
+  if (values.io.wal_bytes >= 0) {
+    made.wal_bytes =
+        align_down(static_cast<std::uint64_t>(values.io.wal_bytes), runtime::wal_buffer_bytes);
+    return;
+  }
+  made.wal_bytes = runtime::plan_wal_bytes(made.plan.shards.size(), made.memory_limit_bytes(),
+                                           made.machine.disk_bytes);
+  if (made.wal_bytes < runtime::wal_bytes_automatic)
+    made.plan.why.emplace_back("Write-ahead logs take at most a sixteenth of the memory and a "
+                               "hundredth of the disk, and need 4 MiB for each shard; "
+                               "io.wal_bytes sets another size.");
 }
 
 } // namespace
@@ -95,6 +111,7 @@ choice choose(const config::config& values, const runtime::machine& machine,
   request.memory_bytes = values.io.buffer_bytes;
   request.chunk_bytes = values.io.batch_size;
   made.plan = place_within(values, made, request);
+  choose_wal(values, made);
   const auto for_shards = descriptors_of_shard_pairs(values, made.plan.shards.size());
   made.max_connections =
       connections_allowed(values, made.memory_limit_bytes(),
@@ -136,7 +153,9 @@ std::string describe_placement(const config::config& values) {
             (lane.idle == runtime::idle_policy::spin ? "/spin" : "/park");
   text += "\n# shards: " + std::to_string(chosen.plan.shards.size()) +
           "\n# memory for buffers: " + std::to_string(chosen.plan.memory.total / MiB) +
-          " MiB\n# connections: " + std::to_string(chosen.max_connections) + "\n";
+          " MiB\n# connections: " + std::to_string(chosen.max_connections) +
+          "\n# write-ahead log of each shard: " +
+          (chosen.wal_bytes == 0 ? "none" : std::to_string(chosen.wal_bytes / MiB) + " MiB") + "\n";
   for (const auto& sentence : chosen.plan.why)
     text += "# " + sentence + "\n";
   if (!chosen.refusal.empty())

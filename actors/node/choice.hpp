@@ -19,6 +19,7 @@ struct choice {
   std::string backend;               ///< "io_uring", "io_uring (buffers not registered)", "pwritev"
   std::string refusal;               ///< why a node does not start with it; empty: it does
   std::uint32_t max_connections = 0; ///< of clients, on all network lanes together
+  std::uint64_t wal_bytes = 0; ///< Each shard has a write-ahead log of this size, or none if 0.
 
   /// The memory that the node divides. A machine that tells nothing is taken for a small one.
   [[nodiscard]] std::uint64_t memory_limit_bytes() const noexcept {

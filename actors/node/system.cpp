@@ -335,6 +335,7 @@ void server::parts::begin_serving(const config::config& values) {
                 {"tls", certificates != nullptr},
                 {"auth", values.auth.enabled},
                 {"buffers_mib", chosen.plan.memory.total / MiB},
+                {"wal_mib", chosen.wal_bytes / MiB},
                 {"memory_mib", chosen.memory_limit_bytes() / MiB},
                 {"max_connections", chosen.max_connections}});
 }

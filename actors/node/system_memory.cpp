@@ -6,16 +6,22 @@
 #include <utility>
 
 #include "runtime/free_memory.hpp"
+#include "storage/wal/wal_buffers.hpp"
 
 namespace lance::actors {
 
 namespace {
 
-/// Logs of a shard that write at the same time; further ones take memory of their own.
-constexpr std::uint32_t blocks_in_flight = 128;
+static_assert(runtime::staging_block_bytes == storage::block_bytes);
 
-result<std::unique_ptr<node_memory::shard>> make_shard_memory(const runtime::memory_plan& memory,
-                                                              int numa_node, bool alone) {
+result<std::unique_ptr<node_memory::shard>> make_shard_memory(const choice& chosen, int numa_node,
+                                                              bool alone) {
+  const auto& memory = chosen.plan.memory;
+  const auto wal_count =
+      chosen.wal_bytes == 0
+          ? 0U
+          : static_cast<std::uint32_t>(chosen.wal_bytes / runtime::wal_buffer_bytes) +
+                storage::wal_buffers::spare_buffers;
   auto made = std::make_unique<node_memory::shard>();
   struct wanted_pool {
     std::unique_ptr<runtime::buffer_pool>& into;
@@ -28,7 +34,10 @@ result<std::unique_ptr<node_memory::shard>> make_shard_memory(const runtime::mem
         wanted_pool{made->storage.replies, memory.reply.count, memory.reply.bytes},
         wanted_pool{made->storage.reads, memory.read.count, memory.read.bytes},
         wanted_pool{made->storage.copies, alone ? 1 : memory.append.count, memory.append.bytes},
-        wanted_pool{made->storage.blocks, blocks_in_flight, storage::block_bytes}}) {
+        wanted_pool{made->storage.blocks, memory.blocks.count, memory.blocks.bytes},
+        wanted_pool{made->storage.wal, wal_count, runtime::wal_buffer_bytes}}) {
+    if (count == 0)
+      continue;
     auto fresh =
         runtime::buffer_pool::make({.count = count, .buffer_bytes = bytes, .numa_node = numa_node});
     if (!fresh)
@@ -63,7 +72,7 @@ result<> node_memory::reserve(const config::config& values, const choice& chosen
     networks.push_back(std::move(*made));
   }
   for (const auto& each : plan.shards) {
-    auto made = make_shard_memory(plan.memory, plan.lanes[each.io_lane].node, alone);
+    auto made = make_shard_memory(chosen, plan.lanes[each.io_lane].node, alone);
     if (!made)
       return failed(made.error(), "no memory for append buffers");
     shards.push_back(std::move(*made));
@@ -92,7 +101,7 @@ std::vector<runtime::lane_options> node_memory::lanes(const config::config& valu
   }
   const auto add = [](std::vector<runtime::buffer_pool*>& to,
                       std::initializer_list<runtime::buffer_pool*> pools) {
-    std::ranges::remove_copy(pools, std::back_inserter(to), nullptr); // those for TLS
+    std::ranges::remove_copy(pools, std::back_inserter(to), nullptr); // TLS or the WAL is off.
   };
   for (std::size_t i = 0; i < networks.size(); ++i) {
     const auto& own = *networks[i];
@@ -104,7 +113,8 @@ std::vector<runtime::lane_options> node_memory::lanes(const config::config& valu
     const auto& own = shards[i]->storage;
     auto& io = lanes[chosen.plan.shards[i].io_lane];
     add(lanes[chosen.plan.shards[i].ingest_lane].own_pools, {chunks});
-    add(io.own_pools, {own.replies.get(), own.reads.get(), own.copies.get(), own.blocks.get()});
+    add(io.own_pools,
+        {own.replies.get(), own.reads.get(), own.copies.get(), own.blocks.get(), own.wal.get()});
     add(io.file_pools, {chunks, own.reads.get(), own.copies.get(), own.blocks.get()});
   }
   return lanes;

@@ -37,7 +37,8 @@ class node_memory {
   /// The lanes, whose rings know the buffers that go to files.
   [[nodiscard]] std::vector<runtime::lane_options> lanes(const config::config& values,
                                                          const choice& chosen) const;
-  /// Every pool but those that the lanes receive into.
+  /// Returns every pool except those that the lanes receive into, and those of write-ahead logs,
+  /// which also keep batches only as a cache.
   [[nodiscard]] std::vector<runtime::buffer_pool*> pools() const;
   /// Which part of them is in use, from 0 to 1.
   [[nodiscard]] double saturation() const;

@@ -47,7 +47,10 @@ struct storage_memory {
   std::unique_ptr<runtime::buffer_pool> replies; ///< what fetches return
   std::unique_ptr<runtime::buffer_pool> reads;   ///< what comes from disk on its way there
   std::unique_ptr<runtime::buffer_pool> copies;  ///< what followers append
-  std::unique_ptr<runtime::buffer_pool> blocks;  ///< on their way to disk, not yet full
+  /// Commit groups copy the bytes that are not aligned in memory into these blocks.
+  std::unique_ptr<runtime::buffer_pool> blocks;
+  /// The write-ahead log lies in these buffers. The pointer is null if the shard has none.
+  std::unique_ptr<runtime::buffer_pool> wal;
   runtime::message_pool<outcomes> outcome_messages{messages_in_flight};
   /// No read waits for a message, because a fetch may hold one of another shard already. The
   /// connections bound their number: each one has at most three replies of a shard at a time, or

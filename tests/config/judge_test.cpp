@@ -35,6 +35,7 @@ TEST_CASE("impossible pairs are refused with their line and a way out") {
   refuses("[io]\nbuffer_bytes = \"8MiB\"", "at least 48MiB");
   refuses("[io]\nbuffer_bytes = \"64MiB\"\ntail_cache_bytes = \"32MiB\"",
           "l.toml:3: io.tail_cache_bytes must be at most a quarter");
+  refuses("[io]\nwal_bytes = \"1MiB\"", "io.wal_bytes must be -1 (automatic), 0 (no write-ahead");
   refuses("[node]\nmemory_bytes = 1024", "at least 64MiB");
   refuses("[disk]\nwarn = 0.96", "disk.warn must be below disk.stop_writes");
   refuses("[lanes]\ncpus = [1, 2, 1]", "names a CPU twice");

@@ -214,6 +214,16 @@ TEST_CASE("a flag beats the environment, which beats the file") {
   CHECK(origin_of(loaded, "io.o_direct").place() == "default");
 }
 
+TEST_CASE("the environment can set the size of write-ahead logs back to automatic") {
+  const std::string file = "[io]\nwal_bytes = \"8MiB\"\n";
+  CHECK(read(file).values.io.wal_bytes == 8'388'608);
+  load_request request;
+  request.environment = {{"LANCE_IO_WAL_BYTES", "-1"}};
+  const auto loaded = load_text(file, "l.toml", request);
+  CHECK(loaded.ok());
+  CHECK(loaded.values.io.wal_bytes == -1);
+}
+
 TEST_CASE("units are understood where a key has one") {
   const auto loaded = read("[io]\nsegment_bytes = \"64MiB\"\nlinger_us = \"2ms\"\n"
                            "tail_cache_bytes = \"10MB\"\n[retention]\ninterval_s = \"2h\"\n");

@@ -53,3 +53,17 @@ TEST_CASE("without memory there is still the least of everything") {
   CHECK(plan.reply.count == reply_buffers_min);
   CHECK(plan.append.count == 2);
 }
+
+TEST_CASE("staging blocks take an eighth of the append buffers, and are at least 128") {
+  CHECK(plan_memory(1, 1, 128 * MiB, 256 * KiB).blocks.total() == 8 * MiB);
+  CHECK(plan_memory(1, 1, 1 * MiB, 256 * KiB).blocks.count == 128);
+}
+
+TEST_CASE("write-ahead logs take at most a sixteenth of the memory and a hundredth of the disk") {
+  CHECK(plan_wal_bytes(4, 64 * GiB, 1000 * GiB) == 256 * MiB);
+  CHECK(plan_wal_bytes(4, 64 * GiB, 0) == 256 * MiB);
+  CHECK(plan_wal_bytes(4, 1 * GiB, 1000 * GiB) == 16 * MiB);
+  CHECK(plan_wal_bytes(2, 64 * GiB, 1000 * MiB) == 5 * MiB);
+  CHECK(plan_wal_bytes(1, 64 * MiB, 0) == 4 * MiB);
+  CHECK(plan_wal_bytes(2, 64 * MiB, 0) == 0);
+}

@@ -83,3 +83,20 @@ TEST_CASE("node.memory_bytes lowers the limit, and buffers leave room for the sh
   machine.memory_limit_bytes = 512 * MiB;
   CHECK(choose(values, machine, {}).memory_limit_bytes() == 512 * MiB);
 }
+
+TEST_CASE("io.wal_bytes overrides the limits of the automatic size", "[choice]") {
+  config::config values;
+  runtime::machine machine;
+  machine.cpus = {{}};
+  machine.memory_limit_bytes = 16 * GiB;
+  CHECK(choose(values, machine, {}).wal_bytes == 256 * MiB);
+  machine.disk_bytes = 100 * MiB;
+  const auto limited = choose(values, machine, {});
+  CHECK(limited.wal_bytes == 0);
+  CHECK(limited.plan.why.back().find("io.wal_bytes") != std::string::npos);
+  values.io.wal_bytes = 8'388'608;
+  CHECK(choose(values, machine, {}).wal_bytes == 8 * MiB);
+  values.io.wal_bytes = 0;
+  machine.disk_bytes = 1000 * GiB;
+  CHECK(choose(values, machine, {}).wal_bytes == 0);
+}
