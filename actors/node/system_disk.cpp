@@ -11,6 +11,7 @@
 #include "storage/disk/posix_direct.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/format/layout.hpp"
+#include "storage/recovery/replay_wal.hpp"
 
 namespace lance::actors {
 
@@ -37,6 +38,26 @@ storage::watermark_limits watermark_limits(const config::config& values,
   return limits;
 }
 
+// The replay does not depend on io.wal_bytes, because the previous run may have had another value.
+result<> replay_after_crash(storage::disk& files, const storage::data_dir& directory,
+                            std::string& explanation) {
+  constexpr unsigned concurrent_flushes = 16; // The threads mostly wait for the device.
+  const runtime::real_clock time{};
+  const auto began_ns = time.steady_ns();
+  const auto report = storage::replay_wals(
+      files, directory.path(), {.copied = directory.copied(), .threads = concurrent_flushes},
+      explanation);
+  if (!report)
+    return tl::unexpected{report.error()};
+  if (report->files > 0)
+    runtime::log(runtime::log_level::info, "wal_replayed",
+                 {{"files", report->files},
+                  {"logs", report->logs},
+                  {"bytes", report->bytes},
+                  {"ms", (time.steady_ns() - began_ns) / ms_in_ns}});
+  return {};
+}
+
 } // namespace
 
 node_disk::node_disk() : files(storage::make_posix_disk({})) {}
@@ -57,6 +78,8 @@ result<> node_disk::open(const config::config& values, const storage::options& c
   if (!opened)
     return tl::unexpected{opened.error()};
   directory = std::move(*opened);
+  if (const auto replayed = replay_after_crash(*files, *directory, explanation); !replayed)
+    return replayed;
   extents = std::make_unique<storage::log_extents>(*files, directory->path(),
                                                    directory->identity().incarnation);
   times = std::make_unique<clock_watch>(*files, path, metrics.make_set());

@@ -22,9 +22,10 @@ namespace lance::actors {
 struct node_disk {
   node_disk();
 
-  /// Locks the directory and reads who it belongs to. The first look at the disk comes before any
-  /// log is opened: what opening needs may lie in the ballast. Errors, with a sentence: bad_config
-  /// (`lance new-cluster` was interrupted), and those of data_dir::open().
+  /// Locks the directory, reads who it belongs to, and replays the write-ahead logs of a crash. The
+  /// first look at the disk comes before any log is opened: what opening needs may lie in the
+  /// ballast. Errors, with a sentence: bad_config (`lance new-cluster` was interrupted), and those
+  /// of data_dir::open() and replay_wals().
   result<> open(const config::config& values, const storage::options& chosen,
                 runtime::metrics_registry& metrics, std::string& explanation);
   /// False while a write or flush does not return: the log and the probes say so. Touches no disk,

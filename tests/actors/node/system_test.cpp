@@ -50,17 +50,22 @@ struct scratch {
   std::string path;
 };
 
-std::unique_ptr<server> start(const scratch& home, const std::string& backend,
-                              const std::string& more = {}) {
-  const auto loaded = config::load_text("[node]\ndata_dir = \"" + home.path +
-                                            "\"\n[network]\nbind = \"127.0.0.1:0\"\n"
-                                            "[http]\nbind = \"127.0.0.1:0\"\n"
-                                            "[metrics]\nbind = \"127.0.0.1:0\"\n"
-                                            "[io]\nbackend = \"" +
-                                            backend + "\"\n" + more,
-                                        "test");
+config::loaded settings(const scratch& home, const std::string& backend, const std::string& more) {
+  auto loaded = config::load_text("[node]\ndata_dir = \"" + home.path +
+                                      "\"\n[network]\nbind = \"127.0.0.1:0\"\n"
+                                      "[http]\nbind = \"127.0.0.1:0\"\n"
+                                      "[metrics]\nbind = \"127.0.0.1:0\"\n"
+                                      "[io]\nbackend = \"" +
+                                      backend + "\"\n" + more,
+                                  "test");
   for (const auto& error : loaded.errors)
     FAIL(error);
+  return loaded;
+}
+
+std::unique_ptr<server> start(const scratch& home, const std::string& backend,
+                              const std::string& more = {}) {
+  const auto loaded = settings(home, backend, more);
   std::string explanation;
   auto made = server::start(loaded, explanation);
   INFO(explanation);
@@ -290,6 +295,22 @@ TEST_CASE("what was acknowledged is there after a drain and after an abrupt end"
   auto node = start(home, backend);
   CHECK(read_all(*node) == expected);
   CHECK(node->drain(10'000));
+}
+
+TEST_CASE("a corrupted write-ahead log ends the start, also with io.wal_bytes = 0",
+          "[system][caf]") {
+  const scratch home;
+  CHECK(start(home, "pwritev")->drain(10'000));
+  std::filesystem::create_directories(home.path + "/wal");
+  const auto path = home.path + "/wal/7.wal";
+  std::ofstream{path} << std::string(64 * KiB, 'x');
+
+  std::string explanation;
+  const auto node = server::start(settings(home, "pwritev", "wal_bytes = 0\n"), explanation);
+  REQUIRE_FALSE(node.has_value());
+  CHECK(node.error().code != errc::bad_config);
+  CHECK(explanation.find("the write-ahead log " + path) != std::string::npos);
+  CHECK(std::filesystem::exists(path));
 }
 
 TEST_CASE("a drain does not wait for readers who wait", "[system][caf]") {
