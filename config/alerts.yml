@@ -119,6 +119,15 @@ groups:
             A write or flush failed, so the content of the disk is uncertain. The events log_fenced have the log and
             the error. Check the disk first. On a single node, then run lnc topic unfence with the name of the topic.
             In a cluster another node leads meanwhile, and the replica recovers automatically when the disk works.
+      - alert: LanceWalFails
+        expr: increase(lance_wal_failures_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not create or write a write-ahead log"
+          runbook: >-
+            No record is lost, but each partition flushes alone until the node has a new write-ahead log, which is
+            slow with many partitions. The node retries every 5 s. The events wal_failed and wal_not_created have the
+            error. Check the disk and its free space, and that no other program deletes files in the directory wal.
       - alert: LanceDataDamaged
         expr: lance_damaged_batches > 0
         labels: {severity: critical}

@@ -39,6 +39,7 @@ FIRES = {
     "LanceWritesRefused": ({"lance_disk_watermark": "2" + FLAT}, 1),
     "LanceDiskFills": ({"lance_disk_free_bytes": "1000000-1000x90"}, 60),
     "LanceLogFenced": ({"lance_fenced_logs": "1" + FLAT}, 1),
+    "LanceWalFails": ({"lance_wal_failures_total": "0+1x90"}, 5),
     "LanceDataDamaged": ({"lance_damaged_batches": "1" + FLAT}, 1),
     "LanceRecordsMissing": ({"lance_missing_records": "1" + FLAT}, 1),
     "LanceFlushesSlow": ({'lance_io_flush_latency_seconds_bucket{le="0.1"}': "0+9x90",
