@@ -384,7 +384,8 @@ void log_lifecycle::ended(shard_log& log) {
 }
 
 void log_lifecycle::report_closed() {
-  if (!closing_for_ || !not_closed_.empty() || !shard_.damage->scrub().idle())
+  if (!closing_for_ || !not_closed_.empty() || !shard_.damage->scrub().idle() ||
+      !shard_.wal.close())
     return;
   shard_.upkeep->note_extents();
   shard_.send(std::exchange(closing_for_, nullptr), logs_closed{shard_.options.shard});

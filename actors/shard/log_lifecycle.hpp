@@ -55,7 +55,7 @@ class log_lifecycle final : private opening_host {
   void settled(shard_log& log);
   /// Settled logs must be looked at until all have ended.
   [[nodiscard]] bool closes() const noexcept { return static_cast<bool>(closing_for_); }
-  /// Reports when all logs are closed.
+  /// Closes the write-ahead log when all logs are closed, and reports when that is closed, too.
   void report_closed();
   void forget_requester() noexcept { closing_for_ = nullptr; }
 

@@ -380,9 +380,13 @@ void log_readers::batches_wait(shard_log& log, std::uint64_t since_ns) {
 
 void log_readers::writes_changed(shard_log& log, bool ended) {
   const bool before = std::exchange(log.writing, log.files != nullptr && log.files->writing());
-  if (before == log.writing && !(before && ended))
+  commits_changed(before, log.writing, ended);
+}
+
+void log_readers::commits_changed(bool before, bool now, bool ended) {
+  if (before == now && !(before && ended))
     return;
-  pace_.commit(before, log.writing);
+  pace_.commit(before, now);
   reader_->allow(pace_.disk_reads());
 }
 

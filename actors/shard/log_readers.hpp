@@ -56,6 +56,8 @@ class log_readers final : private fetch_owner, private ahead_host {
   void batches_wait(shard_log& log, std::uint64_t since_ns);
   /// `ended`: a write of the log, after which the next one may have begun already.
   void writes_changed(shard_log& log, bool ended);
+  /// Does the same for any writer: a write of it was under way `before`, and one is `now`.
+  void commits_changed(bool before, bool now, bool ended);
   void committed(std::uint64_t now_ns, std::uint64_t bytes, std::uint64_t took_ns);
 
   /// Also for replicas, which read for others.

@@ -52,29 +52,39 @@ std::uint64_t stored_records(const storage::log& files, record_number start, rec
 
 namespace {
 
-void report_commits(shard_context& shard, shard_log& log, const storage::log_progress& progress) {
-  const auto now = shard.now_ns();
+// The writes of the write-ahead log are reported by shard_wal, once for all logs.
+void report_direct_groups(shard_context& shard, const storage::log_progress& progress,
+                          std::uint64_t now) {
   auto& metrics = shard.metrics;
   metrics.add(counter::io_ops_completed, progress.groups);
   metrics.add(counter::io_ops_submitted, progress.groups);
-  metrics.add(counter::bytes_written, progress.group_bytes);
   metrics.observe(histogram::io_write_latency, progress.write_ns);
   metrics.observe(histogram::stage_write, progress.write_ns);
   if (progress.flush_ns > 0) {
     metrics.observe(histogram::io_flush_latency, progress.flush_ns);
     metrics.observe(histogram::stage_flush, progress.flush_ns);
   }
-  if (log.unwritten_ns != 0)
-    metrics.observe(histogram::ack_latency, now - std::min(now, log.unwritten_ns));
-  // The next commit has begun if there is one.
-  shard.readers->batches_wait(log, log.files->writing() ? now : 0);
   shard.readers->committed(now, progress.group_bytes / progress.groups, progress.took_ns);
+}
+
+void report_commits(shard_context& shard, shard_log& log, const storage::log_progress& progress) {
+  const auto now = shard.now_ns();
+  shard.metrics.add(counter::bytes_written, progress.group_bytes + progress.logged_bytes);
+  if (log.unwritten_ns != 0)
+    shard.metrics.observe(histogram::ack_latency, now - std::min(now, log.unwritten_ns));
+  // Further batches are in the next commit of the log, or wait for the write-ahead log.
+  const bool more =
+      log.files->writing() ||
+      (log.replica.leads() && progress.durable_next < log.replica.core().log().terms.end());
+  shard.readers->batches_wait(log, more ? now : 0);
+  if (progress.groups > 0)
+    report_direct_groups(shard, progress, now);
 }
 
 } // namespace
 
 void report_progress(shard_context& shard, shard_log& log, const storage::log_progress& progress) {
-  if (progress.groups > 0)
+  if (progress.groups > 0 || progress.logged_bytes > 0)
     report_commits(shard, log, progress);
   if (progress.failed || progress.state == log_state::stalled)
     shard.readers->batches_wait(log, 0); // readers need not make room for what is not written

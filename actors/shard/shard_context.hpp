@@ -20,6 +20,7 @@
 #include "actors/shard/peer_lines.hpp"
 #include "actors/shard/placement_pace.hpp"
 #include "actors/shard/shard_log.hpp"
+#include "actors/shard/shard_wal.hpp"
 #include "actors/shard/storage_options.hpp"
 #include "cluster/replica/replica.hpp"
 #include "runtime/lane.hpp"
@@ -96,6 +97,7 @@ struct shard_context final : private catch_up_host {
   std::unique_ptr<log_readers> readers;
   std::unique_ptr<damage_watch> damage;
   storage::log_environment environment;
+  shard_wal wal{*this};
   cluster::replica_places replica_places;
   std::map<log_id, cluster::vote_record> votes; ///< as votes.log has them
   std::unordered_map<std::uint32_t, shard_log> logs;

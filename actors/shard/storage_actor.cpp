@@ -60,6 +60,9 @@ caf::behavior storage_actor::make_behavior() {
                         .quarantine = shard_.home.quarantine(),
                         .chosen = options.storage,
                         .formats = &shard_.home.formats()};
+  // Other threads open logs with this environment. A log uses the WAL only after its start(), which
+  // its replica calls on this thread.
+  shard_.wal.start();
   shard_.replica_places = {&shard_.environment,     memory.copies.get(),
                            &shard_.readers->disk(), options.groups.raft,
                            options.groups.self,     static_cast<std::uint8_t>(options.shard)};
@@ -152,8 +155,11 @@ void storage_actor::wake(void* self) {
 }
 
 bool storage_actor::ready() const {
-  return resident_actor<>::ready() || !shard_.changed_logs.empty() ||
-         shard_.readers->has_replies() || shard_.has_turn.load(std::memory_order_acquire);
+  return resident_actor<>::ready() || has_work() || shard_.has_turn.load(std::memory_order_acquire);
+}
+
+bool storage_actor::has_work() const noexcept {
+  return !shard_.changed_logs.empty() || shard_.readers->has_replies() || shard_.wal.has_work();
 }
 
 bool storage_actor::poll() {
@@ -162,11 +168,15 @@ bool storage_actor::poll() {
     return true;
   const bool woken =
       shard_.has_turn.load(std::memory_order_relaxed) && shard_.has_turn.exchange(false);
-  if (got == mail::none && !woken && shard_.changed_logs.empty() && !shard_.readers->has_replies())
+  if (got == mail::none && !woken && !has_work())
     return false;
   if (woken)
     shard_.lifecycle->deliver();
   settle_changed();
+  if (shard_.wal.has_work())
+    shard_.wal.pump(shard_.now_ns());
+  if (shard_.lifecycle->closes())
+    shard_.lifecycle->report_closed();
   shard_.catch_up.resume_waiting(shard_.now_ns());
   shard_.readers->serve_waiting();
   answers_.send(shard_.routes.networks, shard_.now_ns(), context());
@@ -368,6 +378,9 @@ void storage_actor::expired(std::uint64_t now_ns) {
 
 void storage_actor::tick_shard(std::uint64_t now_ns) {
   next_tick_ns_ = now_ns + shard_.options.storage.tick_ns;
+  shard_.wal.tick(now_ns);
+  if (shard_.lifecycle->closes()) // The tick may have done the last step of closing the WAL.
+    shard_.lifecycle->report_closed();
   shard_.readers->tick(now_ns);
   report_stalls(now_ns);
   const bool became_idle = cache_.release_unused(now_ns);

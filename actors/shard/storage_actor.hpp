@@ -6,6 +6,7 @@
 //
 //   log_lifecycle   opens, recovers, deletes and closes logs
 //   shard_log       one open log; its log_replica carries out what the Raft group decides
+//   shard_wal       the write-ahead log, in which small commit groups of all logs share a flush
 //   log_upkeep      retention, full and failed disks
 //   log_readers     fetches
 //   damage_watch    scrub
@@ -45,6 +46,7 @@ class storage_actor final : public runtime::resident_actor<>,
   void answer(const pending_ack& to, log_id log, bool durable, errc refusal) override;
   void expired(std::uint64_t now_ns) override;
 
+  [[nodiscard]] bool has_work() const noexcept;
   void submit(sealed& message);
   void receive(peer_messages& heard);
   void peer_linked(const peer_link& link);
