@@ -41,7 +41,7 @@ std::uint16_t flags_of(const incoming_batch& batch) noexcept {
 ingestion_actor::ingestion_actor(caf::actor_config& config, const ingestion_options& options,
                                  ingestion_memory& memory, runtime::metric_set& metrics)
     : resident_actor<>(config), options_(options), memory_(memory), metrics_(metrics),
-      refusals_(memory.outcome_messages) {}
+      arena_(*memory.chunks), refusals_(memory.outcome_messages) {}
 
 // Buffers and messages may come back after their user has gone.
 ingestion_actor::~ingestion_actor() {
@@ -68,7 +68,8 @@ caf::behavior ingestion_actor::make_behavior() {
         auto& slot = logs_
                          .try_emplace(log.value, *led.start, options_.storage, *memory_.chunks,
                                       storage::stamp_identity{
-                                          options_.node, static_cast<std::uint8_t>(options_.shard)})
+                                          options_.node, static_cast<std::uint8_t>(options_.shard)},
+                                      arena_)
                          .first->second;
         slot.appender.set_term(led.in_term);
         slot.led_in = led.in_term;
@@ -144,6 +145,8 @@ void ingestion_actor::forget(std::uint32_t log, errc why) {
     for (auto run = slot.acks.pop(); run.batches > 0; --run.batches, ++run.to.ticket)
       refuse(run.to, log_id{log}, why);
   std::erase(touched_, &slot);
+  if (slot.holds_buffer)
+    std::erase(buffer_holders_, &slot);
   logs_.erase(found);
 }
 
@@ -325,6 +328,8 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
       slot.acks.push(ack);
   }
   touch(slot);
+  if (slot.appender.holds_buffer() && !std::exchange(slot.holds_buffer, true))
+    buffer_holders_.push_back(&slot);
   metrics_.add(counter::records_ingested, *records);
   metrics_.add(counter::bytes_ingested, batch.payload_bytes);
   return true;
@@ -376,8 +381,12 @@ void ingestion_actor::touch(log_slot& slot) {
 }
 
 void ingestion_actor::make_room() {
-  for (auto& [id, slot] : logs_)
-    slot.appender.release_idle();
+  arena_.release();
+  for (auto* slot : buffer_holders_) {
+    slot->appender.release_idle();
+    slot->holds_buffer = false;
+  }
+  buffer_holders_.clear();
 }
 
 void ingestion_actor::seal() {

@@ -52,11 +52,13 @@ class ingestion_actor final : public runtime::resident_actor<> {
  private:
   struct log_slot {
     log_slot(const storage::append_start& start, const storage::options& chosen,
-             runtime::buffer_pool& pool, storage::stamp_identity identity)
-        : appender(start, chosen, pool, identity) {}
+             runtime::buffer_pool& pool, storage::stamp_identity identity,
+             storage::append_arena& shared)
+        : appender(start, chosen, pool, identity, &shared) {}
     storage::appender appender;
     storage::ring<pending_ack> acks; ///< of batches not handed on yet, in order
     bool touched = false;
+    bool holds_buffer = false;                ///< The slot is listed in buffer_holders_.
     std::optional<storage::segment_id> ended; ///< the storage actor hears it behind the last run
     std::uint64_t received_ns = 0;
     term led_in;
@@ -83,6 +85,7 @@ class ingestion_actor final : public runtime::resident_actor<> {
   void seal();
   bool seal(log_slot& slot);
   void refuse(const reply_address& to, log_id log, errc why);
+  /// Stops filling all buffers, so that each returns to the pool with its last batch.
   void make_room();
   static void feed(void* self);
 
@@ -90,6 +93,7 @@ class ingestion_actor final : public runtime::resident_actor<> {
   ingestion_memory& memory_;
   runtime::metric_set& metrics_;
   shard_routes routes_;
+  storage::append_arena arena_;
   std::unordered_map<std::uint32_t, log_slot> logs_;
   struct absence {
     errc why{};
@@ -101,6 +105,7 @@ class ingestion_actor final : public runtime::resident_actor<> {
   std::deque<append_entry> entries_;    // of our own actors, few
   std::deque<append_control> controls_; // of Raft groups: one for each at most
   std::vector<log_slot*> touched_;
+  std::vector<log_slot*> buffer_holders_; // Only these logs may have a buffer of their own.
   outcome_post refusals_;
   event_limit full_lines_; // of producers for which there is no room
   bool stopped_ = false;   // the disk is too full for clients' batches

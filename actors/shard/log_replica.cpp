@@ -60,6 +60,8 @@ void log_replica::tick(std::uint64_t now_ns) {
 void log_replica::settle() {
   replica_->settle(shard_.now());
   report_counts();
+  if (holds_buffer())
+    shard_.buffer_holders.insert(log_.id.value);
   // A reader that came during a round of heartbeats needs another round, which begins now. A
   // request for the ends of many logs would otherwise wait for one round after the other.
   if (leads_ && !leads_->asking && core().confirmed_ns() < leads_->wanted_ns)

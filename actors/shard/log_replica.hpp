@@ -58,6 +58,7 @@ class log_replica final : private cluster::replica_owner {
   void configure(const open_log& wanted);
   /// Gives back the buffer that a follower keeps for its next batch.
   void make_room() { replica_->make_room(); }
+  [[nodiscard]] bool holds_buffer() const noexcept { return replica_->holds_buffer(); }
   /// See storage::producer_table::forget_silent().
   void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
     replica_->forget_silent_producers(steady_ns, rows_left);

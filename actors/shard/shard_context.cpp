@@ -52,6 +52,7 @@ void shard_context::changed(shard_log& log) {
 void shard_context::forget(shard_log& log) {
   // Not erased: the actor may be going through the list.
   std::ranges::replace(changed_logs, &log, nullptr);
+  buffer_holders.erase(log.id.value);
   logs.erase(log.id.value);
 }
 

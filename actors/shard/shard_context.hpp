@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <random>
+#include <set>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -92,12 +93,15 @@ struct shard_context final : private catch_up_host {
   caf::actor handing_over_for; ///< the node stops: hears when no log is led here; null: it does not
   bool disk_full = false;      ///< only internal logs allocate space
   bool groups_have_room = true; ///< else only `__meta` does
+  bool committed = false;       ///< A log has written batches since the actor's last tick.
 
   // In the order in which they need each other.
   std::unique_ptr<log_readers> readers;
   std::unique_ptr<damage_watch> damage;
   storage::log_environment environment;
   shard_wal wal{*this};
+  storage::append_arena copies_arena{*memory.copies}; ///< All followers append into it.
+  std::set<std::uint32_t> buffer_holders; ///< Only these followers may have a buffer of their own.
   cluster::replica_places replica_places;
   std::map<log_id, cluster::vote_record> votes; ///< as votes.log has them
   std::unordered_map<std::uint32_t, shard_log> logs;

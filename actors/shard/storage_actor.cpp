@@ -1,6 +1,7 @@
 #include "actors/shard/storage_actor.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "actors/shard/damage_watch.hpp"
@@ -63,9 +64,13 @@ caf::behavior storage_actor::make_behavior() {
   // Other threads open logs with this environment. A log uses the WAL only after its start(), which
   // its replica calls on this thread.
   shard_.wal.start();
-  shard_.replica_places = {&shard_.environment,     memory.copies.get(),
-                           &shard_.readers->disk(), options.groups.raft,
-                           options.groups.self,     static_cast<std::uint8_t>(options.shard)};
+  shard_.replica_places = {.environment = &shard_.environment,
+                           .copies = memory.copies.get(),
+                           .reader = &shard_.readers->disk(),
+                           .chosen = options.groups.raft,
+                           .self = options.groups.self,
+                           .actor = static_cast<std::uint8_t>(options.shard),
+                           .arena = &shard_.copies_arena};
   shard_.lifecycle->start(&storage_actor::wake, this);
   images_.share(*options.cache_memory, shard_.now_ns());
   set_default_handler(caf::drop);
@@ -383,20 +388,43 @@ void storage_actor::tick_shard(std::uint64_t now_ns) {
     shard_.lifecycle->report_closed();
   shard_.readers->tick(now_ns);
   report_stalls(now_ns);
-  const bool became_idle = cache_.release_unused(now_ns);
+  const bool became_idle = becomes_idle(now_ns);
   images_.share(*shard_.options.cache_memory, now_ns);
   shard_.lifecycle->tick(now_ns);
   shard_.upkeep->tick(now_ns);
   if (became_idle ||
       cluster::copies_are_scarce(*shard_.memory.copies, shard_.options.storage.payload_bytes_max))
-    for (auto& [id, log] : shard_.logs)
-      log.replica.make_room();
+    make_room();
   if (became_idle) {
+    (void)shard_.copies_arena.release();
     send(shard_.routes.ingestion, shard_idle{});
     send(shard_.routes.upkeep, shard_idle{});
   }
   if (shard_.handing_over_for)
     hand_over_all();
+}
+
+// Batches that go through the write-ahead log never enter the tail cache, so the cache alone cannot
+// tell when the load has ended.
+bool storage_actor::becomes_idle(std::uint64_t now_ns) {
+  const bool cache_emptied = cache_.release_unused(now_ns);
+  if (std::exchange(shard_.committed, false))
+    committed_ns_ = now_ns;
+  if (!committed_ns_)
+    return cache_emptied;
+  if (now_ns < *committed_ns_ + storage::unused_cache_ns)
+    return false;
+  committed_ns_.reset();
+  return true;
+}
+
+void storage_actor::make_room() {
+  auto& holders = shard_.buffer_holders;
+  for (auto at = holders.begin(); at != holders.end();) {
+    auto& replica = shard_.logs.at(*at).replica;
+    replica.make_room();
+    at = replica.holds_buffer() ? std::next(at) : holders.erase(at);
+  }
 }
 
 void storage_actor::report_stalls(std::uint64_t now_ns) {

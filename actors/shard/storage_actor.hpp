@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "actors/shard/outcome_post.hpp"
 #include "actors/shard/shard_context.hpp"
@@ -60,6 +61,9 @@ class storage_actor final : public runtime::resident_actor<>,
   [[nodiscard]] std::uint64_t next_due_ns(const shard_log& log, std::uint64_t now_ns) const;
   [[nodiscard]] std::uint64_t step_ns() const noexcept;
   void tick_shard(std::uint64_t now_ns);
+  /// Returns true once after the logs have not been written, or not been read, for a while.
+  [[nodiscard]] bool becomes_idle(std::uint64_t now_ns);
+  void make_room();
   void report_stalls(std::uint64_t now_ns);
   void arm_timer(std::uint64_t now_ns);
 
@@ -72,6 +76,7 @@ class storage_actor final : public runtime::resident_actor<>,
   outcome_post answers_;
   std::uint64_t next_tick_ns_ = 0;
   std::uint64_t next_stall_report_ns_ = 0;
+  std::optional<std::uint64_t> committed_ns_; // A log last wrote then; none: the shard is idle.
 };
 
 } // namespace lance::actors

@@ -125,6 +125,9 @@ class replica final : private runtime::blocking_job {
   /// Gives back the buffer that a follower keeps for its next batch, if none came lately: there may
   /// be more logs than buffers, and one that gets none waits.
   void make_room();
+  /// Returns true if the follower fills a buffer of its own, and not those of
+  /// replica_places::arena.
+  [[nodiscard]] bool holds_buffer() const noexcept { return copies_ && copies_->holds_buffer(); }
   /// See storage::producer_table::forget_silent().
   void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
     first_producers_.forget_silent(steady_ns, rows_left);

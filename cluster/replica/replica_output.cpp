@@ -143,6 +143,8 @@ bool replica::do_write() {
 void replica::make_way() {
   submit_copies();
   (void)copies_->release_idle();
+  if (shared_.arena != nullptr)
+    (void)shared_.arena->release();
   (void)look_at_progress();
   if (!shared_.copies->can_take(1))
     shared_.environment->cache->shrink_to(0);

@@ -66,7 +66,8 @@ class replica_bench final : public storage::log_owner, public replica_owner {
   }
   replica_identity identity() const { return {node_id{1}, created_, promised, votes_sound}; }
   bool made_of(opened_replica found) {
-    const replica_places places{&environment, pool.get(), reader.get(), chosen, node_id{1}, 0};
+    const replica_places places{&environment, pool.get(), reader.get(), chosen,
+                                node_id{1},   0,          arena};
     one = std::make_unique<replica>(places, policy, identity(), std::move(found), *this, now());
     return true;
   }
@@ -228,6 +229,7 @@ class replica_bench final : public storage::log_owner, public replica_owner {
   std::unique_ptr<runtime::buffer_pool> pool;
   std::unique_ptr<runtime::buffer_pool> read_pool;
   std::unique_ptr<storage::reader> reader;
+  storage::append_arena* arena = nullptr;
   std::unique_ptr<storage::appender> ingestion;
   std::unique_ptr<replica> one;
   storage::sealed_run run;
@@ -497,6 +499,25 @@ TEST_CASE("a follower gives its buffer back when others need it, and goes on") {
   const auto [more, more_bytes] = leader.batches(3, 5, 2);
   here.receive(more, 9, more_bytes);
   CHECK(here.last<append_reply>()->durable_end == batch_number{5});
+}
+
+TEST_CASE("followers that share an arena fill one buffer, and hold none of their own") {
+  other_leader leader;
+  leader.node.append(100);
+  const auto [body, bytes] = leader.batches(1, 3);
+  const auto pool =
+      *runtime::buffer_pool::make({.count = 4, .buffer_bytes = 16 * KiB, .huge_pages = false});
+  storage::append_arena arena{*pool};
+  std::deque<replica_bench> followers;
+  for (int log = 0; log < 8; ++log) {
+    auto& added = followers.emplace_back(both);
+    added.arena = &arena;
+    added.start();
+    added.receive(body, 9, bytes);
+    CHECK(added.one->core().log().durable_end == batch_number{3});
+    CHECK_FALSE(added.one->holds_buffer());
+  }
+  CHECK(pool->lent() == 1);
 }
 
 TEST_CASE("copy buffers are scarce when half are lent, or when the largest batch does not fit") {
