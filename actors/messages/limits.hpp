@@ -51,8 +51,8 @@ inline constexpr std::uint64_t contended_peer_ns = 2 * s_in_ns;
 /// a further one is parked (connection::park), or closed if there is no memory for that.
 inline constexpr std::uint32_t assembly_waiters_share = 8;
 
-/// Messages under way between two actors. One carries up to a turn's frames of a log (and memory
-/// for them, 60 KiB); more of them would only let a queue grow whose other end is the bottleneck.
+/// Messages under way between two actors. One carries up to a turn's frames or runs, and keeps the
+/// memory for them; more of them would only let a queue grow whose other end is the bottleneck.
 inline constexpr std::size_t messages_in_flight = 64;
 /// A reader who takes nothing of his reply for this long, while others wait for the buffers that it
 /// lies in, is put out: below 128 KiB/s he would hold them up for as long as he likes.

@@ -157,18 +157,43 @@ struct pending_ack {
   std::uint32_t records_each = 0;
 };
 
-/// What one log has sealed since the last such message, and who waits for it.
-struct sealed {
-  storage::sealed_run run;
-  std::vector<pending_ack> acks;
-  std::uint64_t received_ns = 0; ///< of the newest batch in it
+/// Carries the runs that a turn of ingestion has sealed, and the producers that wait for them. The
+/// runs of one log are in order.
+class sealed {
+ public:
+  /// The cost of a message is negligible when it is shared by so many runs.
+  static constexpr std::size_t parts_max = 256;
+  /// A recycled message keeps at most so much memory for its runs, and as much for its acks.
+  static constexpr std::size_t kept_bytes_max = 256 * KiB;
+
+  struct part {
+    storage::sealed_run run; ///< The run is empty if the acks are for batches of earlier runs.
+    std::size_t first_ack = 0;
+    std::size_t ack_count = 0;
+    std::size_t kept_bytes = 0; ///< The run had so much memory when it was last recycled.
+  };
+
+  [[nodiscard]] bool full() const noexcept { return used_ == parts_max; }
+  /// Returns the run to be filled next, in a message that is not full.
+  [[nodiscard]] storage::sealed_run& next_run();
+  /// Adds a producer that waits for next_run().
+  void add_ack(const pending_ack& ack) { acks_.push_back(ack); }
+  /// Makes next_run() and its acks a part of the message.
+  void add_run() noexcept;
+
+  [[nodiscard]] std::span<part> parts() noexcept { return {parts_.data(), used_}; }
+  [[nodiscard]] std::span<pending_ack> acks_of(const part& which) noexcept {
+    return {acks_.data() + which.first_ack, which.ack_count};
+  }
+  void recycle() noexcept;
+
   std::uint64_t sealed_ns = 0;
 
-  sealed() { acks.reserve(frames_batches_max); }
-  void recycle() noexcept {
-    run.clear();
-    acks.clear();
-  }
+ private:
+  std::vector<part> parts_; // The parts from used_ on are empty, and keep memory for reuse.
+  std::size_t used_ = 0;
+  std::size_t kept_bytes_ = 0; // The parts keep so much together.
+  std::vector<pending_ack> acks_;
 };
 
 // -- ingestion and storage to network --------------------------------------------------------

@@ -390,44 +390,61 @@ void ingestion_actor::make_room() {
 }
 
 void ingestion_actor::seal() {
+  runtime::message_ref<sealed> message;
   std::size_t kept = 0;
   for (auto* slot : touched_)
-    if (!seal(*slot))
+    if (!seal(*slot, message))
       touched_[kept++] = slot; // no message was to be had: tried again when one is back
   touched_.resize(kept);
+  hand_on(message);
 }
 
-bool ingestion_actor::seal(log_slot& slot) {
+bool ingestion_actor::seal(log_slot& slot, runtime::message_ref<sealed>& message) {
+  const auto log = slot.appender.log();
   for (;;) {
-    auto message = memory_.sealed_messages.take();
-    if (!message)
+    if (!have_room(message))
       return false;
-    if (!slot.appender.collect(message->run)) {
-      if (!slot.acks.empty()) { // for batches that went before
-        message->run.log = slot.appender.log();
-        message->sealed_ns = home_lane().time().steady_ns(); // they wait for a majority from now on
-        while (!slot.acks.empty())
-          message->acks.push_back(slot.acks.pop());
-        memory_.sealed_messages.send(routes_.storage, std::move(message), context());
-      }
-      slot.touched = false;
-      if (slot.ended)
-        send(routes_.storage, segment_ended{slot.appender.log(), *std::exchange(slot.ended, {})});
-      if (std::exchange(slot.held_owed, false))
-        send(routes_.storage, producers_held{slot.appender.log(), slot.led_in});
-      return true;
-    }
-    const auto last = message->run.batches.back().header.number;
-    take_below(slot.acks, batch_number{last.value + 1},
-               [&](const pending_ack& ack) { message->acks.push_back(ack); });
-    message->received_ns = slot.received_ns;
-    message->sealed_ns = home_lane().time().steady_ns();
+    auto& run = message->next_run();
+    if (!slot.appender.collect(run))
+      break;
+    take_below(slot.acks, batch_number{run.batches.back().header.number.value + 1},
+               [&](const pending_ack& ack) { message->add_ack(ack); });
+    message->add_run();
     if (slot.received_ns != 0)
       metrics_.observe(histogram::stage_queue,
                        message->sealed_ns - std::min(message->sealed_ns, slot.received_ns));
-    // record 5/9: sealed batches go on as owned buffers
-    memory_.sealed_messages.send(routes_.storage, std::move(message), context());
   }
+  if (!slot.acks.empty()) { // These producers have repeated batches of earlier runs.
+    message->next_run().log = log;
+    while (!slot.acks.empty())
+      message->add_ack(slot.acks.pop());
+    message->add_run();
+  }
+  slot.touched = false;
+  // The storage actor must get the log's last run before it hears that no run follows.
+  if (slot.ended || slot.held_owed)
+    hand_on(message);
+  if (slot.ended)
+    send(routes_.storage, segment_ended{log, *std::exchange(slot.ended, {})});
+  if (std::exchange(slot.held_owed, false))
+    send(routes_.storage, producers_held{log, slot.led_in});
+  return true;
+}
+
+bool ingestion_actor::have_room(runtime::message_ref<sealed>& message) {
+  if (message && !message->full())
+    return true;
+  hand_on(message);
+  message = memory_.sealed_messages.take();
+  if (message)
+    message->sealed_ns = home_lane().time().steady_ns();
+  return static_cast<bool>(message);
+}
+
+void ingestion_actor::hand_on(runtime::message_ref<sealed>& message) {
+  // record 5/9: sealed batches go on as owned buffers
+  if (message && !message->parts().empty())
+    memory_.sealed_messages.send(routes_.storage, std::exchange(message, {}), context());
 }
 
 void ingestion_actor::refuse(const reply_address& to, log_id log, errc why) {

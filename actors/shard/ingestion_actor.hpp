@@ -1,5 +1,5 @@
 // Gives every batch of its shard's logs a place: stamps, appends in memory, seals, and hands what a
-// turn brought to the storage actor in one message per log. One per shard, on the ingest lane.
+// turn brought to the storage actor in one message. One per shard, on the ingest lane.
 #pragma once
 
 #include <deque>
@@ -83,7 +83,12 @@ class ingestion_actor final : public runtime::resident_actor<> {
   void touch(log_slot& slot);
   void forget(std::uint32_t log, errc why);
   void seal();
-  bool seal(log_slot& slot);
+  /// Adds the log's runs to `message`, which may be empty. Returns false if no message is free.
+  bool seal(log_slot& slot, runtime::message_ref<sealed>& message);
+  /// Leaves `message` with room for a run. Returns false if no message is free.
+  bool have_room(runtime::message_ref<sealed>& message);
+  /// Sends `message` unless it is empty.
+  void hand_on(runtime::message_ref<sealed>& message);
   void refuse(const reply_address& to, log_id log, errc why);
   /// Stops filling all buffers, so that each returns to the pool with its last batch.
   void make_room();

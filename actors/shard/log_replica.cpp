@@ -180,9 +180,8 @@ void log_replica::end(bool deleted) {
 
 // -- writes ----------------------------------------------------------------------------------
 
-bool log_replica::takes(const sealed& message) const noexcept {
-  return leads_ &&
-         (message.run.empty() || message.run.batches.front().header.in_term == leads_->in_term);
+bool log_replica::takes(const storage::sealed_run& run) const noexcept {
+  return leads_ && (run.empty() || run.batches.front().header.in_term == leads_->in_term);
 }
 
 void log_replica::submit(storage::sealed_run& run) {

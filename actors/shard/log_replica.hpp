@@ -70,7 +70,7 @@ class log_replica final : private cluster::replica_owner {
 
   // -- writes
   /// Whether these batches belong to the current leadership.
-  [[nodiscard]] bool takes(const sealed& message) const noexcept;
+  [[nodiscard]] bool takes(const storage::sealed_run& run) const noexcept;
   void submit(storage::sealed_run& run);
   /// Removes the segments below log_retention::decided_start, as far as it can now.
   void trim();

@@ -197,9 +197,15 @@ bool storage_actor::poll() {
 // -- batches ---------------------------------------------------------------------------------
 
 void storage_actor::submit(sealed& message) {
-  const auto id = message.run.log;
+  for (auto& each : message.parts())
+    submit(each.run, message.acks_of(each), message.sealed_ns);
+}
+
+void storage_actor::submit(storage::sealed_run& run, std::span<pending_ack> acks,
+                           std::uint64_t sealed_ns) {
+  const auto id = run.log;
   const auto refuse = [&](errc why) {
-    for (const auto& each : message.acks)
+    for (const auto& each : acks)
       answer(each, id, false, why);
   };
   auto* log = shard_.find(id);
@@ -210,16 +216,16 @@ void storage_actor::submit(sealed& message) {
     return refuse(!log->replica.core().alone() ? errc::not_leader // others may lead by now
                   : shard_.closing             ? errc::read_only
                                                : errc::log_opening);
-  if (!log->replica.takes(message))
+  if (!log->replica.takes(run))
     return refuse(errc::not_leader);
-  for (auto& each : message.acks) {
-    each.since_ns = message.sealed_ns;
+  for (auto& each : acks) {
+    each.since_ns = sealed_ns;
     log->acks.wait(each);
   }
-  shard_.metrics.add(counter::batches_written, message.run.batches.size());
-  if (log->unwritten_ns == 0 && !message.run.empty())
-    shard_.readers->batches_wait(*log, message.sealed_ns);
-  log->replica.submit(message.run);
+  shard_.metrics.add(counter::batches_written, run.batches.size());
+  if (log->unwritten_ns == 0 && !run.empty())
+    shard_.readers->batches_wait(*log, sealed_ns);
+  log->replica.submit(run);
   shard_.changed(*log);
 }
 
