@@ -96,8 +96,9 @@ std::uint64_t replica::due_ns() const noexcept {
     return at_.now_ns + shared_.environment->chosen.tick_ns;
   if (!settled() || ending_ || log_ == nullptr || !waiting_.empty() || !appended_.empty())
     return at_.now_ns;
-  return log_rests() ? core_->due_ns()
-                     : std::min(core_->due_ns(), ticked_ns_ + shared_.environment->chosen.tick_ns);
+  return log_needs_tick()
+             ? std::min(core_->due_ns(), ticked_ns_ + shared_.environment->chosen.tick_ns)
+             : core_->due_ns();
 }
 
 bool replica::rests() const noexcept {
@@ -122,6 +123,12 @@ bool replica::log_rests() const noexcept {
   return ticked_end_ == log_->durable_next() && !log_->needs_ticks();
 }
 
+// One tick follows the last write of a log. For batches in the write-ahead log that write is their
+// deferred group, whose end wakes the owner.
+bool replica::log_needs_tick() const noexcept {
+  return (ticked_end_ != log_->durable_next() && !log_->has_deferred()) || log_->needs_ticks();
+}
+
 bool copies_are_scarce(const runtime::buffer_pool& copies,
                        std::uint64_t payload_bytes_max) noexcept {
   const auto lent = copies.lent();
@@ -132,7 +139,7 @@ bool copies_are_scarce(const runtime::buffer_pool& copies,
 }
 
 void replica::make_room() {
-  if (copies_ && log_rests())
+  if (copies_ && !log_needs_tick())
     (void)copies_->release_idle();
 }
 

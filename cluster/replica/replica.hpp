@@ -223,6 +223,7 @@ class replica final : private runtime::blocking_job {
   // replica_jobs.cpp: the log is closed and opened, some of it beside the thread
   [[nodiscard]] bool let_log_go();
   [[nodiscard]] bool log_rests() const noexcept;
+  [[nodiscard]] bool log_needs_tick() const noexcept;
   void use_log(std::unique_ptr<storage::log> opened);
   void start_over(std::string_view why);
   void stop_leading();

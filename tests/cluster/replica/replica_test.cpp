@@ -15,6 +15,7 @@
 #include "storage/format/layout.hpp"
 #include "storage/node/data_dir.hpp"
 #include "storage/recovery/cut_log.hpp"
+#include "storage/wal/write_ahead_log.hpp"
 #include "tests/sim/random_stream.hpp"
 #include "tests/sim/sim_disk.hpp"
 
@@ -64,6 +65,15 @@ class replica_bench final : public storage::log_owner, public replica_owner {
     REQUIRE(found);
     REQUIRE(made_of(std::move(*found)));
   }
+  // Small commit groups go through a write-ahead log. A test calls this before start().
+  void use_wal() {
+    environment.chosen.wal_company_ns = 0;
+    wal_pool =
+        *runtime::buffer_pool::make({.count = 66, .buffer_bytes = 16 * KiB, .huge_pages = false});
+    wal = std::make_unique<storage::write_ahead_log>(
+        environment, storage::wal_options{"data", 0, 1, true}, *wal_pool);
+    environment.wal = wal.get();
+  }
   replica_identity identity() const { return {node_id{1}, created_, promised, votes_sound}; }
   bool made_of(opened_replica found) {
     const replica_places places{&environment, pool.get(), reader.get(), chosen,
@@ -87,7 +97,9 @@ class replica_bench final : public storage::log_owner, public replica_owner {
     for (int i = 0; i < 10'000; ++i) {
       woken = false;
       one->settle(now());
-      if (!door.step() && !woken)
+      if (wal && wal->has_work())
+        wal->pump(clock.steady_ns());
+      if (!door.step() && !woken && !(wal && wal->has_work()))
         return;
     }
     FAIL("it never settles");
@@ -230,6 +242,8 @@ class replica_bench final : public storage::log_owner, public replica_owner {
   std::unique_ptr<runtime::buffer_pool> read_pool;
   std::unique_ptr<storage::reader> reader;
   storage::append_arena* arena = nullptr;
+  std::unique_ptr<runtime::buffer_pool> wal_pool;
+  std::unique_ptr<storage::write_ahead_log> wal;
   std::unique_ptr<storage::appender> ingestion;
   std::unique_ptr<replica> one;
   storage::sealed_run run;
@@ -564,6 +578,27 @@ TEST_CASE("pools: more followers than copy buffers all append their batches") {
     CHECK(shard.all_durable(end));
     CHECK(shard.waits > 0);
   }
+}
+
+TEST_CASE("batches in the write-ahead log need no tick before their deferred group") {
+  replica_bench here{alone};
+  here.use_wal();
+  here.start();
+  here.lead();
+  here.append(100); // This group makes the write-ahead log create its file.
+  for (int i = 0; i < 4; ++i)
+    here.pass(here.environment.chosen.tick_ns);
+
+  here.append(100);
+  REQUIRE(here.one->log()->has_deferred());
+  CHECK(here.committed == batch_number{4});
+  CHECK(here.one->due_ns() == ~std::uint64_t{0});
+
+  here.clock.advance_ns(here.environment.chosen.wal_age_ns);
+  here.wal->tick(here.clock.steady_ns());
+  here.settle();
+  REQUIRE_FALSE(here.one->log()->has_deferred());
+  CHECK(here.one->due_ns() <= here.now().now_ns);
 }
 
 TEST_CASE("an idle follower has nothing to do until it misses a beat, an only replica nothing") {
