@@ -371,6 +371,7 @@ bool replica::next_input() {
 
 storage::log_progress replica::look_at_progress() {
   auto progress = log_->take_progress();
+  told_writing_ = log_->writing();
   if (progress.flush_ns != 0)
     flush_ns_ = progress.flush_ns;
   if (progress.grant_changed) {
@@ -384,7 +385,9 @@ storage::log_progress replica::look_at_progress() {
 }
 
 bool replica::take_progress() {
-  (void)look_at_progress();
+  // The start of a write is no progress of the log, but the owner paces its readers by it.
+  if (log_->has_progress() || log_->writing() != told_writing_)
+    (void)look_at_progress();
   const bool fit = may_be_fit_ && writable(log_->state());
   if (fit != told_fit_) {
     told_fit_ = fit;

@@ -253,6 +253,7 @@ class replica final : private runtime::blocking_job {
   batch_number told_committed_; ///< nothing below is cut off, unless a majority lost it
   bool may_be_fit_;             ///< what recovery said
   bool told_fit_;
+  bool told_writing_ = false; ///< The log was writing at the owner's last progressed().
   std::uint64_t flush_ns_ = 0;
 
   // the output under way

@@ -54,6 +54,7 @@ void replica::use_log(std::unique_ptr<storage::log> opened) {
       log_->start(), shared_.environment->chosen, *shared_.copies,
       storage::stamp_identity{shared_.self, shared_.actor}, shared_.arena);
   told_durable_ = {};
+  told_writing_ = false;
   owner_.opened(*this);
 }
 

@@ -220,7 +220,7 @@ class replica_bench final : public storage::log_owner, public replica_owner {
     control = encode(what);
     deletes_before = what.deletes_before.value_or(record_number{});
   }
-  void progressed(replica&, const storage::log_progress&) override {}
+  void progressed(replica&, const storage::log_progress&) override { ++progress_reports; }
   void granted(replica&, const storage::append_grant& grant) override {
     if (ingestion)
       ingestion->set_grant(grant);
@@ -261,6 +261,7 @@ class replica_bench final : public storage::log_owner, public replica_owner {
   bool woken = false;
   int persists = 0;
   int openings = 0;
+  int progress_reports = 0;
 
  private:
   membership created_;
@@ -599,6 +600,17 @@ TEST_CASE("batches in the write-ahead log need no tick before their deferred gro
   here.settle();
   REQUIRE_FALSE(here.one->log()->has_deferred());
   CHECK(here.one->due_ns() <= here.now().now_ns);
+}
+
+TEST_CASE("the owner hears of progress only when the log has changed") {
+  replica_bench here{alone};
+  here.start();
+  here.lead();
+  const auto before = here.progress_reports;
+  here.settle();
+  CHECK(here.progress_reports == before);
+  here.append(100);
+  CHECK(here.progress_reports > before);
 }
 
 TEST_CASE("an idle follower has nothing to do until it misses a beat, an only replica nothing") {
