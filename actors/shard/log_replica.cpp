@@ -58,7 +58,9 @@ void log_replica::tick(std::uint64_t now_ns) {
 }
 
 void log_replica::settle() {
+  settling_ = true;
   replica_->settle(shard_.now());
+  settling_ = false;
   report_counts();
   if (holds_buffer())
     shard_.buffer_holders.insert(log_.id.value);
@@ -409,7 +411,8 @@ void log_replica::told(cluster::replica& who, const cluster::raft_output& out) {
   }
   for (const auto& each : out.events)
     report_follower(each);
-  shard_.changed(log_);
+  if (!settling_) // Otherwise the rest of settle() follows, and sees this output.
+    shard_.changed(log_);
 }
 
 bool log_replica::let_go(cluster::replica&, storage::log&) {

@@ -189,6 +189,7 @@ class log_replica final : private cluster::replica_owner {
   blocked_leader blocked_;
   std::optional<term> left_in_;    // the node stops, and began to hand over in this term
   std::optional<term> settled_in_; // the reader of an internal log knows all earlier terms' end
+  bool settling_ = false;          // The call of cluster::replica::settle() is under way.
   bool damaged_ = false;
   bool has_losses_ = false;  // the Raft group is to continue without lost nodes
   bool current_ = false;     // metadata knows that it has caught up since it was opened
