@@ -308,6 +308,8 @@ void log_readers::read_ended(shard_log& log) {
 void log_readers::wake(shard_log& log, bool all) {
   if (log.watchers.first != nullptr)
     tell_watchers(log, all);
+  if (log.waiting.empty())
+    return;
   const auto now = shard_.now_ns();
   std::size_t kept = 0;
   for (auto& each : log.waiting) {

@@ -79,10 +79,12 @@ void log_replica::settle() {
       std::max(std::min(core().log().committed_end, files.durable_next()), files.start_number());
   const bool grew = next > visible_.next;
   const auto seen = visible_;
-  if (next == files.durable_next())
+  if (next == files.durable_next()) {
     visible_ = durable_part_of(files);
-  else if (const auto at = files.find_number(next); at)
-    visible_ = {next, at->entry.offset, at->entry.first_record};
+  } else if (next != seen.next) {
+    if (const auto at = files.find_number(next); at)
+      visible_ = {next, at->entry.offset, at->entry.first_record};
+  }
   visible_.begin = seen.begin;
   visible_.first = seen.first;
   find_begin(files);
@@ -477,6 +479,8 @@ void log_replica::report_settled() {
 
 void log_replica::report_counts() {
   const auto& now = replica_->counts();
+  if (now == counted_)
+    return;
   const auto before = std::exchange(counted_, now);
   auto& metrics = shard_.metrics;
   metrics.add(counter::group_messages_dropped, now.messages_dropped + now.messages_starved -

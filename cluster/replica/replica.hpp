@@ -98,6 +98,8 @@ struct replica_counts {
   // And what was.
   std::uint64_t segments_dropped = 0;
   std::uint64_t bytes_dropped = 0;
+
+  friend bool operator==(const replica_counts&, const replica_counts&) = default;
 };
 
 class replica final : private runtime::blocking_job {
