@@ -193,7 +193,7 @@ bool ingestion_actor::append_entries() {
     batch.payload_bytes = static_cast<std::uint32_t>(entry.payload.size());
     batch.payload_crc = wire::checksum(batch.kind, entry.payload);
     const byte_view piece{entry.payload};
-    if (append({&batch, 1}, {&piece, 1}, 0) == 0)
+    if (append({&batch, 1}, {&piece, 1}, 0, storage::now_of(home_lane().time())) == 0)
       return false;
     entries_.pop_front();
   }
@@ -216,7 +216,7 @@ bool ingestion_actor::append_controls() {
       batch.payload_bytes = static_cast<std::uint32_t>(payload.size());
       batch.payload_crc = wire::checksum(batch.kind, payload);
       const byte_view piece{payload};
-      if (append({&batch, 1}, {&piece, 1}, 0) == 0)
+      if (append({&batch, 1}, {&piece, 1}, 0, storage::now_of(home_lane().time())) == 0)
         return false;
     }
     controls_.pop_front();
@@ -227,12 +227,13 @@ bool ingestion_actor::append_controls() {
 bool ingestion_actor::append_waiting() {
   while (!blocked_ && !waiting_.empty()) {
     auto& message = *waiting_.front();
+    const auto now = storage::now_of(home_lane().time());
     while (message.taken < message.batches.size()) {
       const auto left = std::span<const incoming_batch>{message.batches}.subspan(message.taken);
       const auto end = std::ranges::find_if(
           left, [&](const incoming_batch& each) { return each.log != left.front().log; });
       const auto run = left.first(static_cast<std::size_t>(end - left.begin()));
-      const auto finished = append(run, message.pieces, message.received_ns);
+      const auto finished = append(run, message.pieces, message.received_ns, now);
       message.taken += finished;
       if (finished < run.size())
         return false;
@@ -243,7 +244,8 @@ bool ingestion_actor::append_waiting() {
 }
 
 std::size_t ingestion_actor::append(std::span<const incoming_batch> run,
-                                    std::span<const byte_view> pieces, std::uint64_t received_ns) {
+                                    std::span<const byte_view> pieces, std::uint64_t received_ns,
+                                    const storage::moment& now) {
   const auto found = logs_.find(run.front().log.value);
   if (found == logs_.end()) {
     refuse_absent(run);
@@ -251,7 +253,6 @@ std::size_t ingestion_actor::append(std::span<const incoming_batch> run,
   }
   auto& slot = found->second;
   slot.received_ns = received_ns;
-  const auto now = storage::now_of(home_lane().time());
   for (std::size_t i = 0; i < run.size(); ++i)
     if (!append(slot, run[i], pieces.subspan(run[i].first_piece, run[i].piece_count), now))
       return i;

@@ -73,7 +73,7 @@ class ingestion_actor final : public runtime::resident_actor<> {
   /// Appends or refuses batches of one log, whose pieces are among these. Returns how many are done
   /// with; less than all: appends are blocked now.
   std::size_t append(std::span<const incoming_batch> run, std::span<const byte_view> pieces,
-                     std::uint64_t received_ns);
+                     std::uint64_t received_ns, const storage::moment& now);
   void refuse_absent(std::span<const incoming_batch> run);
   /// True when the batch is done with.
   bool append(log_slot& slot, const incoming_batch& batch, std::span<const byte_view> payload,

@@ -59,7 +59,7 @@ void log_replica::tick(std::uint64_t now_ns) {
 
 void log_replica::settle() {
   settling_ = true;
-  replica_->settle(shard_.now());
+  replica_->settle(shard_.recent());
   settling_ = false;
   report_counts();
   if (holds_buffer())
@@ -142,7 +142,7 @@ void log_replica::receive(peer_message& heard) {
   if (has_losses_ && std::ranges::count(log_.config.group.losses.lost, heard.what.from) > 0)
     return;
   const auto before = idle();
-  replica_->receive(shard_.now(), std::move(heard.what), std::move(heard.beside));
+  replica_->receive(shard_.recent(), std::move(heard.what), std::move(heard.beside));
   if (!before || before != idle() || log_.changed)
     shard_.changed(log_);
 }
@@ -190,7 +190,7 @@ bool log_replica::takes(const storage::sealed_run& run) const noexcept {
 
 void log_replica::submit(storage::sealed_run& run) {
   if (!run.empty())
-    return replica_->submit(shard_.now(), leads_->in_term, run);
+    return replica_->submit(shard_.recent(), leads_->in_term, run);
   // Repeated batches: they are stored already, or about to be.
   if (const auto known = core().acks())
     log_.acks.durable(log_.id, known->end(log_.config.group.mode), shard_.answers);
@@ -401,7 +401,8 @@ void log_replica::told(cluster::replica& who, const cluster::raft_output& out) {
     const auto end = out.acks->end(mode);
     if (mode == ack_mode::l2 && !log_.acks.empty() && log_.acks.first().batch < end)
       shard_.metrics.observe(runtime::histogram::replication_latency,
-                             shard_.now_ns() - log_.acks.first().since_ns);
+                             shard_.recent_ns() -
+                                 std::min(shard_.recent_ns(), log_.acks.first().since_ns));
     log_.acks.durable(log_.id, end, shard_.answers);
     if (const bool alone = who.core().alone(); std::exchange(leads_->alone, alone) != alone)
       shard_.send(shard_.routes.ingestion, leads_alone{log_.id, leads_->in_term, alone});

@@ -68,7 +68,7 @@ void report_direct_groups(shard_context& shard, const storage::log_progress& pro
 }
 
 void report_commits(shard_context& shard, shard_log& log, const storage::log_progress& progress) {
-  const auto now = shard.now_ns();
+  const auto now = shard.recent_ns();
   shard.committed = true;
   shard.metrics.add(counter::bytes_written, progress.group_bytes + progress.logged_bytes);
   if (log.unwritten_ns != 0)

@@ -46,9 +46,18 @@ struct shard_context final : private catch_up_host {
   shard_context& operator=(const shard_context&) = delete;
 
   // -- surroundings
-  [[nodiscard]] std::uint64_t now_ns() const noexcept { return lane.time().steady_ns(); }
+  [[nodiscard]] std::uint64_t now_ns() const noexcept {
+    read_clock();
+    return clock_ns;
+  }
   /// For Raft.
   [[nodiscard]] cluster::moment now() { return {now_ns(), random()}; }
+  /// A loop over many logs calls read_clock() first, and takes the time of each log from
+  /// recent_ns() or recent(). These return the newest reading, so the time of a replica never goes
+  /// back.
+  void read_clock() const noexcept { clock_ns = lane.time().steady_ns(); }
+  [[nodiscard]] std::uint64_t recent_ns() const noexcept { return clock_ns; }
+  [[nodiscard]] cluster::moment recent() { return {clock_ns, random()}; }
   template <class What>
   void send(const caf::actor& to, What&& what) {
     actor.send(to, std::forward<What>(what));
@@ -116,6 +125,7 @@ struct shard_context final : private catch_up_host {
   bool in_flight(log_id log, node_id to, batch_number end) override;
   bool resume(log_id log, node_id to) override;
 
+  mutable std::uint64_t clock_ns = 0;
   std::mt19937_64 random{std::random_device{}()};
 };
 

@@ -197,6 +197,7 @@ bool storage_actor::poll() {
 // -- batches ---------------------------------------------------------------------------------
 
 void storage_actor::submit(sealed& message) {
+  shard_.read_clock();
   for (auto& each : message.parts())
     submit(each.run, message.acks_of(each), message.sealed_ns);
 }
@@ -248,6 +249,7 @@ void storage_actor::answer(const pending_ack& ack, log_id log, bool durable, err
 // -- other nodes -----------------------------------------------------------------------------
 
 void storage_actor::receive(peer_messages& heard) {
+  shard_.read_clock();
   for (auto& each : heard.list)
     if (auto* log = shard_.find(each.what.log))
       log->replica.receive(each);
@@ -296,9 +298,13 @@ void storage_actor::log_changed(storage::log& which) {
 
 void storage_actor::settle_changed() {
   auto& changed = shard_.changed_logs;
-  for (std::size_t i = 0; i < changed.size(); ++i) // settling may add logs
+  constexpr std::size_t logs_per_reading = 32; // Settling so many takes well below a millisecond.
+  for (std::size_t i = 0; i < changed.size(); ++i) { // settling may add logs
+    if (i % logs_per_reading == 0)
+      shard_.read_clock();
     if (changed[i] != nullptr)
       settle(*changed[i]);
+  }
   changed.clear();
 }
 
@@ -308,7 +314,7 @@ void storage_actor::settle(shard_log& log) {
   shard_.reports->settled(log);
   if (log.files != nullptr && std::exchange(log.retention.segments_closed, false))
     shard_.upkeep->enforce_retention(log);
-  shard_.due(log, next_due_ns(log, shard_.now_ns()));
+  shard_.due(log, next_due_ns(log, shard_.recent_ns()));
   if (log.ends() || shard_.lifecycle->closes())
     shard_.lifecycle->settled(log);
 }
