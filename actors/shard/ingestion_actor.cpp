@@ -56,8 +56,9 @@ caf::behavior ingestion_actor::make_behavior() {
   memory_.outcome_messages.on_return(&ingestion_actor::feed, this);
   set_default_handler(caf::drop);
   return {
-      [this](shard_routes& routes) { routes_ = std::move(routes); },
+      // CAF tries the handlers in turn, so the handler of batches comes first.
       [this](runtime::message_ref<frames>& message) { waiting_.push(std::move(message)); },
+      [this](shard_routes& routes) { routes_ = std::move(routes); },
       [this](append_entry& entry) { entries_.push_back(std::move(entry)); },
       [this](const log_absent& what) { absent_[what.log.value] = {what.why}; },
       [this](const begin_leading& led) {

@@ -80,6 +80,15 @@ caf::behavior storage_actor::make_behavior() {
       [this](runtime::message_ref<sealed>& message) { submit(*message); },
       [this](peer_messages& heard) { receive(heard); },
       [this](const peer_wrote& what) { shard_.peers.wrote(what); },
+      // -- readers
+      [this](const read_request& request) { shard_.readers->add(request); },
+      [this](runtime::message_ref<read_request>& request) { shard_.readers->add(*request); },
+      [this](const end_read& what) { shard_.readers->end(what); },
+      [this](const watch_logs& what) { shard_.readers->watch(what); },
+      [this](read_logs& wanted) { shard_.readers->read(wanted); },
+      [this](const watch_on& what) { shard_.readers->watch(what); },
+      [this](const end_watch& what) { shard_.readers->end(what); },
+      // -- elections and leadership
       [this](const vote_saved& what) { vote_is_saved(what); },
       [this](const producers_held& what) {
         if (auto* log = shard_.find(what.log))
@@ -96,14 +105,6 @@ caf::behavior storage_actor::make_behavior() {
           send(shard_.user_of(asked.log), leadership_confirmed{asked.log, asked.cookie, false});
       },
       [this](const reports_wanted&) { shard_.reports->report_all(); },
-      // -- readers
-      [this](const read_request& request) { shard_.readers->add(request); },
-      [this](runtime::message_ref<read_request>& request) { shard_.readers->add(*request); },
-      [this](const end_read& what) { shard_.readers->end(what); },
-      [this](const watch_logs& what) { shard_.readers->watch(what); },
-      [this](read_logs& wanted) { shard_.readers->read(wanted); },
-      [this](const watch_on& what) { shard_.readers->watch(what); },
-      [this](const end_watch& what) { shard_.readers->end(what); },
       // -- logs
       [this](const open_log& wanted) { shard_.lifecycle->open(wanted); },
       [this](const log_wanted& what) { shard_.lifecycle->urge(what.log); },
