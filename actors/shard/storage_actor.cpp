@@ -225,7 +225,8 @@ void storage_actor::submit(storage::sealed_run& run, std::span<pending_ack> acks
     log->acks.wait(each);
   }
   shard_.metrics.add(counter::batches_written, run.batches.size());
-  if (log->unwritten_ns == 0 && !run.empty())
+  // A stalled log writes nothing, so readers need not leave the disk to it.
+  if (log->unwritten_ns == 0 && !run.empty() && log->reported_state != storage::log_state::stalled)
     shard_.readers->batches_wait(*log, sealed_ns);
   log->replica.submit(run);
   shard_.changed(*log);
