@@ -64,8 +64,10 @@ void log_writer::save_deferred() {
     deferred_.keep_in_file(now());
 }
 
+// Batches that wait for the WAL get no ticks, and the WAL will not take them any more. So their
+// direct group must begin here.
 bool log_writer::leave_wal() {
-  if (deferred_.leave())
+  if (deferred_.leave() && !deferred_.is_enlisted())
     return true;
   pump(now());
   return deferred_.leave();
