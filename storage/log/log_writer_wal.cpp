@@ -36,6 +36,7 @@ bool log_writer::offer_to_wal(std::uint64_t now_ns) {
 bool log_writer::enters_wal(const commit_group& group, std::uint64_t now_ns) {
   defers_ = true;
   linger_.group_left(now_ns, true);
+  linger_.stop(); // A log that was enlisted for earlier batches may have begun to linger since.
   return needs_flush(group);
 }
 
