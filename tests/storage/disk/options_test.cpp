@@ -27,6 +27,8 @@ TEST_CASE("bounds that cannot work are named", "[options]") {
   refused([](options& o) { o.payload_bytes_max = 17 * MiB; }, "payload_bytes_max");
   refused([](options& o) { o.preallocate_bytes = 1; }, "preallocate_bytes");
   refused([](options& o) { o.group_bytes = 0; }, "group_bytes");
+  refused([](options& o) { o.wal_step_bytes = 0; }, "wal_step_bytes");
+  refused([](options& o) { o.wal_turns = 0; }, "wal_step_bytes and wal_turns");
   refused([](options& o) { o.read_depth = 0; }, "read_depth");
   refused([](options& o) { o.open_segments = 0; }, "open_segments");
   refused([](options& o) { o.index_group_entries = 0; }, "index_group_entries");

@@ -1,5 +1,7 @@
 #include "storage/log/appender.hpp"
 
+#include <algorithm>
+
 #include <catch2/catch.hpp>
 
 #include "tests/storage/bench_of_log.hpp"
@@ -36,13 +38,15 @@ struct front {
   std::unique_ptr<runtime::buffer_pool> pool;
 };
 
-// The image of a run's file range.
+// Returns the bytes of a run, whose chunks must hold exactly its file range.
 std::vector<std::byte> image_of(const sealed_run& run) {
-  std::vector<std::byte> image(run.end - run.begin);
-  for (const auto& chunk : run.chunks) // ascending: a later one overwrites
-    for (auto at = std::max(run.begin, chunk.file_begin);
-         at < std::min(run.end, chunk.file_capacity_end()); ++at)
-      image[at - run.begin] = chunk.buffer.data()[at - chunk.file_begin];
+  std::vector<std::byte> image;
+  for (const auto& chunk : run.chunks) {
+    REQUIRE(chunk.file_begin == run.begin + image.size());
+    const auto bytes = chunk.bytes();
+    image.insert(image.end(), bytes.begin(), bytes.end());
+  }
+  REQUIRE(image.size() == run.end - run.begin);
   return image;
 }
 
@@ -80,10 +84,6 @@ TEST_CASE("batches get their places, and the image is headers and payloads", "[a
   CHECK(run.batches.size() == 4);
   CHECK(run.begin == 0);
   CHECK(image_of(run) == expected);
-  // The rest of the last block is zero, whatever the buffer was before.
-  const auto& last = run.chunks.back();
-  for (auto at = run.end; at < align_up(run.end, block_bytes); ++at)
-    REQUIRE(last.buffer.data()[at - last.file_begin] == std::byte{0});
   CHECK_FALSE(to.collect(run));
   CHECK(run.empty());
 }
@@ -119,26 +119,53 @@ TEST_CASE("a dry pool refuses a batch and changes nothing", "[appender]") {
   CHECK(taken->header.number == batch_number{1});
 }
 
-TEST_CASE("an idle appender lets its buffer go and goes on with the partial block", "[appender]") {
+TEST_CASE("an idle appender lets its buffer go and goes on within the block", "[appender]") {
   front world{4, 8192};
   auto to = world.make();
   const auto payload = payload_of(1, 5000);
   REQUIRE(front::append(to, payload, 1));
-  CHECK_FALSE(to.release_idle()); // not collected yet
+  CHECK(to.release_idle());
+  CHECK_FALSE(to.release_idle());
+  CHECK(world.pool->lent() == 1); // The run that is not collected yet keeps the buffer.
   sealed_run first;
   REQUIRE(to.collect(first));
   const auto before = image_of(first);
+  CHECK(std::ranges::equal(byte_view{before}.subspan(batch_header_bytes), payload));
   first.clear();
-  CHECK(to.release_idle());
   CHECK(world.pool->lent() == 0);
   REQUIRE(front::append(to, payload, 2));
   sealed_run second;
   REQUIRE(to.collect(second));
   REQUIRE(second.chunks.size() == 1);
-  CHECK(second.chunks[0].file_begin == 4096);
   CHECK(second.begin == 5112);
-  // What the group will rewrite of the block before is what was there.
-  CHECK(std::equal(before.begin() + 4096, before.end(), second.chunks[0].buffer.data()));
+  CHECK(second.chunks[0].file_begin == 5112);
+  CHECK(second.chunks[0].offset == 5112 % block_bytes);
+}
+
+TEST_CASE("appenders share a buffer unless the grant says that batches wait", "[appender]") {
+  front world{4};
+  append_arena arena{*world.pool};
+  appender one{world.start, world.chosen, *world.pool, {node_id{3}, 1}, &arena};
+  world.start.log = log_id{8};
+  appender other{world.start, world.chosen, *world.pool, {node_id{3}, 1}, &arena};
+  const auto payload = payload_of(1, 1000);
+  REQUIRE(front::append(one, payload, 1));
+  REQUIRE(front::append(other, payload, 1));
+  CHECK(world.pool->lent() == 1);
+  CHECK_FALSE(other.holds_buffer());
+
+  auto grant = world.start.grant;
+  grant.own_buffers = true;
+  other.set_grant(grant);
+  REQUIRE(front::append(other, payload, 2));
+  CHECK(world.pool->lent() == 2);
+  CHECK(other.holds_buffer());
+  other.set_grant(world.start.grant);
+  CHECK_FALSE(other.holds_buffer());
+  sealed_run run;
+  REQUIRE(other.collect(run));
+  const auto bytes = image_of(run);
+  CHECK(std::ranges::equal(byte_view{bytes}.last(payload.size()), payload));
 }
 
 TEST_CASE("the grant bounds what is taken", "[appender]") {

@@ -137,6 +137,17 @@ TEST_CASE("space is allocated in steps that grow with the log", "[cheap]") {
   }
 }
 
+TEST_CASE("a slow log allocates what it got in the last 10 s, not all that it got", "[cheap]") {
+  cheap_world here;
+  for (int i = 0; i < 100; ++i) {
+    here.bench.clock.advance_ns(2 * s_in_ns);
+    here.bench.append_durably(1, 100 * KiB);
+    CHECK(here.active_bytes() <= here.log().segment_at(0).file_bytes + 1 * MiB + block_bytes);
+  }
+  here.bench.append_durably(8, 1 * MiB);
+  CHECK(here.active_bytes() >= here.log().segment_at(0).file_bytes + 3 * MiB);
+}
+
 TEST_CASE("a log without new batches gives back what it holds ahead of them", "[cheap]") {
   cheap_world here;
   here.bench.append_durably(20, 700 * KiB);

@@ -1,5 +1,6 @@
 #include "storage/log/log.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <random>
 
@@ -79,6 +80,17 @@ TEST_CASE("what came while the device was busy makes the next group", "[log]") {
   here.bench.settle();
   CHECK(here.door.writes == writes + 2); // the one under way, and one for all ten
   CHECK(here.bench.log().durable_next() == batch_number{13});
+}
+
+TEST_CASE("the last block of a group ends with zeros, whatever its memory had before", "[log]") {
+  log_world here;
+  here.open();
+  here.bench.append_durably(1, 4000 - batch_header_bytes);
+  here.bench.append_durably(1, 4000 - batch_header_bytes);
+  here.bench.append_durably(1, 200); // This group reuses the blocks of the previous one.
+  const auto bytes = here.door.content("data/segments/t/0/" + here.names_ending(".lnc").at(0));
+  const auto rest = byte_view{bytes}.subspan(here.bench.log().segment_at(0).file_bytes);
+  CHECK(std::ranges::all_of(rest, [](std::byte each) { return each == std::byte{0}; }));
 }
 
 TEST_CASE("a linger waits for company, measured from the first batch", "[log]") {
