@@ -52,6 +52,10 @@ lance_test(client lance::cli)
 if(LANCE_SANITIZE MATCHES "thread") # all else of storage runs on one thread: no race to show
   set(lance_test_spec TEST_SPEC "[threads]")
 endif()
+# Headers of the write-ahead log have parameters that would shadow constants of other tests.
+file(GLOB wal_tests CONFIGURE_DEPENDS storage/wal/*_test.cpp)
+set_source_files_properties(${wal_tests} storage/log/append_arena_test.cpp
+  storage/log/block_gatherer_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 lance_test(storage lance_sim_disk)
 if(NOT LANCE_SANITIZE MATCHES "thread") # the first three know no threads, the last runs on CAF
   lance_test(wire nlohmann_json::nlohmann_json)
