@@ -324,6 +324,31 @@ def https():
     yield "config", b"\x00GET /admin/config \xff\x80\"\\"
 
 
+def wals():
+    """Yields the first block, the place of a flipped bit, and writes with their flags."""
+    def record(kind, log, position=0, content=b""):
+        return struct.pack("<BIII", kind, log, position, len(content)) + content
+
+    def one_write(flags, *records):
+        return struct.pack("<BB", flags, sum(map(len, records))) + b"".join(records)
+
+    def segment(log):
+        return record(1, log, 0, struct.pack("<QQ", 1, 1000) + b"segments/t/%d" % log)
+
+    first = one_write(1, segment(7), record(2, 7, 200, b"first"), segment(8),
+                      record(2, 8, 300, b"other"))
+    second = one_write(1, record(2, 7, 205, b"second"))
+    yield "runs", bytes([0, 0, 0]) + first + second
+    yield "closed", bytes([7, 1, 50]) + first + one_write(1, record(3, 8)) + second
+    yield "start-moved", bytes([21, 2, 9]) + first + one_write(2, segment(9)) + second
+
+
+def deferred_files():
+    for name, batches in (("empty", b""), ("batches", bytes(range(200)))):
+        data = b"LNCDEF\0\1" + struct.pack("<IIQQ", 7, 1112, 1, 1000) + batches
+        yield name, data + struct.pack("<I", lwp.crc32c(data))
+
+
 def texts():
     yield "node_json", "node", json.dumps({
         "format_version": 1, "node_id": 3, "cluster_uuid": "",
@@ -379,7 +404,8 @@ def main():
                          ("journal", journals()), ("peer", peers()),
                          ("peer_assembler", peer_streams()), ("config", configs()),
                          ("http", https()), ("backup_state", backup_states()),
-                         ("kafka", kafka_messages())):
+                         ("kafka", kafka_messages()), ("wal", wals()),
+                         ("deferred", deferred_files())):
         for name, data in made:
             write(root, target, name, data)
     for number, payload in enumerate(control_payloads()):
