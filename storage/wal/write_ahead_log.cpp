@@ -127,6 +127,7 @@ void write_ahead_log::give_up(const error& why) {
                 {"remedy", "check the disk"}});
   state_ = state::failed;
   retry_ns_ = 0;
+  bypassed_ = false; // The next file begins empty, so its start would never move.
   has_work_ = true;
   ++progress_.failures;
   dismiss_waiting();
