@@ -49,8 +49,6 @@ enum class plant : std::uint8_t {
   wal_reused_early,           ///< The ring is reused before its start is durable.
   index_follows_wal,          ///< The index has batches that are only deferred.
   closed_with_deferred,       ///< A segment is left before its deferred batches are written.
-  closed_not_awaited,         ///< A log ends before its record `closed` is durable.
-  closed_ignored,             ///< The replay uses records that are void.
   deferred_dropped,           ///< A fenced log gives up its deferred batches.
   deferred_file_skipped,      ///< Opening a log ignores the file `deferred`.
   old_lap_believed,           ///< The replay takes a write of an earlier lap.
@@ -84,10 +82,13 @@ enum class plant : std::uint8_t {
   changes_uncounted,         ///< an append has more memberships than its receiver reads
   lost_commits_insisted,     ///< what was committed counts for ever, where members may lose it
   // Its storage: found by the simulated cluster on disks.
-  vote_not_awaited,  ///< a vote leaves before votes.log is synced
-  stale_terms_kept,  ///< what is written down of batches that were cut off is believed
-  start_not_noted,   ///< retention does not write down what stood before the log's new start
-  turn_in_one_frame, ///< all that ingestion took at once goes to followers as one message
+  vote_not_awaited,   ///< a vote leaves before votes.log is synced
+  stale_terms_kept,   ///< what is written down of batches that were cut off is believed
+  start_not_noted,    ///< retention does not write down what stood before the log's new start
+  turn_in_one_frame,  ///< all that ingestion took at once goes to followers as one message
+  closed_not_awaited, ///< A log ends before its record `closed` is durable.
+  closed_ignored,     ///< The replay uses records that are void.
+  dropped_run_logged, ///< A run of a lost term reaches the log, and so the write-ahead log.
   // Consumer groups: found by their own simulator.
   handed_over_at_once,       ///< a partition is given on before its owner let go
   release_of_old_generation, ///< "I do not have it" counts though it was said before it was given

@@ -213,6 +213,9 @@ void replica::submit(moment at, term in_term, storage::sealed_run& run) {
   at_ = at;
   if (broken_ || copies_ || !log_ || core_->now() != role::leader ||
       core_->current_term() != in_term) {
+    if (planted(plant::dropped_run_logged) && !broken_ && log_ && log_->idle() && !run.empty() &&
+        run.batches.front().header.number == log_->durable_next())
+      log_->submit(run);
     run.clear();
     return;
   }

@@ -172,6 +172,8 @@ void log_writer::start_direct(std::uint64_t now_ns) {
       return deferred_.urge();
     if (lost_ || !enter_segment(group.segment) || !writable())
       return;
+    if (planted(plant::deferred_before_name) && offer_to_wal(now_ns))
+      return;
   }
   if (group.write_end() > space_.allocated())
     return keep_space(); // goes on when there is some
