@@ -29,14 +29,15 @@ else()
 endif()
 
 add_executable(lance_sim main.cpp world.cpp sim_client.cpp sim_log.cpp sim_node.cpp sim_reader.cpp
-  checkers/deliveries.cpp checkers/log_history.cpp checkers/reads.cpp checkers/retention.cpp)
+  sim_wal.cpp checkers/deliveries.cpp checkers/log_history.cpp checkers/reads.cpp
+  checkers/retention.cpp checkers/wal_files.cpp)
 target_link_libraries(lance_sim PRIVATE lance_planted lance_sim_disk)
 
 # The simulated cluster, likewise.
 add_executable(lance_cluster_sim cluster_main.cpp cluster_world.cpp cluster_inputs.cpp
   cluster_traffic.cpp cluster_harm.cpp cluster_end.cpp letter_harm.cpp model_member.cpp
-  real_member.cpp sim_journal.cpp journal_requests.cpp checkers/forming.cpp
-  checkers/replication.cpp
+  real_member.cpp sim_journal.cpp sim_wal.cpp journal_requests.cpp checkers/forming.cpp
+  checkers/replication.cpp checkers/wal_files.cpp
   "${CMAKE_SOURCE_DIR}/actors/metadata/journal.cpp")
 target_link_libraries(lance_cluster_sim PRIVATE lance_planted lance_sim_disk)
 
@@ -56,6 +57,8 @@ if(NOT LANCE_SANITIZE MATCHES "thread")
   else()
     add_test(NAME "sim: a few seeds" COMMAND lance_sim --seeds 60)
     set_tests_properties("sim: a few seeds" PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS})
+    add_test(NAME "sim: brief histories" COMMAND lance_sim --brief --seeds 500)
+    set_tests_properties("sim: brief histories" PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS})
     add_test(NAME "sim: planted bugs are found" COMMAND lance_sim --plants)
     set_tests_properties("sim: planted bugs are found" PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS})
     add_test(NAME "sim: some clusters" COMMAND lance_cluster_sim --seeds 300)

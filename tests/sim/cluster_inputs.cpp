@@ -74,6 +74,8 @@ void cluster_history::count(const raft_output& out, const slot& one) {
     counts.note(cluster_event::commits_lost);
   if (out.begin_at)
     counts.note(cluster_event::rebased);
+  if ((out.truncate_to || out.begin_at) && one.real != nullptr && one.real->note_cut())
+    counts.note(cluster_event::cut_twice_in_lap);
   for (const auto& each : out.events)
     if (each.what != follower_news::rebased)
       counts.note(each.what == follower_news::evicted ? cluster_event::evicted

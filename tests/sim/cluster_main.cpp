@@ -61,11 +61,12 @@ constexpr std::uint64_t median_seeds_max = 100;
 constexpr std::uint64_t events_an_hour = 10;
 // What the disks of a cluster do.
 constexpr std::array disk_harm{
-    fault::power_cut,      fault::sectors_lost,       fault::sectors_reordered,
-    fault::write_torn,     fault::older_version_kept, fault::size_lost,
-    fault::names_lost,     fault::write_failed,       fault::read_failed,
-    fault::flush_failed,   fault::cold_deed_failed,   fault::disk_full,
-    fault::slow_operation, fault::bit_flipped_on_read};
+    fault::power_cut,      fault::sectors_lost,        fault::sectors_reordered,
+    fault::write_torn,     fault::older_version_kept,  fault::size_lost,
+    fault::names_lost,     fault::write_failed,        fault::read_failed,
+    fault::flush_failed,   fault::cold_deed_failed,    fault::disk_full,
+    fault::slow_operation, fault::bit_flipped_on_read, fault::wal_failed,
+    fault::wal_lapped,     fault::wal_replayed};
 
 // Every so manieth history has storage under its cores: it takes as long as thirty others.
 constexpr std::uint64_t disks_each = 8;
@@ -210,8 +211,10 @@ bool judge(const arguments& given, const totals& all) {
     const bool of_models =
         kind == cluster_event::batches_lost || kind == cluster_event::fetch_failed;
     const bool where_allowed = kind == cluster_event::commits_lost; // in one cluster of six
+    const bool of_disks = kind == cluster_event::cut_twice_in_lap;
     enough &= often_enough(cluster_event_names[i], all.counts.of(kind),
                            of_models && given.disks ? 0
+                           : of_disks               ? (given.disks ? least / 25 : 0)
                            : where_allowed          ? least / 6
                                                     : least);
   }

@@ -221,8 +221,10 @@ void cluster_history::crash(cluster_node& node, bool power) {
 // -- a history -----------------------------------------------------------------------------------
 
 void cluster_history::run_until(std::uint64_t end_ns, const std::function<bool()>& done) {
-  while (!broken_.any() && !done() && loop_.now_ns() < end_ns && loop_.step()) {
-  }
+  while (!broken_.any() && !done() && loop_.now_ns() < end_ns && loop_.step())
+    for (auto& node : nodes_)
+      if (node.process && node.process->wal)
+        node.process->wal->end_turn();
 }
 
 cluster_report cluster_history::run() {

@@ -32,6 +32,15 @@ enum class fault : std::uint8_t {
   batch_repeated,      ///< an idempotent producer sent what was here already
   former_leader,       ///< who leads no more told one that batches are missing
   files_deleted,       ///< by another program: the oldest segments of a log
+  wal_failed,          ///< A write-ahead log could not be made, written or flushed.
+  wal_lapped,          ///< Its ring was used up, and is reused.
+  wal_replayed,        ///< A start found batches in it.
+  wal_corrupted,       ///< A bit of a flushed write was flipped before a start.
+  died_in_replay,      ///< The process died, or the power was cut, during a replay.
+  replay_failed,       ///< A replay met an I/O error.
+  deferred_kept,       ///< Batches went into the file `deferred`.
+  shards_changed,      ///< A start had another number of write-ahead logs than the previous one.
+  stopped_in_order,    ///< All logs and write-ahead logs were closed.
   count
 };
 
@@ -43,7 +52,9 @@ inline constexpr std::array<std::string_view, fault_kinds> fault_names{
     "names_lost",        "write_failed",       "read_failed",     "flush_failed",
     "cold_deed_failed",  "disk_full",          "slow_operation",  "bit_flipped_on_read",
     "bit_rotted",        "clock_jumped",       "connection_lost", "fence_lifted",
-    "batch_repeated",    "former_leader",      "files_deleted"};
+    "batch_repeated",    "former_leader",      "files_deleted",   "wal_failed",
+    "wal_lapped",        "wal_replayed",       "wal_corrupted",   "died_in_replay",
+    "replay_failed",     "deferred_kept",      "shards_changed",  "stopped_in_order"};
 
 static_assert(!fault_names.back().empty(), "every fault has a name");
 

@@ -6,6 +6,7 @@
 //   lance_sim --plants              the planted bugs alone
 //   lance_sim --seed S [--trace]    one history, event by event
 //   lance_sim --seed S --seeds N    N seeds from S on
+//   lance_sim ... --brief           brief histories, for very many seeds
 //
 // Exit code: 0 all promises kept, 1 one was broken or a proof failed, 2 wrong usage. In a build
 // with -DLANCE_PLANT=n that bug is in from the start, and is to be found: exit code 1.
@@ -38,22 +39,25 @@ struct arguments {
   bool one = false;        // only the first, by itself
   bool plants = false;
   bool trace = false;
+  history_length length = history_length::full;
 };
 
 constexpr std::uint64_t full_seeds = 1000;
 // Below, what happens seldom may not have happened at all: nothing is said about it.
 constexpr std::uint64_t judged_seeds = 50;
 
-// Seeds a planted bug may take before the checkers are called blind.
-constexpr std::uint64_t seeds_per_plant = 400;
+// Seeds a planted bug may take before the checkers are called blind. Some bugs show only in the
+// histories without a write-ahead log, or without shared buffers.
+constexpr std::uint64_t seeds_per_plant = 2000;
 
 std::uint64_t seed_now = 0;
+const char* length_flag = ""; // A command that repeats a history needs this flag.
 
 // A broken promise of the product's own ends the process: say how to see it again.
 void tell_seed(int) {
-  char line[64];
-  const int size = std::snprintf(line, sizeof line, "\nreplay: ./dev sim --seed %llu\n",
-                                 static_cast<unsigned long long>(seed_now));
+  char line[80];
+  const int size = std::snprintf(line, sizeof line, "\nreplay: ./dev sim --seed %llu%s\n",
+                                 static_cast<unsigned long long>(seed_now), length_flag);
   (void)!::write(STDERR_FILENO, line, static_cast<std::size_t>(size));
   std::signal(SIGABRT, SIG_DFL);
 }
@@ -98,16 +102,18 @@ void print(const totals& sum, double seconds) {
 bool tell_violation(const run_report& one) {
   if (one.violation.empty())
     return false;
-  std::printf("replay: ./dev sim --seed %llu\n", shown(one.seed));
+  std::printf("replay: ./dev sim --seed %llu%s\n", shown(one.seed), length_flag);
   std::printf("broken: %s\n", one.violation.c_str());
   return true;
 }
 
 // A simulator in which nothing goes wrong proves nothing.
-bool vacuous(const totals& sum) {
+bool vacuous(const totals& sum, history_length length) {
   if (sum.seeds < judged_seeds)
     return false;
-  const auto least = std::min<std::uint64_t>(100, sum.seeds / 10);
+  // A brief history counts as a small part of a full one.
+  const auto seeds = length == history_length::brief ? sum.seeds / 100 : sum.seeds;
+  const auto least = std::min<std::uint64_t>(100, seeds / 10);
   bool any = false;
   for (std::size_t i = 0; i < fault_kinds; ++i)
     if (sum.faults.of(static_cast<fault>(i)) < least) {
@@ -121,12 +127,13 @@ bool vacuous(const totals& sum) {
     std::printf("too seldom: %s, %llu instead of %llu\n", what, shown(got), shown(wanted));
     any = true;
   };
-  enough("crashes", sum.crashes, 10 * sum.seeds);
-  enough("batches acknowledged", sum.acknowledged, 100 * sum.seeds);
-  enough("batches sent again", sum.resent, sum.seeds);
-  enough("segments dropped", sum.dropped, 5 * sum.seeds);
-  enough("files used again", sum.recycled, sum.seeds / 2);
-  enough("KiB read back", sum.read_bytes >> 10, 500 * sum.seeds);
+  enough("crashes", sum.crashes, 10 * seeds);
+  enough("batches acknowledged", sum.acknowledged, 100 * seeds);
+  enough("batches sent again", sum.resent, seeds);
+  enough("segments dropped", sum.dropped, 5 * seeds);
+  if (length == history_length::full) // A brief life seldom fills a segment after it drops one.
+    enough("files used again", sum.recycled, seeds / 2);
+  enough("KiB read back", sum.read_bytes >> 10, 500 * seeds);
   return any;
 }
 
@@ -135,14 +142,14 @@ bool run_many(const arguments& given) {
   const auto began = std::chrono::steady_clock::now();
   for (std::uint64_t i = 0; i < given.seeds; ++i) {
     seed_now = given.first + i;
-    const auto one = run_seed(seed_now);
+    const auto one = run_seed(seed_now, given.length);
     sum.add(one);
     if (tell_violation(one))
       return false;
   }
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
   print(sum, took.count());
-  if (vacuous(sum))
+  if (vacuous(sum, given.length))
     return false;
   std::printf("no promise was broken\n");
   return true;
@@ -150,7 +157,7 @@ bool run_many(const arguments& given) {
 
 bool run_one(const arguments& given) {
   seed_now = given.first;
-  const auto one = run_seed(given.first, given.trace);
+  const auto one = run_seed(given.first, given.length, given.trace);
   if (tell_violation(one))
     return false;
   std::printf("seed %llu: %llu events, trace %016llx, %llu crashes, no promise was broken\n",
@@ -159,14 +166,14 @@ bool run_one(const arguments& given) {
 }
 
 // The same seed is the same run, and another seed is another.
-bool same_again(std::uint64_t first) {
+bool same_again(std::uint64_t first, history_length length) {
   for (auto seed = first; seed < first + 3; ++seed) {
-    const auto once = run_seed(seed);
-    const auto again = run_seed(seed);
+    const auto once = run_seed(seed, length);
+    const auto again = run_seed(seed, length);
     if (once.hash == again.hash && once.events == again.events &&
-        run_seed(seed + 1).hash != once.hash)
+        run_seed(seed + 1, length).hash != once.hash)
       continue;
-    std::printf("replay: ./dev sim --seed %llu\n", shown(seed));
+    std::printf("replay: ./dev sim --seed %llu%s\n", shown(seed), length_flag);
     std::printf("broken: seed %llu makes trace %016llx and trace %016llx\n", shown(seed),
                 shown(once.hash), shown(again.hash));
     return false;
@@ -177,7 +184,7 @@ bool same_again(std::uint64_t first) {
 
 // In a process of its own: a planted bug may run into a check of the product itself, which is a way
 // of being found too. What found it, or nothing.
-std::string found_with(plant which, std::uint64_t seed) {
+std::string found_with(plant which, std::uint64_t seed, history_length length) {
   int ends[2];
   if (::pipe(ends) != 0)
     return {};
@@ -187,7 +194,7 @@ std::string found_with(plant which, std::uint64_t seed) {
     std::signal(SIGABRT, SIG_DFL);
     (void)!std::freopen("/dev/null", "w", stderr);
     lance::runtime::planted_now = which;
-    const auto one = run_seed(seed);
+    const auto one = run_seed(seed, length);
     (void)!::write(ends[1], one.violation.data(), one.violation.size());
     ::_exit(0);
   }
@@ -211,7 +218,7 @@ bool run_planted(const arguments& given) {
     std::uint64_t taken = 0;
     std::string how;
     while (taken < seeds_per_plant && how.empty())
-      how = found_with(static_cast<plant>(i), given.first + taken++);
+      how = found_with(static_cast<plant>(i), given.first + taken++, given.length);
     std::printf("%-26s %6llu  %s\n", std::string{plant_names[i]}.c_str(), shown(taken),
                 how.empty() ? "NOBODY" : how.c_str());
     found += how.empty() ? 0 : 1;
@@ -233,6 +240,8 @@ std::optional<arguments> parse(int count, char** words) {
     };
     if (word == "--plants") {
       given.plants = true;
+    } else if (word == "--brief") {
+      given.length = history_length::brief;
     } else if (word == "--trace") {
       given.trace = true;
     } else if (word == "--seeds" || word == "--seed") {
@@ -245,7 +254,7 @@ std::optional<arguments> parse(int count, char** words) {
       return std::nullopt;
     }
   }
-  if (count == 1) {
+  if (given.seeds == 0 && !given.one && !given.plants) {
     given.seeds = full_seeds;
     given.plants = true;
   }
@@ -260,9 +269,12 @@ std::optional<arguments> parse(int count, char** words) {
 int main(int count, char** words) {
   const auto given = parse(count, words);
   if (!given) {
-    std::fprintf(stderr, "usage: lance_sim [--seeds N] [--seed S] [--plants] | --seed S --trace\n");
+    std::fprintf(stderr, "usage: lance_sim [--brief] [--seeds N] [--seed S] [--plants] | [--brief] "
+                         "--seed S --trace\n");
     return 2;
   }
+  if (given->length == history_length::brief)
+    length_flag = " --brief";
   std::signal(SIGABRT, tell_seed);
   lance::runtime::configure_log(lance::runtime::log_level::off, lance::runtime::log_format::text);
   if (lance::runtime::planted_now != plant::none)
@@ -271,7 +283,7 @@ int main(int count, char** words) {
         std::string{plant_names.at(static_cast<std::size_t>(lance::runtime::planted_now))}.c_str());
   if (given->one)
     return run_one(*given) ? 0 : 1;
-  bool good = given->seeds == 0 || (same_again(given->first) && run_many(*given));
+  bool good = given->seeds == 0 || (same_again(given->first, given->length) && run_many(*given));
   if (good && given->plants)
     good = run_planted(*given);
   return good ? 0 : 1;

@@ -6,6 +6,7 @@
 #include "cluster/replica/control_entry.hpp"
 #include "runtime/check.hpp"
 #include "storage/format/layout.hpp"
+#include "tests/sim/checkers/wal_files.hpp"
 
 namespace lance::sim {
 
@@ -13,7 +14,6 @@ using namespace cluster;
 
 namespace {
 
-constexpr const char* data_directory = "data";
 constexpr std::uint64_t producers = 5;
 
 std::vector<std::byte> payload_of(std::uint64_t id, std::uint64_t bytes) {
@@ -83,14 +83,19 @@ real_machine::real_machine(std::uint64_t seed, random_stream& shape, event_loop&
       {.count = 96, .buffer_bytes = shape.coin() ? 8 * KiB : 16 * KiB, .huge_pages = false});
   read_pool = *runtime::buffer_pool::make(
       {.count = chosen.read_depth, .buffer_bytes = 32 * KiB, .huge_pages = false});
+  if (shape.below(5) != 0) {
+    choose_wal_options(chosen, shape);
+    wal_pool = make_wal_pool(shape);
+  }
   LANCE_CHECK(storage::validate(chosen).empty());
   LANCE_CHECK(disk.make_directories(storage::layout::join(data_directory, "segments")).has_value());
 }
 
 real_process::real_process(real_machine& on, event_loop& loop, const runtime::clock& clock,
                            random_stream& chance, node_id self, const raft_options& chosen)
-    : machine(on), timers(loop), random(chance), helper_(loop, chance),
-      cache_(on.chosen.tail_cache_bytes), recycled_(160 * KiB), reader_(*on.read_pool, on.chosen) {
+    : machine(on), timers(loop), random(chance), replayed(replay(on.disk)), arena(*on.append_pool),
+      helper_(loop, chance), cache_(on.chosen.tail_cache_bytes), recycled_(160 * KiB),
+      reader_(*on.read_pool, on.chosen) {
   environment.door = &on.disk;
   environment.cache = &cache_;
   environment.clock = &clock;
@@ -99,7 +104,11 @@ real_process::real_process(real_machine& on, event_loop& loop, const runtime::cl
   environment.recycled = &recycled_;
   environment.quarantine = "data/quarantine";
   environment.chosen = on.chosen;
-  places = {&environment, on.append_pool.get(), &reader_, chosen, self, 0};
+  if (on.wal_pool) {
+    wal = std::make_unique<sim_wal>(environment, 0U, *on.wal_pool, loop, chance, *on.disk.counted);
+    environment = wal->environment();
+  }
+  places = {&environment, on.append_pool.get(), &reader_, chosen, self, 0, &arena};
   if (auto book = storage::vote_book::open(on.disk, data_directory))
     votes = std::move(*book);
 }
@@ -132,7 +141,10 @@ bool real_member::start(moment at) {
   dying_ = false;
   armed_ns_ = 0;
   auto& process = *process_;
-  if (!process.votes)
+  cut_at_bytes_.reset();
+  if (!process.replayed && process.replayed.error().code != errc::io_failed)
+    registry_.report("acknowledged stays", "a write-ahead log is corrupted by a crash");
+  if (!process.replayed || !process.votes)
     return false;
   replica_identity who{self_, created_, std::nullopt, true, unshared_past, unshared};
   if (const auto* row = process.votes->find(log_); row != nullptr)
@@ -145,6 +157,9 @@ bool real_member::start(moment at) {
   auto found = open_replica(process.environment, policy, who);
   if (!found || process.machine.disk.dead())
     return false;
+  if (process.machine.disk.exists(
+          storage::layout::join(policy_.directory, storage::layout::deferred_name)))
+    registry_.report("acknowledged stays", "replayed batches do not fit their segment");
   disk.current = found->start.current;
   disk.vote = found->start.vote;
   found->start.eager = campaigns_at_once(found->start);
@@ -162,6 +177,7 @@ void real_member::crash(std::uint64_t) {
   appender_.reset();
   controls_.clear();
   taken_.clear();
+  late_.clear();
 }
 
 void real_member::tick(moment at) {
@@ -381,11 +397,13 @@ void real_member::hand_in(moment at) {
 }
 
 void real_member::lead(replica&, const storage::append_start& start, term in_term) {
-  appender_ = std::make_unique<storage::appender>(start, process_->machine.chosen,
-                                                  *process_->machine.append_pool,
-                                                  storage::stamp_identity{self_, 1});
+  appender_ = std::make_unique<storage::appender>(
+      start, process_->machine.chosen, *process_->machine.append_pool,
+      storage::stamp_identity{self_, 1}, &process_->arena);
   appender_->set_term(in_term);
   leads_in_ = in_term;
+  taken_.clear(); // Ingestion's messages keep their order, so no older run comes from now on.
+  late_.clear();
 }
 
 void real_member::append_control(replica&, const control_batch& what) {
@@ -397,7 +415,17 @@ void real_member::granted(replica&, const storage::append_grant& grant) {
     appender_->set_grant(grant);
 }
 
+// Ingestion may have sent runs that arrive only when the log has been opened again.
 void real_member::follow(replica&) {
+  while (appender_ && appender_->collect(run_)) {
+    late_.push_back({leads_in_, {}});
+    std::swap(late_.back().run, run_);
+    process_->timers.after(process_->random.below(30 * ms_in_ns), [this] {
+      for (; !late_.empty(); late_.pop_front())
+        taken_.push_back(std::move(late_.front()));
+      how_.wake();
+    });
+  }
   appender_.reset();
   controls_.clear();
 }
@@ -470,6 +498,10 @@ void real_member::opened(replica& who) {
     how_.started_over();
   auto* log = who.log();
   auto& door = process_->machine.disk;
+  if (log == nullptr && !door.dead() && logs_to_replay(door).contains(log_))
+    registry_.report("closed logs are not replayed", "a replay would revive batches of log " +
+                                                         std::to_string(log_.value) +
+                                                         " after its files are cut");
   if (log == nullptr || door.dead())
     return;
   // The world looks without the disk's moods.
@@ -510,6 +542,15 @@ void real_member::look_at_log(replica& who) {
                            static_cast<std::ptrdiff_t>(start.value - disk.start.value));
     disk.start = start;
   }
+}
+
+bool real_member::note_cut() {
+  const auto& wal = process_->wal;
+  if (!wal)
+    return false;
+  const auto written = wal->written_bytes();
+  const auto before = std::exchange(cut_at_bytes_, written);
+  return before && *before < written && written - *before < wal->wal().ring_bytes();
 }
 
 std::map<std::uint64_t, std::vector<std::byte>> real_member::segments() {

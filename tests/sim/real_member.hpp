@@ -16,6 +16,7 @@
 #include "tests/sim/sim_disk.hpp"
 #include "tests/sim/sim_helper.hpp"
 #include "tests/sim/sim_member.hpp"
+#include "tests/sim/sim_wal.hpp"
 
 namespace lance::sim {
 
@@ -53,6 +54,7 @@ struct real_machine {
   bool helps = true; ///< blocking jobs are done beside the thread
   std::unique_ptr<runtime::buffer_pool> append_pool;
   std::unique_ptr<runtime::buffer_pool> read_pool;
+  std::unique_ptr<runtime::buffer_pool> wal_pool; ///< Some machines have no write-ahead log.
 };
 
 class real_member;
@@ -73,6 +75,9 @@ class real_process final : public storage::log_owner {
   storage::log_environment environment;
   cluster::replica_places places;
   std::optional<storage::vote_book> votes; ///< none: it cannot be read now
+  result<> replayed;                       ///< No log is opened unless the replay has succeeded.
+  storage::append_arena arena;             ///< Leaders and followers append into it.
+  std::unique_ptr<sim_wal> wal;            ///< The pointer is null without machine.wal_pool.
 
  private:
   sim_helper helper_;
@@ -120,6 +125,9 @@ class real_member final : public sim_member, private cluster::replica_owner {
     return replica_ && replica_->log() == &which;
   }
   void woken() const { how_.wake(); }
+  /// The log was truncated or rebased. Returns true if that happened before, and the write-ahead
+  /// log has written less than a lap since then, but not nothing.
+  [[nodiscard]] bool note_cut();
   /// The bytes of whole batches, by the segment's first batch.
   [[nodiscard]] std::map<std::uint64_t, std::vector<std::byte>> segments();
 
@@ -169,6 +177,9 @@ class real_member final : public sim_member, private cluster::replica_owner {
     storage::sealed_run run;
   };
   std::deque<taken_run> taken_; ///< appended, and not submitted yet
+  std::deque<taken_run> late_;  ///< These runs of a lost term are still on their way.
+  /// The write-ahead log had written so many bytes at the last cut.
+  std::optional<std::uint64_t> cut_at_bytes_;
 };
 
 } // namespace lance::sim

@@ -90,6 +90,8 @@ void sim_file::write(storage::write_request& request) {
   check_alive();
   if (!home_.lives())
     return; // never ends: whoever waits dies as well
+  if (home_.on_write)
+    home_.on_write(*inode_, request);
   sim_disk::write_under_way started{&request, inode_, {}};
   std::uint64_t bytes = 0;
   for (const auto& part : request.parts) {
@@ -256,6 +258,8 @@ result<> sim_file::flush() {
   }
   ++home_.flushes;
   inode_->sync();
+  if (home_.on_flush)
+    home_.on_flush(*inode_);
   return {};
 }
 

@@ -69,6 +69,10 @@ class sim_disk final : public storage::disk {
   std::function<void(const std::string& name)> on_change;
   /// Told of a failed flush or sync, by the file's name.
   std::function<void(const std::string& name)> on_failed_flush;
+  /// The disk calls this when an asynchronous write begins.
+  std::function<void(const sim_inode& file, const storage::write_request& request)> on_write;
+  /// The disk calls this when a flush or sync has succeeded.
+  std::function<void(const sim_inode& file)> on_flush;
   /// Runs the deed after so many nanoseconds of simulated time. Without it, step() does.
   std::function<void(std::uint64_t delay_ns, std::function<void()> deed)> later;
   trace* told = nullptr;

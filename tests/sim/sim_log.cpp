@@ -1,11 +1,14 @@
 #include "tests/sim/sim_log.hpp"
 
+#include <utility>
+
 namespace lance::sim {
 
 sim_log::sim_log(log_world& world, std::unique_ptr<storage::log> opened,
-                 const storage::log_environment& environment, runtime::buffer_pool& pool)
+                 const storage::log_environment& environment, runtime::buffer_pool& pool,
+                 storage::append_arena* shared)
     : world_(world), environment_(environment), log_(std::move(opened)),
-      appender_(log_->start(), environment.chosen, pool, {node_id{1}, 0}) {}
+      appender_(log_->start(), environment.chosen, pool, {node_id{1}, 0}, shared) {}
 
 result<> sim_log::append(const storage::append_request& request, std::size_t sent, answer done) {
   const auto sealed = appender_.append(request);
@@ -68,6 +71,13 @@ void sim_log::enforce_retention(const storage::moment& now) {
     return;
   removal_.busy = true;
   environment_.helper->submit(removal_);
+}
+
+void sim_log::close() {
+  if (removal_.busy || std::exchange(closing_, true))
+    return;
+  collect();
+  log_->close();
 }
 
 void sim_log::removed() {

@@ -33,7 +33,8 @@ struct log_world {
 class sim_log {
  public:
   sim_log(log_world& world, std::unique_ptr<storage::log> opened,
-          const storage::log_environment& environment, runtime::buffer_pool& pool);
+          const storage::log_environment& environment, runtime::buffer_pool& pool,
+          storage::append_arena* shared);
 
   using answer = std::function<void(bool durable)>;
   /// Errors as storage::appender::append(); with success the answer comes once.
@@ -45,6 +46,8 @@ class sim_log {
   void settle(std::uint64_t now_ns);
   void tick(std::uint64_t now_ns) { log_->tick(now_ns); }
   void enforce_retention(const storage::moment& now);
+  /// Closes the log, unless retention is still removing segments. The owner repeats this call.
+  void close();
   void release_idle() { (void)appender_.release_idle(); }
 
   [[nodiscard]] storage::log& log() noexcept { return *log_; }
@@ -76,6 +79,7 @@ class sim_log {
   storage::sealed_run run_;
   std::deque<waiting_answer> waiting_;
   bool repeated_ = false; // somebody waits for a batch that was there before
+  bool closing_ = false;
   removal_job removal_{*this};
 };
 

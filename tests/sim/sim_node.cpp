@@ -16,7 +16,7 @@ constexpr std::size_t waiting_max = 24; // frames; beyond, the sender is asked t
 sim_node::sim_node(const node_world& around)
     : around_(around), timers_(around.loop), helper_(around.loop, around.random),
       cache_(around.chosen.tail_cache_bytes, &images_), recycled_(around.recycle_bytes),
-      reader_(around.read_pool, around.chosen) {
+      arena_(around.append_pool), reader_(around.read_pool, around.chosen) {
   images_.set_bound(around.cached_bytes);
   images_.keep_written();
   environment_.door = &around_.disk;
@@ -41,10 +41,17 @@ sim_node::~sim_node() {
 bool sim_node::open() {
   extents_ = std::make_unique<storage::log_extents>(around_.disk, "data", around_.incarnation);
   environment_.extents = extents_.get();
+  for (const auto& pool : around_.wal_pools)
+    wals_.push_back(std::make_unique<sim_wal>(environment_,
+                                              static_cast<std::uint32_t>(wals_.size()), *pool,
+                                              around_.loop, around_.random, around_.counted));
   for (const auto& world : around_.logs) {
+    // A log may be on another shard after each start.
+    const auto& environment =
+        wals_.empty() ? environment_ : wals_[around_.random.below(wals_.size())]->environment();
     auto policy = world->policy;
     policy.lift_fence = world->lift_fence;
-    auto opened = storage::log::open(environment_, policy);
+    auto opened = storage::log::open(environment, policy);
     around_.told.note("opened", {policy.log.value, opened ? 1U : 0U, policy.lift_fence ? 1U : 0U});
     if (!opened) {
       if (opened.error().code != errc::io_failed)
@@ -58,8 +65,9 @@ bool sim_node::open() {
     world->retention.reopened(**opened, extents_->find(policy.log).has_value() &&
                                             rates.read_failed == 0 && rates.flipped == 0 &&
                                             rates.cold_failed == 0);
-    logs_.push_back(
-        std::make_unique<sim_log>(*world, std::move(*opened), environment_, around_.append_pool));
+    logs_.push_back(std::make_unique<sim_log>(*world, std::move(*opened), environment,
+                                              around_.append_pool,
+                                              around_.shares_buffers ? &arena_ : nullptr));
   }
   return true;
 }
@@ -68,8 +76,9 @@ void sim_node::run() {
   using habit = sim_reader::habit;
   for (const auto& one : logs_)
     for (const auto how : {habit::follow, habit::audit, habit::wander}) {
-      readers_.push_back(std::make_unique<sim_reader>(
-          how, *one, reader_, around_.loop, around_.random, around_.counted, around_.told));
+      readers_.push_back(std::make_unique<sim_reader>(how, around_.reader_slowness, *one, reader_,
+                                                      around_.loop, around_.random, around_.counted,
+                                                      around_.told));
       readers_.back()->go();
     }
   tick();
@@ -84,6 +93,39 @@ bool sim_node::all_read() const {
 bool sim_node::any_fenced() const {
   return std::ranges::any_of(
       logs_, [](const auto& one) { return one->log().state() == storage::log_state::fenced; });
+}
+
+// -- an orderly stop -----------------------------------------------------------------------------
+
+void sim_node::stop_work() {
+  stopped_ = true;
+  for (const auto& one : readers_)
+    one->stop();
+}
+
+bool sim_node::is_drained() const {
+  return std::ranges::none_of(logs_, [](const auto& one) { return one->waits(); }) &&
+         std::ranges::all_of(wals_, [](const auto& one) { return one->wal().used_bytes() == 0; });
+}
+
+void sim_node::close_logs() {
+  closing_ = true;
+  settle_soon();
+}
+
+bool sim_node::logs_are_closed() const {
+  return std::ranges::all_of(logs_,
+                             [](const auto& one) { return one->log().closed() && !one->waits(); });
+}
+
+void sim_node::close_wals() {
+  for (const auto& one : wals_)
+    one->close();
+  end_turn();
+}
+
+bool sim_node::wals_are_closed() const {
+  return std::ranges::all_of(wals_, [](const auto& one) { return one->wal().closed(); });
 }
 
 // -- connections ---------------------------------------------------------------------------------
@@ -151,7 +193,7 @@ void sim_node::answer(const std::weak_ptr<session>& to, std::uint64_t number,
 // -- ingestion -----------------------------------------------------------------------------------
 
 void sim_node::append_waiting() {
-  while (!waiting_.empty() && append(waiting_.front()))
+  while (!stopped_ && !waiting_.empty() && append(waiting_.front()))
     waiting_.pop_front();
 }
 
@@ -226,6 +268,11 @@ void sim_node::refuse(const incoming& what, errc why) {
 
 // -- turns ---------------------------------------------------------------------------------------
 
+void sim_node::end_turn() {
+  for (const auto& one : wals_)
+    one->end_turn();
+}
+
 void sim_node::settle_soon() {
   if (std::exchange(settling_, true))
     return;
@@ -239,8 +286,11 @@ void sim_node::settle() {
   for (const auto& one : logs_)
     one->settle(around_.loop.now_ns());
   append_waiting();
-  for (const auto& one : logs_)
+  for (const auto& one : logs_) {
+    if (closing_)
+      one->close();
     one->settle(around_.loop.now_ns());
+  }
 }
 
 void sim_node::tick() {
@@ -251,6 +301,8 @@ void sim_node::tick() {
 }
 
 void sim_node::look_at_retention() {
+  if (stopped_)
+    return;
   for (const auto& one : logs_)
     one->enforce_retention(storage::now_of(around_.loop.clock));
   note_extents();

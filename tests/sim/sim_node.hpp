@@ -6,6 +6,7 @@
 
 #include <deque>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "storage/log/log.hpp"
@@ -18,6 +19,7 @@
 #include "tests/sim/sim_helper.hpp"
 #include "tests/sim/sim_log.hpp"
 #include "tests/sim/sim_reader.hpp"
+#include "tests/sim/sim_wal.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/frame.hpp"
 
@@ -38,6 +40,10 @@ struct node_world {
   std::uint64_t cached_bytes;  ///< memory for what is read again
   std::vector<std::unique_ptr<log_world>>& logs;
   std::uint64_t incarnation; ///< of the processes, ascending
+  /// The process has a write-ahead log for each of these pools, and deals its logs out to them.
+  std::span<const std::unique_ptr<runtime::buffer_pool>> wal_pools;
+  bool shares_buffers;           ///< All logs append into one arena.
+  std::uint64_t reader_slowness; ///< The pauses of readers are multiplied by this number.
 };
 
 class sim_node final : public storage::log_owner {
@@ -46,12 +52,24 @@ class sim_node final : public storage::log_owner {
   explicit sim_node(const node_world& around);
   ~sim_node();
 
-  /// Opens all logs. False when the device failed meanwhile (or the machine died): then this
-  /// process is of no use.
+  /// Opens all logs, after the caller's replay. False when the device failed meanwhile (or the
+  /// machine died): then this process is of no use.
   bool open();
   /// Begins to serve and to do its periodic duties.
   void run();
   void accept(const std::shared_ptr<sim_connection>& line);
+  /// The world calls this after each event of the loop.
+  void end_turn();
+
+  // -- an orderly stop, step by step -------------------------------------------------------------
+  /// No batch is appended, no read begins and no segment is dropped from now on.
+  void stop_work();
+  /// Returns true if each appended batch has its answer, and no batch is deferred.
+  [[nodiscard]] bool is_drained() const;
+  void close_logs();
+  [[nodiscard]] bool logs_are_closed() const;
+  void close_wals();
+  [[nodiscard]] bool wals_are_closed() const;
 
   /// All readers have seen the end of their logs.
   [[nodiscard]] bool all_read() const;
@@ -102,12 +120,16 @@ class sim_node final : public storage::log_owner {
   storage::recycle_budget recycled_;
   storage::log_environment environment_;
   std::unique_ptr<storage::log_extents> extents_;
+  storage::append_arena arena_;
+  std::vector<std::unique_ptr<sim_wal>> wals_;
   std::vector<std::unique_ptr<sim_log>> logs_;
   storage::reader reader_;
   std::vector<std::unique_ptr<sim_reader>> readers_;
   std::vector<std::shared_ptr<session>> sessions_;
   std::deque<incoming> waiting_;
   bool settling_ = false;
+  bool stopped_ = false;
+  bool closing_ = false;
 };
 
 } // namespace lance::sim

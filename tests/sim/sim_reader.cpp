@@ -12,15 +12,16 @@ constexpr std::size_t room_max = 24 * KiB; // holds the largest batch with its h
 
 } // namespace
 
-sim_reader::sim_reader(habit how, sim_log& from, storage::reader& with, event_loop& loop,
-                       random_stream& random, const fault_counts& counted, trace& told)
-    : habit_(how), from_(from), reader_(with), timers_(loop), random_(random), counted_(counted),
-      told_(told), room_(room_max) {}
+sim_reader::sim_reader(habit how, std::uint64_t slowness, sim_log& from, storage::reader& with,
+                       event_loop& loop, random_stream& random, const fault_counts& counted,
+                       trace& told)
+    : habit_(how), slowness_(slowness), from_(from), reader_(with), timers_(loop), random_(random),
+      counted_(counted), told_(told), room_(room_max) {}
 
 void sim_reader::begin_later() {
-  timers_.after(
-      random_.between(50 * us_in_ns, habit_ == habit::audit ? 400 * us_in_ns : 4 * ms_in_ns),
-      [this] { begin(); });
+  timers_.after(slowness_ * random_.between(50 * us_in_ns,
+                                            habit_ == habit::audit ? 400 * us_in_ns : 4 * ms_in_ns),
+                [this] { begin(); });
 }
 
 void sim_reader::begin() {

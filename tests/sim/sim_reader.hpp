@@ -16,8 +16,9 @@ class sim_reader final : public storage::read_operation {
  public:
   enum class habit : std::uint8_t { follow, audit, wander };
 
-  sim_reader(habit how, sim_log& from, storage::reader& with, event_loop& loop,
-             random_stream& random, const fault_counts& counted, trace& told);
+  /// The reader's pauses are `slowness` times as long as usual.
+  sim_reader(habit how, std::uint64_t slowness, sim_log& from, storage::reader& with,
+             event_loop& loop, random_stream& random, const fault_counts& counted, trace& told);
 
   /// Goes on until the process ends.
   void go() { begin_later(); }
@@ -38,6 +39,7 @@ class sim_reader final : public storage::read_operation {
   }
 
   habit habit_;
+  std::uint64_t slowness_;
   sim_log& from_;
   storage::reader& reader_;
   mortal_timers timers_;

@@ -5,6 +5,7 @@
 
 #include "runtime/check.hpp"
 #include "storage/format/layout.hpp"
+#include "tests/sim/checkers/wal_files.hpp"
 #include "tests/sim/former_leader.hpp"
 #include "tests/sim/sim_client.hpp"
 #include "tests/sim/sim_node.hpp"
@@ -14,18 +15,20 @@ namespace lance::sim {
 namespace {
 
 // The streams of random numbers of one seed; those of the disk are in sim_disk.hpp.
-enum concern : std::uint64_t { shape = 1, story, harm, process, network, clients = 50 };
+enum concern : std::uint64_t { shape = 1, story, harm, process, network, wal, clients = 50 };
 
 // Opening writes the indexes that a crash has left short, a few blocks per log.
 constexpr std::uint64_t ballast_bytes = 192 * KiB;
 
 class world {
  public:
-  world(std::uint64_t seed, bool print);
+  world(std::uint64_t seed, history_length length, bool print);
   run_report run();
 
  private:
   void choose_options();
+  void watch_disk();
+  void choose_wals();
   void choose_logs();
   void make_clients();
   [[nodiscard]] std::shared_ptr<sim_connection> dial();
@@ -38,7 +41,12 @@ class world {
   void some_harm();
   void rot();
   void lift_fences(bool all);
+  bool survives_disturbed_replay();
   bool start_process();
+  void stop_in_order();
+  template <class Until>
+  bool happens_without_faults(const char* otherwise, Until until);
+  void corrupt_wal();
   void end_process(ending how);
   void delete_files();
   void run_for(std::uint64_t span_ns);
@@ -47,6 +55,7 @@ class world {
   void end_well();
   void read_everything();
 
+  const bool brief_;
   run_report report_;
   trace told_;
   event_loop loop_{told_};
@@ -56,16 +65,21 @@ class world {
   random_stream harm_;
   random_stream process_;
   random_stream network_;
+  random_stream wal_;
   client::on_unknown rule_;
   std::size_t window_;
   bool idempotent_;
   deliveries sent_;
   sim_disk disk_;
+  wal_ring_checker rings_{broken_};
   storage::options chosen_;
   std::uint64_t recycle_bytes_ = 0;
   std::uint64_t cached_bytes_ = 0;
   std::unique_ptr<runtime::buffer_pool> append_pool_;
   std::unique_ptr<runtime::buffer_pool> read_pool_;
+  std::vector<std::unique_ptr<runtime::buffer_pool>> wal_pools_;
+  std::size_t wals_ = 0; // The newest process has so many write-ahead logs.
+  bool shares_buffers_ = false;
   std::vector<std::unique_ptr<log_world>> logs_;
   std::vector<std::weak_ptr<sim_connection>> lines_;
   std::vector<std::unique_ptr<sim_client>> clients_;
@@ -75,9 +89,10 @@ class world {
   bool weather_ = false; ///< things go wrong
 };
 
-world::world(std::uint64_t seed, bool print)
-    : shape_(seed, concern::shape), story_(seed, concern::story), harm_(seed, concern::harm),
-      process_(seed, concern::process), network_(seed, concern::network),
+world::world(std::uint64_t seed, history_length length, bool print)
+    : brief_(length == history_length::brief), shape_(seed, concern::shape),
+      story_(seed, concern::story), harm_(seed, concern::harm), process_(seed, concern::process),
+      network_(seed, concern::network), wal_(seed, concern::wal),
       rule_(shape_.coin() ? client::on_unknown::resend : client::on_unknown::report),
       window_(shape_.below(3) == 0 ? 1 : shape_.between(2, 8)), idempotent_(shape_.coin()),
       sent_(broken_, rule_, window_, idempotent_), disk_(seed) {
@@ -85,21 +100,37 @@ world::world(std::uint64_t seed, bool print)
   told_.print = print;
   disk_.told = &told_;
   disk_.counted = &report_.faults;
-  disk_.later = [this](std::uint64_t delay_ns, std::function<void()> deed) {
+  // On some machines a write or a read has ended before the call that starts it returns.
+  disk_.later = [this, at_once = wal_.below(8) == 0](std::uint64_t delay_ns,
+                                                     std::function<void()> deed) {
+    if (at_once)
+      return deed();
     loop_.after(delay_ns, std::move(deed));
   };
+  watch_disk();
+  LANCE_CHECK(disk_.make_directories("data/segments").has_value());
+  choose_options();
+  choose_wals();
+  choose_logs();
+  make_clients();
+}
+
+void world::watch_disk() {
   disk_.on_failed_flush = [this](const std::string& name) {
     for (const auto& one : logs_)
-      if (name.starts_with(one->policy.directory + '/'))
+      if (name.starts_with(one->policy.directory + '/') || name.ends_with(".wal"))
         one->history.flush_failed();
   };
   disk_.on_rename = [this](const std::string& from, const std::string& to) {
     report_.recycled += from.ends_with(".spare") && to.ends_with(".spare") ? 1 : 0;
+    if (to.ends_with(storage::layout::deferred_name))
+      report_.faults.note(fault::deferred_kept);
+    rings_.named(to);
   };
-  LANCE_CHECK(disk_.make_directories("data/segments").has_value());
-  choose_options();
-  choose_logs();
-  make_clients();
+  disk_.on_write = [this](const sim_inode& file, const storage::write_request& request) {
+    rings_.write_began(file, request);
+  };
+  disk_.on_flush = [this](const sim_inode& file) { rings_.flushed(file); };
 }
 
 // Segments of a few batches, so that everything that can happen to a log happens often.
@@ -119,14 +150,28 @@ void world::choose_options() {
   chosen_.lazy_flush_ns = shape_.between(5, 100) * ms_in_ns;
   recycle_bytes_ = shape_.below(3) * 160 * KiB;
   cached_bytes_ = shape_.below(3) * storage::image_cache::extent_bytes;
+  // A brief history takes little memory, because the kernel would need longer for it than the rest.
+  if (brief_ && shape_.below(8) != 0)
+    cached_bytes_ = 0;
   // Every fourth seed has an append pool that a few batches fill.
-  const std::uint32_t appends = report_.seed % 4 == 0 ? 6 : 64;
+  const std::uint32_t appends = report_.seed % 4 == 0 ? 6 : brief_ ? 16 : 64;
   append_pool_ = *runtime::buffer_pool::make(
       {.count = appends, .buffer_bytes = shape_.coin() ? 8 * KiB : 16 * KiB, .huge_pages = false});
   // One buffer holds the largest batch, so that all that is read is verified.
   read_pool_ = *runtime::buffer_pool::make(
       {.count = chosen_.read_depth, .buffer_bytes = 32 * KiB, .huge_pages = false});
   LANCE_CHECK(storage::validate(chosen_).empty());
+}
+
+// Most histories have one write-ahead log for all logs, some have up to three, and some have none.
+void world::choose_wals() {
+  shares_buffers_ = wal_.below(3) != 0;
+  if (!brief_ && wal_.below(4) == 0)
+    return;
+  choose_wal_options(chosen_, wal_);
+  wals_ = wal_.coin() ? 1 : wal_.between(2, 3);
+  while (wal_pools_.size() < wals_)
+    wal_pools_.push_back(make_wal_pool(wal_));
 }
 
 void world::choose_logs() {
@@ -187,6 +232,7 @@ bool world::run_until(std::uint64_t limit_ns, Until until) {
       return false;
     if (disk_.dead())
       return false;
+    node_->end_turn();
   }
   return !broken_.any();
 }
@@ -199,7 +245,7 @@ void world::run_for(std::uint64_t span_ns) {
 // -- lives ---------------------------------------------------------------------------------------
 
 run_report world::run() {
-  const auto lives = story_.between(9, 14);
+  const auto lives = brief_ ? story_.between(3, 5) : story_.between(9, 14);
   for (std::uint64_t i = 0; i < lives && !broken_.any(); ++i)
     live();
   end_well();
@@ -230,6 +276,8 @@ void world::live() {
   if (story_.below(5) == 0)
     disk_.die_in(story_.below(150));
   lift_fences(false);
+  if (!wal_files(disk_).empty() && wal_.below(3) == 0 && !survives_disturbed_replay())
+    return end_process(story_.coin() ? ending::power_cut : ending::killed);
   if (!start_process()) {
     if (disk_.dead())
       report_.faults.note(fault::died_in_start);
@@ -237,8 +285,9 @@ void world::live() {
       broken_.report("comes back", "the logs do not open although the device only is full");
     return end_process(story_.coin() ? ending::power_cut : ending::killed);
   }
-  const auto span = story_.below(4) == 0 ? story_.between(100 * us_in_ns, 4 * ms_in_ns)
-                                         : story_.between(5 * ms_in_ns, 250 * ms_in_ns);
+  const auto span = story_.below(4) == 0
+                        ? story_.between(100 * us_in_ns, 4 * ms_in_ns)
+                        : story_.between(5 * ms_in_ns, (brief_ ? 50 : 250) * ms_in_ns);
   const auto end = loop_.now_ns() + span;
   while (!broken_.any() && !disk_.dead() && loop_.now_ns() < end) {
     run_for(story_.between(500 * us_in_ns, 20 * ms_in_ns));
@@ -248,7 +297,9 @@ void world::live() {
   }
   if (broken_.any())
     return;
-  if (!disk_.dead() && story_.coin())
+  if (!disk_.dead() && wal_.below(6) == 0)
+    stop_in_order();
+  else if (!disk_.dead() && story_.coin())
     disk_.die_in(story_.below(40)); // in the middle of something
   run_for(story_.between(1, 3 * ms_in_ns));
   end_process(story_.below(100) < 60 ? ending::power_cut : ending::killed);
@@ -355,15 +406,89 @@ void world::lift_fences(bool all) {
   }
 }
 
+// A replay is over so soon that the usual faults would seldom meet it.
+bool world::survives_disturbed_replay() {
+  const auto weather = disk_.rates;
+  if (wal_.coin()) {
+    disk_.die_in(wal_.below(80));
+  } else {
+    disk_.rates.cold_failed = 20'000;
+    disk_.rates.flush_failed = 300'000;
+  }
+  const auto replayed = replay(disk_);
+  disk_.rates = weather;
+  return replayed.has_value() && !disk_.dead(); // A later start reports a corrupted file.
+}
+
 bool world::start_process() {
-  node_ = std::make_unique<sim_node>(
-      node_world{loop_, disk_, told_, report_.faults, sent_, process_, *append_pool_, *read_pool_,
-                 chosen_, recycle_bytes_, cached_bytes_, logs_, ++incarnation_});
+  if (const auto replayed = replay(disk_); !replayed) {
+    if (replayed.error().code != errc::io_failed)
+      broken_.report("acknowledged stays", "a write-ahead log is corrupted by a crash");
+    return false;
+  }
+  if (!wal_pools_.empty() && wal_.below(3) == 0) {
+    const auto wals = wal_.below(8) == 0 ? 0 : wal_.between(1, wal_pools_.size());
+    if (std::exchange(wals_, wals) != wals)
+      report_.faults.note(fault::shards_changed);
+  }
+  node_ = std::make_unique<sim_node>(node_world{loop_,
+                                                disk_,
+                                                told_,
+                                                report_.faults,
+                                                sent_,
+                                                process_,
+                                                *append_pool_,
+                                                *read_pool_,
+                                                chosen_,
+                                                recycle_bytes_,
+                                                cached_bytes_,
+                                                logs_,
+                                                ++incarnation_,
+                                                {wal_pools_.data(), wals_},
+                                                shares_buffers_,
+                                                brief_ ? 16U : 1U});
   if (!node_->open() || disk_.dead() || broken_.any())
     return false;
   node_->run();
   serving_ = true;
   return true;
+}
+
+// Returns false if the process dies first, or if a promise is broken.
+template <class Until>
+bool world::happens_without_faults(const char* otherwise, Until until) {
+  disk_is_full();
+  clear_weather();
+  const bool happened = run_until(60 * s_in_ns, until);
+  if (!happened && !disk_.dead())
+    broken_.report("nothing hangs", std::string{otherwise} + " after a minute without faults");
+  return happened && !disk_.dead();
+}
+
+// The stop begins among the faults of this life, or when all is done. The process may die in it.
+void world::stop_in_order() {
+  const bool removals_fail = disk_.rates.cold_failed != 0;
+  node_->stop_work();
+  if (wal_.coin() && !happens_without_faults("batches have no answer, or are still deferred,",
+                                             [this] { return node_->is_drained(); }))
+    return;
+  node_->close_logs();
+  run_for(wal_.between(1, 5 * ms_in_ns));
+  if (wal_.below(4) == 0 ||
+      !happens_without_faults("a log is not closed", [this] { return node_->logs_are_closed(); }))
+    return;
+  if (!logs_to_replay(disk_).empty())
+    broken_.report("closed logs are not replayed", "a write-ahead log has batches of a closed log");
+  for (const auto& one : node_->logs())
+    if (one->log().state() == storage::log_state::closed)
+      one->world().history.closed();
+  node_->close_wals();
+  if (!happens_without_faults("a write-ahead log is not closed",
+                              [this] { return node_->wals_are_closed(); }))
+    return;
+  report_.faults.note(fault::stopped_in_order);
+  if (!removals_fail && !wal_files(disk_).empty())
+    broken_.report("closed logs are not replayed", "an orderly stop leaves a write-ahead log");
 }
 
 void world::end_process(ending how) {
@@ -381,8 +506,19 @@ void world::end_process(ending how) {
     report_.faults.note(fault::process_killed);
     disk_.kill();
   }
+  if (wal_.below(4) == 0)
+    corrupt_wal();
   if (harm_.below(6) == 0)
     delete_files();
+  if (how == ending::killed && wal_.below(8) == 0) // The power goes before the next start.
+    end_process(ending::power_cut);
+}
+
+void world::corrupt_wal() {
+  const auto weather = std::exchange(disk_.rates, {});
+  if (judge_corrupted_wal(disk_, wal_, broken_))
+    report_.faults.note(fault::wal_corrupted);
+  disk_.rates = weather;
 }
 
 // Another program deletes the oldest closed segments of a log, but not the last. What only they say
@@ -451,8 +587,8 @@ void world::read_everything() {
 
 } // namespace
 
-run_report run_seed(std::uint64_t seed, bool print) {
-  return world{seed, print}.run();
+run_report run_seed(std::uint64_t seed, history_length length, bool print) {
+  return world{seed, length, print}.run();
 }
 
 } // namespace lance::sim

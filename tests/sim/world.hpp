@@ -24,7 +24,11 @@ struct run_report {
   std::string violation; ///< empty when every promise was kept
 };
 
+/// A brief history has a few short lives and few reads, and always a write-ahead log. It is for
+/// campaigns of very many seeds.
+enum class history_length : std::uint8_t { full, brief };
+
 /// `print`: every event, a line each.
-[[nodiscard]] run_report run_seed(std::uint64_t seed, bool print = false);
+[[nodiscard]] run_report run_seed(std::uint64_t seed, history_length length, bool print = false);
 
 } // namespace lance::sim

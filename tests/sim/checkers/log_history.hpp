@@ -34,6 +34,9 @@ class log_history {
   /// A flush of one of its files failed: what was only written may be gone.
   void flush_failed() noexcept { flush_failed_ = true; }
 
+  /// The log was closed in order, so all its batches are flushed at every level.
+  void closed() noexcept { safe_next_ = next(); }
+
   void process_ended(ending how) noexcept { power_was_cut_ |= how == ending::power_cut; }
 
   /// The log was opened after its process had ended. Judges what it found. While it is fenced,
