@@ -160,17 +160,21 @@ result<std::unique_ptr<data_dir>> data_dir::open(disk& door, const std::string& 
 // The lock file holds the time at which it was made: a copy of it tells the time of the original.
 // One that was missing or is empty proves nothing: operators delete stale lock files, and older
 // versions write nothing into them.
-void data_dir::look_for_copy() {
-  const auto path = layout::join(path_, layout::lock_name);
-  const auto born = door_.born_ns(path);
+bool is_copied_directory(disk& door, const std::string& path) {
+  const auto lock_path = layout::join(path, layout::lock_name);
+  const auto born = door.born_ns(lock_path);
   if (born == 0)
-    return;
-  const auto text = read_small_file(door_, path, node_file_limit);
+    return false;
+  const auto text = read_small_file(door, lock_path, node_file_limit);
   std::uint64_t told = 0;
-  copied_ =
-      text && to_number(std::string_view{*text}.substr(0, text->find('\n')), told) && told != born;
+  return text && to_number(std::string_view{*text}.substr(0, text->find('\n')), told) &&
+         told != born;
+}
+
+void data_dir::look_for_copy() {
+  copied_ = is_copied_directory(door_, path_);
   if (!copied_)
-    return note_born(born);
+    return settled();
   runtime::log(
       runtime::log_level::warning, "data_directory_copied",
       {{"path", path_},
