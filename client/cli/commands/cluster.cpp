@@ -133,6 +133,10 @@ exit_code upgrade(context& shared, const cluster_options& options) {
   warn_of_loss(shared,
                "the way back to the previous version, which cannot read the newest formats");
   const auto status = admin{shared.brief()}.finish_upgrade();
+  if (status)
+    shared.notice("from format level 4 on, nodes use a write-ahead log: a file copy of a running "
+                  "node may lack its last 10 s, and a corrupted write-ahead log needs a repair "
+                  "before the node starts (io.wal_bytes = 0 turns it off)");
   return tell_done(shared, status, "the upgrade is finished");
 }
 

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/cli/commands/inspect_files.hpp"
+#include "client/cli/commands/inspect_wal.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/json_text.hpp"
 #include "client/cli/output/progress.hpp"
@@ -83,6 +84,7 @@ exit_code verify(context& shared, const std::string& path) {
   if (!exists(path))
     return not_found(shared, path);
   const auto door = storage::make_posix_disk({.owner_of_directory = true});
+  note_waiting_wal(shared, *door, path);
   const auto paths = segments_at(path);
   std::optional<examined_segment> before;
   std::size_t damaged = 0;
@@ -175,6 +177,7 @@ exit_code dump(context& shared, const std::string& path) {
   if (!exists(path))
     return not_found(shared, path);
   const auto door = storage::make_posix_disk({.owner_of_directory = true});
+  note_waiting_wal(shared, *door, path);
   const auto found = examine(*door, path);
   if (!found)
     return disk_trouble(shared, path, found.error());
@@ -198,6 +201,8 @@ exit_code rebuild_index(context& shared, const std::string& path) {
   std::unique_ptr<storage::file_lock> held;
   if (!lock_data_dir(*door, path, held))
     return broker_runs(shared, path);
+  if (const auto code = replay_before_change(shared, *door, path); code != exit_code::done)
+    return code;
   const auto found = examine(*door, path);
   if (!found)
     return disk_trouble(shared, path, found.error());

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/cli/commands/inspect_files.hpp"
+#include "client/cli/commands/inspect_wal.hpp"
 #include "client/cli/output/json_text.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/format/layout.hpp"
@@ -77,6 +78,8 @@ class comparison {
     for (const auto& path : {a, b})
       if (!exists(path))
         return not_found(shared_, path);
+    for (const auto& path : {a, b})
+      note_waiting_wal(shared_, *door_, path);
     const auto of_a = by_name(a);
     const auto of_b = by_name(b);
     for (const auto& [name, path] : of_a) {

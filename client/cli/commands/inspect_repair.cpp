@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/cli/commands/inspect_files.hpp"
+#include "client/cli/commands/inspect_wal.hpp"
 #include "client/cli/output/json_text.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/format/layout.hpp"
@@ -72,17 +73,33 @@ std::string in_words(const repair_plan& plan, bool done, const std::string& orig
   return text;
 }
 
+// The plan must see the batches that a crash left outside the segment.
+exit_code complete_segment(const context& shared, storage::disk& door, const std::string& path) {
+  namespace layout = storage::layout;
+  const auto code = replay_before_change(shared, door, path);
+  const bool is_active =
+      layout::parse(layout::last_part(path)).kind == layout::file_kind::active_segment;
+  return code == exit_code::done && is_active ? repair_deferred_beside(shared, door, path) : code;
+}
+
 exit_code repair(context& shared, const std::string& path, bool dry_run) {
   namespace layout = storage::layout;
   if (!exists(path))
     return not_found(shared, path);
   const auto door = storage::make_posix_disk({.owner_of_directory = true});
+  if (!data_dir_to_repair(*door, path).empty())
+    return repair_data_dir(shared, *door, path, dry_run);
   std::unique_ptr<storage::file_lock> held;
   if (!lock_data_dir(*door, path, held))
     return broker_runs(shared, path);
+  if (dry_run)
+    note_waiting_wal(shared, *door, path);
+  else if (const auto code = complete_segment(shared, *door, path); code != exit_code::done)
+    return code;
   const auto plan = storage::plan_repair(*door, path);
   if (!plan && plan.error().code == errc::bad_format) {
-    shared.complain(path + ": this is not the name of a segment file");
+    shared.complain(path + ": this is not the name of a segment file, nor a data directory or one "
+                           "of its write-ahead logs");
     return exit_code::usage;
   }
   if (!plan)
@@ -113,13 +130,16 @@ exit_code repair(context& shared, const std::string& path, bool dry_run) {
 
 void add_repair(CLI::App& segment, context& shared) {
   auto* command = segment.add_subcommand(
-      "repair", "keep the intact batches of a damaged segment, and report the lost ones");
+      "repair", "keep the intact batches of a damaged segment or write-ahead log");
   struct repair_options {
     std::string path;
     bool dry_run = false;
   };
   auto options = std::make_shared<repair_options>();
-  command->add_option("path", options->path, "a segment file")->required();
+  command
+      ->add_option("path", options->path,
+                   "a segment file; or a data directory, its write-ahead log or a file 'deferred'")
+      ->required();
   command->add_flag("--dry-run", options->dry_run, "show what would be done, but change nothing");
   command->callback([&shared, options] {
     shared.action = [&shared, options] { return repair(shared, options->path, options->dry_run); };
