@@ -23,6 +23,7 @@
 #include "storage/format/log_start.hpp"
 #include "storage/integrity/stored_batches.hpp"
 #include "storage/recovery/cut_log.hpp"
+#include "storage/recovery/offline_replay.hpp"
 #include "storage/recovery/open_log.hpp"
 #include "storage/segments/segment_files.hpp"
 
@@ -52,6 +53,9 @@ class left_node {
  public:
   left_node(storage::disk& door, std::string path) : door_(door), path_(std::move(path)) {}
 
+  /// Brings the batches that a crash left in write-ahead logs into their segments. The caller holds
+  /// the lock.
+  result<> replay(bool is_corrupted);
   /// Reads everything, changes nothing. On an error `problem()` is a sentence.
   result<new_cluster_report> look();
   /// The decision, and what follows from it. Durable on return.
@@ -257,6 +261,28 @@ result<std::string> left_node::decide() {
   return name;
 }
 
+// A replica that has lost acknowledged batches must never vote in its old cluster. So the decision
+// is durable before the corrupted write-ahead log, which keeps the node from starting, is removed.
+result<> left_node::replay(bool is_corrupted) {
+  const bool accept_loss = is_corrupted && (door_.exists(path_of(layout::cluster_name)) ||
+                                            door_.exists(path_of(layout::new_cluster_name)));
+  if (accept_loss)
+    if (const auto name = decide(); !name)
+      return tl::unexpected{name.error()};
+  if (const auto done = storage::replay_offline(door_, path_, accept_loss, problem_); !done)
+    return tl::unexpected{done.error()};
+  // The tables are read from the segments, so these must have all entries.
+  const auto directory = layout::log_directory(path_, meta_name, 0);
+  const auto fits = storage::restore_deferred_offline(door_, directory);
+  const auto path = layout::join(directory, layout::deferred_name);
+  if (!fits)
+    return fails(fits, path + " cannot be restored");
+  if (*fits)
+    return {};
+  problem_ = path + " does not fit its segment. Accept the loss with: lnc segment repair " + path;
+  return fail(errc::corrupt);
+}
+
 result<> left_node::remove(std::string_view name) {
   if (!door_.exists(path_of(name)))
     return {};
@@ -317,6 +343,26 @@ result<> left_node::begin_own_cluster() {
   return remove(layout::new_cluster_name);
 }
 
+// Returns whether one of the write-ahead logs is corrupted.
+result<bool> report_wals(storage::disk& door, const std::string& data_dir, bool replays,
+                         std::ostream& errors) {
+  const auto waiting = storage::find_wals(door, data_dir);
+  if (!waiting)
+    return tl::unexpected{waiting.error()};
+  const auto corrupted = storage::find_corrupted_wals(door, data_dir);
+  if (!corrupted)
+    return tl::unexpected{corrupted.error()};
+  for (const auto& path : *corrupted)
+    errors << "lance: new-cluster: " << path
+           << " is corrupted: a new cluster may lack what this node acknowledged in about its last "
+              "10 s, in any partition\n";
+  if (!replays && corrupted->empty() && !waiting->empty())
+    errors << "lance: new-cluster: a write-ahead log is waiting, so the node may have more than "
+              "this report shows. --yes replays it, and so does: lnc segment repair "
+           << data_dir << '\n';
+  return !corrupted->empty();
+}
+
 } // namespace
 
 int run_new_cluster(const std::string& data_dir, const new_cluster_options& options,
@@ -337,6 +383,13 @@ int run_new_cluster(const std::string& data_dir, const new_cluster_options& opti
       return give_up("a node runs on " + data_dir + ": stop it first", exit_usage);
     if (!lock)
       return give_up("cannot lock " + data_dir + ": " + describe_error(lock.error()), exit_failed);
+    const auto is_corrupted = report_wals(*door, data_dir, options.yes, errors);
+    if (!is_corrupted)
+      return give_up("cannot read the write-ahead logs in " + data_dir + ": " +
+                         describe_error(is_corrupted.error()),
+                     exit_failed);
+    if (options.yes && !node.replay(*is_corrupted))
+      return give_up(node.problem(), exit_failed);
     report = node.look();
   }
   if (!*report)

@@ -4,7 +4,7 @@
 //
 // What it does may be interrupted at any moment. As soon as the file `new_cluster` is in the data
 // directory it is decided: the node does not start before the command has been run to its end.
-// Before that the directory is what it was.
+// Before that the command only replays write-ahead logs, as a start of the node would.
 //
 // Blocks; the main thread.
 #pragma once
