@@ -29,6 +29,11 @@ PARTS = {
     "fuzzing": ["fuzz --minutes 20"],
     "faults": ["fault --minutes 10", "fault --cluster --minutes 10", "kafka --faults --minutes 10",
                "kafka --elections --minutes 5"],
+    # Each kind has a command of its own, so that a file system that the machine lacks shows as a skip.
+    "wal": [*(f"fault --minutes 4 --only {kind}"
+              for kind in ("wal-kill", "wal-power", "wal-full", "ext4", "xfs")),
+            *(f"fault --cluster --minutes 4 --only {kind}"
+              for kind in ("wal-kill", "wal-power", "ext4-xfs"))],
     "soak": ["soak --minutes 60", "soak --minutes 60 --cores 16"],
 }
 

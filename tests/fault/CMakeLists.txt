@@ -11,7 +11,9 @@ if(FUSE_FOUND)
   file(GLOB dropfs_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/dropfs/*.cpp")
   add_executable(dropfs ${dropfs_sources})
   target_link_libraries(dropfs PRIVATE lance_strict PkgConfig::FUSE Threads::Threads)
-  set_target_properties(dropfs PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}")
+  add_executable(cached_disk cached_disk.cpp)
+  target_link_libraries(cached_disk PRIVATE lance_strict PkgConfig::FUSE)
+  set_target_properties(dropfs cached_disk PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}")
 endif()
 
 # Nodes are started with it to have a wall clock of their own.
@@ -43,6 +45,17 @@ lance_fault_test("hanging disk" SCRIPT slow_test.py ARGS Hanging)
 lance_fault_test("stopped process" SCRIPT stop_test.py)
 lance_fault_test("members of a group" SCRIPT group_test.py)
 lance_fault_test("the long form" SCRIPT run_test.py)
+lance_fault_test("busy partitions, kill -9" SCRIPT wal_crash_test.py ARGS Kills)
+lance_fault_test("busy partitions, power cuts" SCRIPT wal_crash_test.py ARGS PowerCuts)
+lance_fault_test("busy partitions, ext4" SCRIPT wal_crash_test.py ARGS Ext4)
+lance_fault_test("busy partitions, XFS" SCRIPT wal_crash_test.py ARGS Xfs)
+lance_fault_test("busy partitions, full disk" SCRIPT wal_crash_test.py ARGS FullDisk)
+lance_fault_test("busy partitions, kill -9 of three nodes" SCRIPT wal_crash_test.py
+  ARGS ClusterKills)
+lance_fault_test("busy partitions, power cuts of three nodes" SCRIPT wal_crash_test.py
+  ARGS ClusterPowerCuts)
+lance_fault_test("busy partitions, three nodes on ext4 and XFS" SCRIPT wal_crash_test.py
+  ARGS ClusterRealDisks)
 # Three nodes each: what is judged is lance_workload's history.
 lance_fault_test("cluster, kill -9" SCRIPT cluster_kill_test.py ARGS ClusterKill)
 lance_fault_test("cluster, leaders die" SCRIPT cluster_kill_test.py ARGS ClusterLeader)

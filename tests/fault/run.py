@@ -28,6 +28,11 @@ KINDS = {
     "slow": ("slow_test.py", "Throttled"),
     "hang": ("slow_test.py", "Hanging"),
     "stop": ("stop_test.py", "Stop"),
+    "wal-kill": ("wal_crash_test.py", "Kills"),
+    "wal-power": ("wal_crash_test.py", "PowerCuts"),
+    "wal-full": ("wal_crash_test.py", "FullDisk"),
+    "ext4": ("wal_crash_test.py", "Ext4"),
+    "xfs": ("wal_crash_test.py", "Xfs"),
 }
 CLUSTER_KINDS = {
     "kill": ("cluster_kill_test.py", "ClusterKill"),
@@ -44,6 +49,9 @@ CLUSTER_KINDS = {
     "net": ("cluster_net_test.py", "ClusterNet"),
     "stream": ("cluster_stream_test.py", "ClusterStream"),
     "clock": ("cluster_clock_test.py", "ClusterClock"),
+    "wal-kill": ("wal_crash_test.py", "ClusterKills"),
+    "wal-power": ("wal_crash_test.py", "ClusterPowerCuts"),
+    "ext4-xfs": ("wal_crash_test.py", "ClusterRealDisks"),
 }
 ROUND_SECONDS = (20, 120)  # long enough to say something; many seeds rather than one long round
 ENDING_SECONDS = 180  # the last cycle, its verification and the end of the program

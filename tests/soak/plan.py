@@ -7,7 +7,7 @@ Each application has a SCRAM user, two topics, a producer and a consumer group. 
 import dataclasses
 
 APPLICATIONS = 100
-RECORDS_PER_SECOND = 500
+RECORDS_PER_SECOND = 5000
 PARTITIONS = ((2, 18), (10, 10), (4, 16), (8, 12))  # The two topics of an application have 20.
 PASSWORD = "the password of {}"
 RECORD_BYTES = 300

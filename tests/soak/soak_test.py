@@ -53,7 +53,7 @@ class Judgement(harness.Test):
         whole = plan.Plan(1.0)
         self.assertEqual((len(whole.topics), sum(whole.topics.values())), (200, 2000))
         self.assertEqual(len(whole.clients + whole.vanishing), 300)
-        self.assertEqual(sum(each.rate for each in whole.clients), 500)
+        self.assertEqual(sum(each.rate for each in whole.clients), 5000)
 
 
 class Installation(harness.Test):

@@ -52,6 +52,8 @@ lance_system_test("consumer groups of Kafka's clients" SCRIPT kafka_groups_test.
 lance_system_test("bad input" SCRIPT bad_input_test.py ALONE)
 lance_system_test("kill -9 loop" SCRIPT durability_test.py ARGS KillLoop)
 lance_system_test("damaged files" SCRIPT durability_test.py ARGS Files Directory)
+lance_system_test("write-ahead log" SCRIPT wal_test.py ARGS Starts Tools)
+lance_system_test("write-ahead log in a cluster" SCRIPT wal_test.py ARGS Cluster)
 lance_system_test("bit rot" SCRIPT bit_rot_test.py)
 lance_system_test("full disk" SCRIPT disk_full_test.py)
 lance_system_test("disk with large blocks" SCRIPT block_size_test.py)

@@ -32,6 +32,9 @@ SKIP = 77
 MIB = 1024 * 1024
 # The smallest segments there are: tests make many topics and want files to roll soon.
 SMALL_SEGMENTS = "[io]\nsegment_bytes = 33554432\n"
+# In this environment each acknowledged batch is in its segment file. It is for tests that damage,
+# copy or disturb segment files and need to know what these hold.
+WITHOUT_WAL = {"LANCE_IO_WAL_BYTES": "0"}
 _PR_SET_PDEATHSIG = 1
 
 _bindir = None

@@ -14,6 +14,7 @@ import time
 import unittest
 
 import auth_test
+import busy_partitions
 import clusters
 import group_test
 import harness
@@ -28,6 +29,7 @@ CYCLES = int(os.environ.get("LANCE_CYCLES", "2"))
 TOPIC, GROUP, PARTITIONS = "load", "readers", 3
 PAUSE_SECONDS = 0.002
 KAFKA_LEVEL = 3  # From this format level on, Kafka's clients are served and work here, too.
+WAL_LEVEL = 4  # From this format level on, nodes have write-ahead logs.
 
 
 def released(name):
@@ -83,6 +85,8 @@ class Upgrade(clusters.Test):
             lambda: self.lnc("cluster", "health", "--stop", number, code=None).code == 0, 60, 0.5)
         self.assertTrue(may, self.lnc("cluster", "health", "--stop", number, code=None))
         end(node, kill)
+        if self.format_version(node) < WAL_LEVEL:  # The other version would not replay it.
+            self.assertEqual(busy_partitions.wal_files(node), [])
         node.binary = binary
         node.start()
         self.cluster.wait_healthy()
@@ -203,7 +207,18 @@ class Upgrade(clusters.Test):
             records = self.check_records(producers)
             self.assertEqual(set(consumed), records)
             self.check_backup(records, idle_saved)
+            self.check_wal()
             self.check_way_back(old, newest)
+
+    def check_wal(self):
+        """The nodes use write-ahead logs since the upgrade was finished, without a restart."""
+        topic = busy_partitions.BusyTopic(list(self.cluster), 30, harness.seed())
+        topic.begin()
+        self.cluster.kill()
+        topic.end()
+        self.cluster.start()
+        self.assertGreater(sum(map(busy_partitions.replayed_logs, self.cluster)), 0)
+        topic.verify()
 
     def check_way_back(self, old, newest):
         """There is none when the formats are newer, and the older program says so."""
@@ -325,6 +340,33 @@ class Alone(clusters.Test):
                 node.configure(alone=False)
             self.cluster.start()
             self.work()
+
+    def test_a_busy_node_goes_back_after_a_kill_until_the_upgrade_is_finished(self):
+        old, new = released("lance"), harness.program("lance")
+        with harness.Broker(binary=old) as node:
+            with node.client() as client:
+                if client.cluster_status().get("newest_formats", 0) >= WAL_LEVEL:
+                    self.skipTest("the released version has write-ahead logs")
+            topic = busy_partitions.BusyTopic([node], 30, harness.seed())
+            node.binary = new
+            node.restart()
+            topic.begin(through_wal=False)
+            node.kill()
+            topic.end()
+            self.assertEqual(busy_partitions.wal_files(node), [])
+            node.binary = old
+            node.start()
+            topic.verify()
+
+            node.binary = new
+            finished = node.restart().lnc("cluster", "upgrade", "--finish")
+            self.assertEqual(finished.code, 0, finished)
+            self.assertIn("write-ahead log", finished.errors)
+            topic.begin()
+            node.kill()
+            topic.end()
+            self.assertGreater(busy_partitions.replayed_logs(node.start()), 0)
+            topic.verify(whole=True)
 
     def replace_topic(self):
         """The older version waits for each log that the journal names, and for partition 0."""
