@@ -10,6 +10,7 @@ import glob
 import json
 import os
 import random
+import sys
 import time
 
 import campaign
@@ -19,6 +20,9 @@ import real_fs
 import busy_partitions
 import clusters
 import harness
+
+sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "k8s"))
+import confined  # noqa: E402  (the path first)
 
 CYCLES, SECONDS = campaign.bounds(cycles=1, seconds=20)
 PARTITIONS = 1000
@@ -199,4 +203,8 @@ class ClusterRealDisks(Crashes):
 
 
 if __name__ == "__main__":
+    # A mount namespace that another test makes meanwhile would keep a copy of a shared mount, and
+    # with it the loop device.
+    if confined.enter():
+        confined.loopback_up()
     harness.main()

@@ -177,8 +177,6 @@ class BusyTopic:
         self.tally["found"] += len(found)
         return ""
 
-    def accept_loss(self) -> int:
-        """Forgets the acknowledged batches that have not been read, and returns their number."""
-        count = sum(map(len, self.unread.values()))
+    def accept_loss(self) -> None:
+        """Forgets the acknowledged batches that have not been read."""
         self.unread = {log: set() for log in self.logs}
-        return count

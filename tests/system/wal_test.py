@@ -136,6 +136,10 @@ class Tools(Busy):
 
     def test_a_corrupted_one_stops_the_start_until_it_is_repaired(self):
         self.begin()
+        self.topic.end()
+        self.node.restart()  # The topic itself must not be among the losses.
+        self.topic.verify()
+        self.topic.begin()
         self.crash()
         (wal,) = wal_files(self.node)
         corrupt(wal)
@@ -157,9 +161,8 @@ class Tools(Busy):
         self.assertEqual([os.path.exists(path) for path in (wal, *report["originals"])], [False, True])
         self.assertEqual(repair(self.node.data_dir).json_lines()[0]["needed"], "none")
         self.node.start()
-        acknowledged = self.topic.accept_loss()
-        self.topic.verify()
-        self.assertIn(self.topic.tally["found"], range(PARTITIONS, acknowledged))
+        self.topic.accept_loss()
+        self.topic.verify(whole=True)
         self.assert_goes_on()
 
     def test_a_file_deferred_that_does_not_fit_goes_to_the_quarantine(self):
