@@ -58,7 +58,8 @@ class Full(Copies):
         for disk in disks.values():
             self.addCleanup(disk.close)
         # Another leader could not write the beginning of its term.
-        self.start(each=lambda number: {"data_dir": os.path.join(disks[number].path, "data")},
+        self.start(each=lambda number: {"data_dir": os.path.join(disks[number].path, "data"),
+                                        "env": harness.WITHOUT_WAL},
                    more="election_ms = 4000\n" + clusters.SMALL_NODES)
         self.lnc("topic", "create", "full")
         self.lnc("produce", "--topic", "full", "--data", "before")

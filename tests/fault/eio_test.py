@@ -10,6 +10,8 @@ import time
 
 import campaign
 import dropfs
+
+import busy_partitions
 import harness
 import promises
 import selftelling
@@ -134,6 +136,7 @@ class Fences(OnDropFs):
 
     def test_the_log_of_topics(self):
         run = self.campaign()
+        run.broker.env = harness.WITHOUT_WAL  # The very next change must flush the segment.
         run.guarded(run.start)
         self.fs.fail("fsync", "EIO", "data/segments/__meta/*.lnc", times=1)
         with run.broker.client() as client:
@@ -162,6 +165,29 @@ class Fences(OnDropFs):
         run.guarded(run.verify, whole=True)
         with run.broker.client() as client:
             client.create("once-again")
+
+
+class WriteAheadLog(OnDropFs):
+    def test_its_failure_refuses_nothing_and_loses_nothing(self):
+        broker = harness.Broker(data_dir=os.path.join(self.fs.path, "data"),
+                                env={"LANCE_IO_WAL_BYTES": "8MiB", "LANCE_IO_PREALLOCATE": "0"})
+        self.addCleanup(broker.kill)
+        topic = busy_partitions.BusyTopic([broker.start()], 20, self.seed)
+        for operation in ("fsync", "write"):
+            topic.begin()
+            self.fs.fail(operation, "EIO", "data/wal/*.wal")
+            self.assertTrue(broker.wait_metric("lance_wal_failures_total", 1))
+            before = topic.least()
+            self.assertTrue(harness.wait_until(lambda before=before: topic.least() > before + 3))
+            self.assertEqual(broker.metrics().value("lance_fenced_logs"), 0)
+            topic.end()
+            self.assertEqual(topic.tally["refused"], 0)
+            self.fs.cut()
+            broker.kill()
+            self.fs.clear()
+            self.fs.revive()
+            broker.start()
+            topic.verify(whole=True)
 
 
 class Reads(OnDropFs):
@@ -271,7 +297,7 @@ class Anything(OnDropFs):
     def break_something(self, run):
         names = [run.ledger.books[topic].name for topic in run.topics]
         pattern = self.rng.choice(("*", "data/segments/*.lnc", "data/segments/*.idx",
-                                   "data/segments/__meta/*", "data/segments/passing*",
+                                   "data/segments/__meta/*", "data/segments/passing*", "data/wal*",
                                    f"data/segments/{self.rng.choice(names)}/*"))
         self.fs.fail(self.rng.choice(self.OPERATIONS), self.rng.choice(("EIO", "EIO", "ENOSPC")),
                      pattern, skip=self.rng.choice((0, 0, 3, 50)),

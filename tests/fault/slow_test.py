@@ -104,7 +104,7 @@ class Hanging(Slow):
             self.fs.delay(rng.choice(("write", "fsync", "fsync", "fsyncdir", "create", "read")),
                           rng.choice((5, 50, 500, 3000)),
                           rng.choice(("*", "data/segments/kept*/*.lnc", "data/segments/*.idx",
-                                      "data/segments/__meta/*")),
+                                      "data/segments/__meta/*", "data/wal*")),
                           skip=rng.choice((0, 3)), times=rng.choice((0, 1, 20)))
 
     def speed_up(self):

@@ -107,7 +107,7 @@ class DataDirLost(harness.Test):
 
 class Copied(harness.Test):
     def test_a_copy_made_while_records_come_in_opens_and_takes_more(self):
-        first = harness.Broker(config=harness.SMALL_SEGMENTS).start()
+        first = harness.Broker(config=harness.SMALL_SEGMENTS, env=harness.WITHOUT_WAL).start()
         self.addCleanup(first.kill)
         copy = os.path.join(harness.temp_dir(), "data")
         with first.client() as client:
@@ -184,7 +184,8 @@ class UnreadableBlock(harness.Test):
         self.run_or_skip([mkfs, "-q", self.image])
         self.mount()
         self.addCleanup(subprocess.run, ["umount", "-l", self.disk], check=False)
-        self.broker = harness.Broker(root=root, data_dir=os.path.join(self.disk, "data"))
+        self.broker = harness.Broker(root=root, data_dir=os.path.join(self.disk, "data"),
+                                     env=harness.WITHOUT_WAL)
         self.addCleanup(self.broker.kill)
 
     def run_or_skip(self, command):

@@ -221,7 +221,7 @@ class Files(harness.Test):
     COUNT = 40
 
     def setUp(self):
-        self.broker = harness.Broker().start()
+        self.broker = harness.Broker(env=harness.WITHOUT_WAL).start()
         self.addCleanup(self.broker.kill)
         with self.broker.client() as client:
             self.topic = client.create("damaged")["id"]

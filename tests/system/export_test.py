@@ -175,7 +175,7 @@ class Export(harness.SharedBroker):
         verify = ("segment", "verify", os.path.dirname(self.broker.segments()[0]))
         self.assertRegex(on_terminal(*verify), rb"verify \[#* *\] +\d+% ")
         self.assertEqual(on_terminal("--quiet", *verify), b"")
-        self.assertEqual(harness.lnc(*verify).errors, "")
+        self.assertNotIn("[#", harness.lnc(*verify).errors)
         bench = ("bench", "produce", "--seconds", "1s")
         self.assertRegex(on_terminal(*bench), rb"bench \[#* *\] +\d+% \d s of 1 s")
         self.assertEqual(on_terminal("--quiet", *bench), b"")

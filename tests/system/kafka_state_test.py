@@ -13,6 +13,7 @@ import socket
 import struct
 import sys
 
+import busy_partitions
 import clusters
 import harness
 import lwp
@@ -189,7 +190,7 @@ class Replicas(State):
             lambda: 3 in metadata(first, ["orders"]).partitions["orders"][0].in_sync, SECONDS, 0))
         harness.freeze(restarted.process)
         stored = False
-        for path in restarted.segments():
+        for path in restarted.segments() + busy_partitions.wal_files(restarted):
             with open(path, "rb") as file:
                 stored = stored or last in file.read()
         self.assertTrue(stored)

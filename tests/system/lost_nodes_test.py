@@ -211,6 +211,8 @@ class Three(Losses):
                       all(lag["batches"] == 0 for lag in row["lag"]))
         time.sleep(1)  # the internal logs, too: their majority may be the other two nodes
         cluster.kill()
+        # The report alone changes nothing, so it shows only what a replay has put into segments.
+        self.assertEqual(harness.lnc("segment", "repair", first.data_dir).code, 0)
         before = everything_in(first.data_dir)
         told = new_cluster(first)
         self.assertEqual(told.code, 0, told)

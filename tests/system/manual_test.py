@@ -70,6 +70,7 @@ ELSEWHERE = (
 ENDS_WITH = (
     ("docs/tools.md", "lance doctor", (0, 1)),  # this machine may deserve a warning
     ("docs/tools.md", "lnc cluster health", (0, 1)),  # replicas lag on a busy machine
+    ("docs/tools.md", "lnc segment diff", (0, 1)),  # A running node defers its newest batches.
 )
 
 

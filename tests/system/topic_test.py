@@ -213,7 +213,7 @@ class Lifecycle(harness.Test):
             self.assertEqual(broker.crash().client().read_all(topic), b"the last")
 
     def test_logs_of_unknown_topics_are_set_aside_at_the_start(self):
-        with harness.Broker() as broker:
+        with harness.Broker(env=harness.WITHOUT_WAL) as broker:
             with broker.client() as client:
                 client.ingest(b"whose", client.create("stranger")["id"])
                 client.ingest(b"mine", client.create("known")["id"])
