@@ -21,7 +21,8 @@ namespace {
 constexpr int segment_depth = 4; // A segment is segments/<topic>/<partition>/<file>.
 constexpr std::string_view numbers_are_reused =
     "New records get the offsets of the lost ones, so a consumer that has read lost records would "
-    "skip new ones: reset its group to the end of each partition before producers continue";
+    "skip new ones: before producers continue, reset each consumer group that is beyond the end of "
+    "a partition";
 
 std::string normal_path(const std::string& path) {
   const auto normal = std::filesystem::absolute(path).lexically_normal();
