@@ -339,7 +339,10 @@ void log_lifecycle::close(const caf::actor& requester) {
 
 void log_lifecycle::end(shard_log& log) {
   shard_.readers->wake(log, true);
-  log.replica.end(log.is<shard_log::deleting>());
+  std::optional<storage::disposal> deleted;
+  if (const auto* deletion = std::get_if<shard_log::deleting>(&log.state))
+    deleted = deletion->quarantine ? storage::disposal::quarantined : storage::disposal::deleted;
+  log.replica.end(deleted);
   shard_.changed(log);
 }
 

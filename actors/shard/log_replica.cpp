@@ -178,8 +178,8 @@ void log_replica::configure(const open_log& wanted) {
   apply_losses();
 }
 
-void log_replica::end(bool deleted) {
-  deleted ? replica_->abandon(shard_.now()) : replica_->end(shard_.now());
+void log_replica::end(std::optional<storage::disposal> deleted) {
+  deleted ? replica_->abandon(shard_.now(), *deleted) : replica_->end(shard_.now());
 }
 
 // -- writes ----------------------------------------------------------------------------------

@@ -64,7 +64,7 @@ class log_replica final : private cluster::replica_owner {
     replica_->forget_silent_producers(steady_ns, rows_left);
   }
   /// The files are closed; with `deleted`, what is not written yet is dropped. Over when ended().
-  void end(bool deleted);
+  void end(std::optional<storage::disposal> deleted);
   /// Leaves operations as they are that can never end, because their lane has ended.
   void abandon() noexcept { (void)replica_.release(); }
 

@@ -200,8 +200,8 @@ void replica::end(moment at) {
   go_on();
 }
 
-void replica::abandon(moment at) {
-  abandoned_ = true;
+void replica::abandon(moment at, storage::disposal how) {
+  abandoned_ = how;
   end(at);
 }
 

@@ -159,7 +159,7 @@ class replica final : private runtime::blocking_job {
   /// was appended is written, and the log is closed. Go on with settle() and tick() until ended().
   void end(moment at);
   /// The same for a replica that is to be deleted, also after end(): what was appended is dropped.
-  void abandon(moment at);
+  void abandon(moment at, storage::disposal how = storage::disposal::deleted);
 
   // -- what is asked for; errors as of raft, and throttled while busy ----------------------------
   result<> change_members(moment at, membership_step step, node_id node);
@@ -290,7 +290,7 @@ class replica final : private runtime::blocking_job {
   batch_number ended_;   ///< and ended when it was closed
   bool broken_ = false;  ///< there is no core that may go on
   bool ending_ = false;
-  bool abandoned_ = false;
+  std::optional<storage::disposal> abandoned_;
   std::uint64_t retry_at_ns_ = 0;
   replica_counts counts_;
 };

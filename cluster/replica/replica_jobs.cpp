@@ -220,7 +220,7 @@ void replica::finish_job() {
     if (job_ == deed::none && log_ && feed_.idle() && !log_->closed()) {
       copies_.reset();
       if (abandoned_)
-        log_->abandon();
+        log_->abandon(*abandoned_);
       else
         log_->close();
       log_->pump(at_.now_ns);

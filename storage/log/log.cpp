@@ -124,8 +124,8 @@ bool log::leave_wal() {
 void log::close() {
   core_->writer.close();
 }
-void log::abandon() {
-  core_->writer.abandon();
+void log::abandon(disposal how) {
+  core_->writer.abandon(how);
 }
 bool log::closed() const noexcept {
   return core_->writer.closed();

@@ -79,6 +79,9 @@ struct located_batch {
   index_entry entry;
 };
 
+/// An abandoned log's directory has this fate.
+enum class disposal : std::uint8_t { deleted, quarantined };
+
 class log {
  public:
   /// Blocks: recovers what the directory holds. Without one the log is new, and nothing is made
@@ -138,8 +141,9 @@ class log {
   /// on with it. Done when closed(); no submit() after. Keep ticking until then.
   void close();
   /// Ends a log that is to be deleted, also after close(): nothing further is written, what is
-  /// pending is dropped. So it needs no room on the disk. Done when closed().
-  void abandon();
+  /// pending is dropped. So it needs no room on the disk, unless its directory goes to the
+  /// quarantine: that gets the deferred batches, in the file `deferred`. Done when closed().
+  void abandon(disposal how = disposal::deleted);
   [[nodiscard]] bool closed() const noexcept;
 
   // -- what is here ----------------------------------------------------------------------------

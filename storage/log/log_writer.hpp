@@ -50,7 +50,7 @@ class log_writer final : private writer_host, private deferral_host {
   void pump(std::uint64_t now_ns);
   void tick(std::uint64_t now_ns);
   void close();
-  void abandon();
+  void abandon(disposal how);
   [[nodiscard]] bool leave_wal();
   void set_level(durability level, std::uint64_t linger_ns);
   void set_retention(const retention_policy& policy);
@@ -204,7 +204,7 @@ class log_writer final : private writer_host, private deferral_host {
   bool lost_ = false;                // The segment's file was deleted or moved.
   bool damaged_ = false;
   bool closing_ = false;
-  bool abandoned_ = false;
+  std::optional<disposal> abandoned_;
   bool closed_ = false;
 };
 

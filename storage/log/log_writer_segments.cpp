@@ -92,8 +92,9 @@ void log_writer::close() {
 }
 
 // As fenced, but no file says it: what there is of the log is deleted.
-void log_writer::abandon() {
-  closing_ = abandoned_ = true;
+void log_writer::abandon(disposal how) {
+  closing_ = true;
+  abandoned_ = how;
   fence_.raise_silently();
   linger_.stop();
   if (!write_.in_flight()) // else the device still reads the buffers

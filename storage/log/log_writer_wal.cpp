@@ -59,7 +59,7 @@ bool log_writer::deferred_group_is_due() const noexcept {
 void log_writer::save_deferred() {
   if (!fence_.is_raised() || write_.in_flight())
     return;
-  if (abandoned_)
+  if (abandoned_ == disposal::deleted)
     deferred_.discard();
   else
     deferred_.keep_in_file(now());
