@@ -115,7 +115,9 @@ result<> replica::run_reopen() {
   auto& door = *shared_.environment->door;
   const auto& directory = policy_.directory;
   // The log's acknowledged batches must be in their segment before that is cut.
-  auto done = storage::restore_before_change(*shared_.environment, policy_);
+  auto done = out_.begin_at || out_.truncate_to
+                  ? storage::restore_before_change(*shared_.environment, policy_)
+                  : result<>{};
   if (!done)
     return done;
   if (out_.begin_at) {

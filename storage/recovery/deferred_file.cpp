@@ -173,7 +173,11 @@ result<> restore_before_change(const log_environment& environment, const log_pol
   const auto fits = restore_deferred(environment, policy);
   if (!fits)
     return tl::unexpected(fits.error());
-  return *fits ? result<>{} : fail(errc::corrupt);
+  if (!*fits)
+    return fail(errc::corrupt);
+  // An earlier opening may have removed the file, and then failed to sync the directory.
+  const auto synced = environment.door->sync_directory(policy.directory);
+  return synced || synced.error().system == ENOENT ? result<>{} : synced;
 }
 
 } // namespace lance::storage
