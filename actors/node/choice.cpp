@@ -112,7 +112,8 @@ choice choose(const config::config& values, const runtime::machine& machine,
   request.chunk_bytes = values.io.batch_size;
   made.plan = place_within(values, made, request);
   choose_wal(values, made);
-  const auto for_shards = descriptors_of_shard_pairs(values, made.plan.shards.size());
+  // Clients get half of the descriptors, so those of the shards' pairs count twice.
+  const auto for_shards = 2 * descriptors_of_shard_pairs(values, made.plan.shards.size());
   made.max_connections =
       connections_allowed(values, made.memory_limit_bytes(),
                           machine.open_files - std::min(machine.open_files, for_shards));

@@ -229,9 +229,11 @@ void peer_directory_actor::make_room() {
   std::size_t strangers = 0;
   connection* oldest = nullptr;
   for (auto& [number, each] : connections_)
-    if (!each.dialled && !each.greeted && !each.made_room && ++strangers == 1)
+    if (!each.dialled && !each.greeted && !each.admitted && !each.made_room && ++strangers == 1)
       oldest = &each;
-  if (oldest == nullptr || strangers < options_.strangers_max)
+  // Each node that returns dials the pairs of all shards at once.
+  const auto expected = 2 * options_.shards.size() * book_.awaited().size();
+  if (oldest == nullptr || strangers < options_.strangers_max + expected)
     return;
   oldest->made_room = true;
   caf::anon_send_exit(oldest->broker, caf::exit_reason::kill);
@@ -378,7 +380,7 @@ void peer_directory_actor::take(const peer_ended& ended) {
     if (const auto other = links_.find({line.peer, wire::peer_lane::bulk});
         ended.silent && !has_shard_pairs && other != links_.end())
       caf::anon_send_exit(connections_.at(other->second).broker, caf::exit_reason::kill);
-  } else if (!ended.refusal) {
+  } else if (!ended.refusal && ended.handover == nullptr) {
     note("peer_handshake_failed", node, ended.from, ended.words);
   }
   connections_.erase(found);

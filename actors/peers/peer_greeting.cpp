@@ -86,6 +86,7 @@ void peer_broker::take_over() {
   last_word_.claimed = peer_ = taken->peer;
   lane_ = call_.own.lane;
   add_socket(*taken->socket);
+  tolerate_silence(descriptor_);
   stage_ = stage::judged;
   take(peer_verdict{std::nullopt, call_.own, call_.untaken});
 }

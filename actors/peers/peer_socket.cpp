@@ -105,6 +105,15 @@ peer_socket::peer_socket(int descriptor) noexcept : descriptor_(descriptor) {
   ::fcntl(descriptor, F_SETFL, ::fcntl(descriptor, F_GETFL) | O_NONBLOCK);
 }
 
+void tolerate_silence(int descriptor) noexcept {
+  const auto set = [descriptor](int option, int value) {
+    ::setsockopt(descriptor, IPPROTO_TCP, option, &value, sizeof value);
+  };
+  set(TCP_USER_TIMEOUT, 30'000);
+  set(TCP_KEEPIDLE, 10);
+  set(TCP_KEEPINTVL, 2);
+}
+
 peer_socket::~peer_socket() {
   if (const int mine = release(); mine >= 0)
     ::close(mine);

@@ -42,6 +42,10 @@ using peer_socket_ptr = std::shared_ptr<peer_socket>;
 /// Returns another descriptor of the same connection, or null if the process has none left.
 [[nodiscard]] peer_socket_ptr duplicate_socket(int descriptor);
 
+/// Lets a shard's connection be silent for 30 s. Its end would end all connections to the node, and
+/// the main pair notices a dead node.
+void tolerate_silence(int descriptor) noexcept;
+
 /// Ends both directions at once, whoever owns the descriptor: what waits to be sent is lost.
 void cut(int descriptor) noexcept;
 
