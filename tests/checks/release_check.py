@@ -27,7 +27,7 @@ PARTS = {
     "simulation": ["sim --seeds 1000", "sim --cluster --seeds 100000",
                    "sim --cluster --disks --seeds 10000", "sim --groups --seeds 100000"],
     "fuzzing": ["fuzz --minutes 20"],
-    "faults": ["fault --minutes 10", "fault --cluster --minutes 10", "kafka --faults --minutes 10",
+    "faults": ["fault --minutes 15", "fault --cluster --minutes 15", "kafka --faults --minutes 10",
                "kafka --elections --minutes 5"],
     # Each kind has a command of its own, so that a file system that the machine lacks shows as a skip.
     "wal": [*(f"fault --minutes 4 --only {kind}"
