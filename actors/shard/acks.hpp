@@ -57,6 +57,8 @@ class ack_line {
   /// The one that has waited longest; of a line that is not empty.
   [[nodiscard]] const pending_ack& first() const noexcept { return waiting_.front(); }
 
+  void list_memory(runtime::working_set& into) const noexcept { waiting_.list_front(into); }
+
   /// All batches below `next` are as durable as the topic promises: they are acknowledged.
   void durable(log_id log, batch_number next, answer_sink& to) {
     // record 8/9: durable, or committed on a majority

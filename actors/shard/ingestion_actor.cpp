@@ -148,7 +148,7 @@ void ingestion_actor::forget(std::uint32_t log, errc why) {
   std::erase(touched_, &slot);
   if (slot.holds_buffer)
     std::erase(buffer_holders_, &slot);
-  logs_.erase(found);
+  finder_.erase(log_id{log});
 }
 
 void ingestion_actor::on_exit() {
@@ -234,6 +234,10 @@ bool ingestion_actor::append_waiting() {
       const auto end = std::ranges::find_if(
           left, [&](const incoming_batch& each) { return each.log != left.front().log; });
       const auto run = left.first(static_cast<std::size_t>(end - left.begin()));
+      runtime::prefetch_ahead(run.size() - 1, left.size(), [&](std::size_t at) {
+        const auto* slot = finder_.find(left[at].log);
+        return slot != nullptr ? &slot->memory : nullptr;
+      });
       const auto finished = append(run, message.pieces, message.received_ns, now);
       message.taken += finished;
       if (finished < run.size())
@@ -247,12 +251,12 @@ bool ingestion_actor::append_waiting() {
 std::size_t ingestion_actor::append(std::span<const incoming_batch> run,
                                     std::span<const byte_view> pieces, std::uint64_t received_ns,
                                     const storage::moment& now) {
-  const auto found = logs_.find(run.front().log.value);
-  if (found == logs_.end()) {
+  auto* const found = finder_.find(run.front().log);
+  if (found == nullptr) {
     refuse_absent(run);
     return run.size();
   }
-  auto& slot = found->second;
+  auto& slot = *found;
   slot.received_ns = received_ns;
   for (std::size_t i = 0; i < run.size(); ++i)
     if (!append(slot, run[i], pieces.subspan(run[i].first_piece, run[i].piece_count), now))
@@ -394,9 +398,12 @@ void ingestion_actor::make_room() {
 void ingestion_actor::seal() {
   runtime::message_ref<sealed> message;
   std::size_t kept = 0;
-  for (auto* slot : touched_)
+  for (auto* slot : touched_) {
     if (!seal(*slot, message))
       touched_[kept++] = slot; // no message was to be had: tried again when one is back
+    if (touched_.size() >= runtime::prefetch_from_objects)
+      slot->list_memory();
+  }
   touched_.resize(kept);
   hand_on(message);
 }

@@ -14,6 +14,7 @@
 #include "actors/messages/cluster_messages.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "actors/messages/messages.hpp"
+#include "actors/shard/log_finder.hpp"
 #include "actors/shard/outcome_post.hpp"
 #include "runtime/lane.hpp"
 #include "runtime/metrics.hpp"
@@ -55,6 +56,14 @@ class ingestion_actor final : public runtime::resident_actor<> {
              runtime::buffer_pool& pool, storage::stamp_identity identity,
              storage::append_arena& shared)
         : appender(start, chosen, pool, identity, &shared) {}
+    /// Brings `memory` up to date.
+    void list_memory() noexcept {
+      memory.clear();
+      memory.add(this);
+      acks.list_front(memory);
+      appender.list_memory(memory);
+    }
+    runtime::working_set memory; ///< A batch of the log has touched this memory.
     storage::appender appender;
     storage::ring<pending_ack> acks; ///< of batches not handed on yet, in order
     bool touched = false;
@@ -100,6 +109,7 @@ class ingestion_actor final : public runtime::resident_actor<> {
   shard_routes routes_;
   storage::append_arena arena_;
   std::unordered_map<std::uint32_t, log_slot> logs_;
+  log_finder<log_slot> finder_{logs_};
   struct absence {
     errc why{};
     bool asked_for = false; ///< the storage actor knows that a client waits

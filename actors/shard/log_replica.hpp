@@ -139,6 +139,7 @@ class log_replica final : private cluster::replica_owner {
     friend bool operator==(const idle_state&, const idle_state&) = default;
   };
   [[nodiscard]] std::optional<idle_state> idle() const noexcept;
+  void list_memory(runtime::working_set& into) const noexcept { replica_->list_memory(into); }
 
  private:
   // -- cluster::replica_owner

@@ -29,11 +29,6 @@ const caf::actor& shard_context::user_of(log_id internal) const noexcept {
   return is_group_log(internal) ? routes.groups : routes.metadata;
 }
 
-shard_log* shard_context::find(log_id log) noexcept {
-  const auto found = logs.find(log.value);
-  return found == logs.end() ? nullptr : &found->second;
-}
-
 bool shard_context::in_flight(log_id log, node_id to, batch_number end) {
   const auto* found = find(log);
   return found != nullptr && found->replica.in_flight(to, end);
@@ -53,7 +48,7 @@ void shard_context::forget(shard_log& log) {
   // Not erased: the actor may be going through the list.
   std::ranges::replace(changed_logs, &log, nullptr);
   buffer_holders.erase(log.id.value);
-  logs.erase(log.id.value);
+  finder.erase(log.id);
 }
 
 void shard_context::due(shard_log& log, std::uint64_t due_ns) {

@@ -18,6 +18,7 @@
 #include "actors/shard/acks.hpp"
 #include "actors/shard/catch_up_window.hpp"
 #include "actors/shard/due_logs.hpp"
+#include "actors/shard/log_finder.hpp"
 #include "actors/shard/peer_lines.hpp"
 #include "actors/shard/placement_pace.hpp"
 #include "actors/shard/shard_log.hpp"
@@ -70,7 +71,7 @@ struct shard_context final : private catch_up_host {
 
   // -- logs
   /// Null: it is not open.
-  [[nodiscard]] shard_log* find(log_id log) noexcept;
+  [[nodiscard]] shard_log* find(log_id log) { return finder.find(log); }
   /// Something happened to it: it is settled before this turn of the lane ends.
   void changed(shard_log& log);
   /// It has ended, and is gone on return.
@@ -125,6 +126,7 @@ struct shard_context final : private catch_up_host {
   bool in_flight(log_id log, node_id to, batch_number end) override;
   bool resume(log_id log, node_id to) override;
 
+  log_finder<shard_log> finder{logs};
   mutable std::uint64_t clock_ns = 0;
   std::mt19937_64 random{std::random_device{}()};
 };

@@ -15,6 +15,7 @@
 #include "actors/shard/in_sync_replicas.hpp"
 #include "actors/shard/log_replica.hpp"
 #include "actors/shard/log_watches.hpp"
+#include "runtime/working_set.hpp"
 #include "storage/segments/retention_grace.hpp"
 
 namespace lance::actors {
@@ -59,6 +60,16 @@ struct shard_log {
   /// A batch of it, or its end, is not what was written: other replicas may be intact.
   [[nodiscard]] bool is_damaged() const;
 
+  /// Brings `memory` up to date.
+  void list_memory() noexcept {
+    memory.clear();
+    memory.add(this);
+    memory.add(config.group.wanted);
+    acks.list_memory(memory);
+    replica.list_memory(memory);
+  }
+
+  runtime::working_set memory; ///< A batch of the log has touched this memory.
   const log_id id;
   const std::string directory;
   open_log config;               ///< what it was opened with, and changed to since

@@ -15,6 +15,14 @@ namespace lance::actors {
 using runtime::counter;
 using runtime::gauge;
 
+namespace {
+
+const runtime::working_set* working_set_of(const shard_log* log) noexcept {
+  return log != nullptr ? &log->memory : nullptr;
+}
+
+} // namespace
+
 storage_actor::storage_actor(caf::actor_config& config, const storage_actor_options& options,
                              storage_memory& memory, storage::data_dir& home,
                              runtime::metric_set& metrics)
@@ -199,8 +207,13 @@ bool storage_actor::poll() {
 
 void storage_actor::submit(sealed& message) {
   shard_.read_clock();
-  for (auto& each : message.parts())
-    submit(each.run, message.acks_of(each), message.sealed_ns);
+  const auto parts = message.parts();
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    runtime::prefetch_ahead(i, parts.size(), [&](std::size_t at) {
+      return working_set_of(shard_.find(parts[at].run.log));
+    });
+    submit(parts[i].run, message.acks_of(parts[i]), message.sealed_ns);
+  }
 }
 
 void storage_actor::submit(storage::sealed_run& run, std::span<pending_ack> acks,
@@ -228,8 +241,10 @@ void storage_actor::submit(storage::sealed_run& run, std::span<pending_ack> acks
   // A stalled log writes nothing, so readers need not leave the disk to it.
   if (log->unwritten_ns == 0 && !run.empty() && log->reported_state != storage::log_state::stalled)
     shard_.readers->batches_wait(*log, sealed_ns);
+  // The log is settled at once, because its state has left the CPU's caches by the turn's end.
+  log->changed = true;
   log->replica.submit(run);
-  shard_.changed(*log);
+  settle(*log);
 }
 
 void storage_actor::answer(const pending_ack& ack, log_id log, bool durable, errc refusal) {
@@ -252,11 +267,16 @@ void storage_actor::answer(const pending_ack& ack, log_id log, bool durable, err
 
 void storage_actor::receive(peer_messages& heard) {
   shard_.read_clock();
-  for (auto& each : heard.list)
-    if (auto* log = shard_.find(each.what.log))
-      log->replica.receive(each);
+  auto& list = heard.list;
+  for (std::size_t i = 0; i < list.size(); ++i) {
+    runtime::prefetch_ahead(i, list.size(), [&](std::size_t at) {
+      return working_set_of(shard_.find(list[at].what.log));
+    });
+    if (auto* log = shard_.find(list[i].what.log))
+      log->replica.receive(list[i]);
     else
       shard_.metrics.add(counter::group_messages_dropped);
+  }
 }
 
 void storage_actor::peer_linked(const peer_link& link) {
@@ -304,8 +324,12 @@ void storage_actor::settle_changed() {
   for (std::size_t i = 0; i < changed.size(); ++i) { // settling may add logs
     if (i % logs_per_reading == 0)
       shard_.read_clock();
-    if (changed[i] != nullptr)
+    runtime::prefetch_ahead(i, changed.size(),
+                            [&](std::size_t at) { return working_set_of(changed[at]); });
+    if (changed[i] != nullptr && changed[i]->changed)
       settle(*changed[i]);
+    if (changed[i] != nullptr && changed.size() >= runtime::prefetch_from_objects)
+      changed[i]->list_memory();
   }
   changed.clear();
 }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "runtime/types.hpp"
+#include "runtime/working_set.hpp"
 
 namespace lance::cluster {
 
@@ -79,6 +80,11 @@ class log_terms {
   void truncate(batch_number end) noexcept;
   /// Batches below `start` go; start <= end().
   void drop_before(batch_number start) noexcept;
+
+  /// Adds the newest run.
+  void list_memory(runtime::working_set& into) const noexcept {
+    into.add(runs_.empty() ? nullptr : &runs_.back());
+  }
 
  private:
   batch_number start_;

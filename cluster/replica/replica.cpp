@@ -67,6 +67,22 @@ bool replica::idle() const noexcept {
          (log_ == nullptr || log_->idle());
 }
 
+void replica::list_memory(runtime::working_set& into) const noexcept {
+  into.add(this);
+  appended_.list_front(into);
+  into.add(core_.get());
+  core_->log().terms.list_memory(into);
+  into.add(&core_->log().members.latest());
+  into.add(core_->members().voters);
+  into.add(core_->followers());
+  if (log_ != nullptr)
+    log_->list_memory(into);
+  if (copies_ != nullptr) {
+    into.add(copies_.get());
+    copies_->list_memory(into);
+  }
+}
+
 // -- inputs --------------------------------------------------------------------------------------
 
 void replica::tick(moment at) {

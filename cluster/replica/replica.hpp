@@ -184,6 +184,8 @@ class replica final : private runtime::blocking_job {
   [[nodiscard]] bool idle() const noexcept;
   [[nodiscard]] bool ended() const noexcept;
   [[nodiscard]] const replica_counts& counts() const noexcept { return counts_; }
+  /// Adds the memory that a batch touches.
+  void list_memory(runtime::working_set& into) const noexcept;
 
  private:
   // In the order of raft_output.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "runtime/check.hpp"
+#include "runtime/working_set.hpp"
 
 namespace lance::storage {
 
@@ -44,23 +45,36 @@ class ring {
   T pop() {
     LANCE_CHECK(size_ > 0);
     auto value = std::exchange(slots_[first_], T{});
-    first_ = index(1);
-    --size_;
+    advance(1);
     return value;
   }
   /// The first so many, of values that own nothing.
   void drop(std::size_t count) noexcept {
     static_assert(std::is_trivially_destructible_v<T>);
     LANCE_CHECK(count <= size_, count, size_);
-    first_ = index(count);
-    size_ -= count;
+    advance(count);
   }
   void clear() {
     while (!empty())
       pop();
   }
+  /// Adds the place of the next value.
+  void list_memory(runtime::working_set& into) const noexcept {
+    if (!slots_.empty())
+      into.add(&slots_[index(size_)]);
+  }
+  /// Adds the place of the first value, which is that of the next one while there is none.
+  void list_front(runtime::working_set& into) const noexcept {
+    if (!slots_.empty())
+      into.add(&slots_[first_]);
+  }
 
  private:
+  // A row that seldom has more than one value keeps to one place, which the CPU may have cached.
+  void advance(std::size_t count) noexcept {
+    size_ -= count;
+    first_ = size_ == 0 ? 0 : index(count);
+  }
   [[nodiscard]] std::size_t index(std::size_t at) const noexcept {
     return (first_ + at) & (slots_.size() - 1);
   }

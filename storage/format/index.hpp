@@ -43,6 +43,7 @@
 
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
+#include "runtime/working_set.hpp"
 #include "storage/format/sealed_run.hpp"
 #include "storage/format/times.hpp"
 
@@ -156,6 +157,12 @@ class active_index final : public index_view {
 
   void clear() noexcept;
   void add(const index_entry& entry);
+  /// Adds the place of the next entry.
+  void list_memory(runtime::working_set& into) const noexcept {
+    into.add(this);
+    if (room_ > 0)
+      into.add(place_of(size_), index_entry_bytes);
+  }
   /// Drops the pages that lie within the first `written` entries. With `keep_recent` the pages of
   /// recent batches stay.
   void drop(std::size_t written, bool keep_recent);

@@ -179,6 +179,16 @@ const producer_table::stored_row* producer_table::look_up(std::uint64_t producer
   return found == at->rows.end() ? nullptr : &*found;
 }
 
+void producer_table::list_memory(runtime::working_set& into) const noexcept {
+  constexpr std::size_t few_rows = 8;
+  into.add(root_.get());
+  if (root_ == nullptr || root_->rows.size() > few_rows)
+    return;
+  into.add(root_->rows);
+  for (const auto& row : root_->rows)
+    into.add(row.earlier.get());
+}
+
 // To be changed; a new one where there is none. With `now_ns` it takes the place of others that may
 // be forgotten.
 producer_table::stored_row& producer_table::row_of(std::uint64_t producer,

@@ -32,6 +32,7 @@
 #include "runtime/formats.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
+#include "runtime/working_set.hpp"
 #include "storage/format/batch_header.hpp"
 #include "storage/format/deleted_records.hpp"
 #include "storage/format/times.hpp"
@@ -176,6 +177,8 @@ class producer_table {
   [[nodiscard]] bool knows(std::uint64_t producer) const noexcept {
     return look_up(producer) != nullptr;
   }
+  /// Adds the rows of a table that has few.
+  void list_memory(runtime::working_set& into) const noexcept;
   /// Ascending by producer.
   [[nodiscard]] std::vector<producer_row> rows() const;
 

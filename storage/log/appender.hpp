@@ -103,6 +103,12 @@ class appender {
   [[nodiscard]] record_number end_record() const noexcept { return at_.next_record; }
   [[nodiscard]] log_state state() const noexcept { return grant_.state; }
   [[nodiscard]] std::uint64_t last_time_ns() const noexcept { return at_.last_time_ns; }
+  /// Adds the memory outside the appender that a batch touches.
+  void list_memory(runtime::working_set& into) const noexcept {
+    into.add(filling_.batches);
+    into.add(filling_.chunks);
+    producers_.list_memory(into);
+  }
 
  private:
   [[nodiscard]] bool takes_batches() const noexcept {

@@ -45,6 +45,10 @@ class commit_queue {
   template <class Seen>
   void pop(const commit_group& group, Seen seen);
   void clear();
+  void list_memory(runtime::working_set& into) const noexcept {
+    batches_.list_front(into);
+    chunks_.list_front(into);
+  }
 
   /// Bytes of the segment's file from `position` on, in a chunk here; empty when there are none.
   [[nodiscard]] byte_view find(segment_id segment, std::uint64_t position) const noexcept {

@@ -66,8 +66,12 @@ bool deferred_batches::wal_accepts(std::uint64_t now_ns) {
 }
 
 void deferred_batches::enlist() {
-  if (!std::exchange(enlisted_, true))
-    wal_->enlist(*this);
+  if (std::exchange(enlisted_, true))
+    return;
+  memory.clear();
+  pieces_.list_memory(memory);
+  host_.list_wal_memory(memory);
+  wal_->enlist(*this);
 }
 
 std::uint64_t deferred_batches::record_bytes() {

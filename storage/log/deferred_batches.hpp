@@ -28,6 +28,8 @@ class deferral_host {
   [[nodiscard]] virtual bool enters_wal(const commit_group& group, std::uint64_t now_ns) = 0;
   /// That write has ended. If it was `done`, the group's batches are deferred ones now.
   virtual void left_wal_write(const commit_group& group, bool done) = 0;
+  /// Adds the memory that these calls touch.
+  virtual void list_wal_memory(runtime::working_set& into) const noexcept = 0;
 
  protected:
   ~deferral_host() = default;
@@ -160,6 +162,11 @@ class deferred_batches final : private wal_member {
 template <class Each>
 void deferred_batches::visit(std::size_t first, std::size_t end, Each each) const {
   for (auto i = first; i < end; ++i) {
+    if (i + 1 < end) { // The pieces lie far apart, and left the CPU's caches long ago.
+      const auto& next = pieces_[i + 1];
+      const auto begins = wal_->buffers().bytes(next.position, next.position + next.length);
+      runtime::prefetch(begins.data(), std::min<std::size_t>(begins.size(), block_bytes / 2));
+    }
     const auto stop = pieces_[i].position + pieces_[i].length;
     for (auto at = pieces_[i].position; at < stop;) {
       const byte_view some = wal_->buffers().bytes(at, stop);

@@ -85,6 +85,13 @@ append_start log::start() {
 void log::submit(sealed_run& run) {
   core_->writer.submit(run);
 }
+void log::list_memory(runtime::working_set& into) const noexcept {
+  into.add(this);
+  into.add(&core_->segments, sizeof core_->segments + sizeof core_->kept_open);
+  into.add(&core_->writer);
+  into.add(core_->segments.data());
+  core_->writer.list_memory(into);
+}
 void log::pump(std::uint64_t now_ns) {
   core_->writer.pump(now_ns);
   if (now_ns >= core_->release_due_ns())

@@ -19,6 +19,7 @@
 #include "runtime/blocking_thread.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/formats_in_use.hpp"
+#include "runtime/working_set.hpp"
 #include "storage/disk/disk_pulse.hpp"
 #include "storage/disk/file.hpp"
 #include "storage/disk/options.hpp"
@@ -251,6 +252,9 @@ class log {
   [[nodiscard]] byte_view in_memory(segment_id segment, std::uint64_t position) noexcept;
   /// Takes what was read and verified.
   [[nodiscard]] image_line& images() noexcept;
+
+  /// Adds the memory that a batch touches.
+  void list_memory(runtime::working_set& into) const noexcept;
 
  private:
   struct core;

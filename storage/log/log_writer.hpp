@@ -94,6 +94,11 @@ class log_writer final : private writer_host, private deferral_host {
   [[nodiscard]] const log_policy& policy() const noexcept { return policy_; }
   [[nodiscard]] byte_view in_memory(segment_id segment, std::uint64_t position) noexcept;
   [[nodiscard]] image_line& images() noexcept { return line_.images(); }
+  /// Adds the memory outside the writer that submit() touches.
+  void list_memory(runtime::working_set& into) const noexcept {
+    queue_.list_memory(into);
+    into.add(active_.get().get());
+  }
 
  private:
   struct log_end {
@@ -121,6 +126,7 @@ class log_writer final : private writer_host, private deferral_host {
   [[nodiscard]] bool may_defer() const noexcept override;
   [[nodiscard]] bool enters_wal(const commit_group& group, std::uint64_t now_ns) override;
   void left_wal_write(const commit_group& group, bool done) override;
+  void list_wal_memory(runtime::working_set& into) const noexcept override;
   [[nodiscard]] bool offer_to_wal(std::uint64_t now_ns);
   [[nodiscard]] bool deferred_group_is_due() const noexcept;
   void save_deferred();

@@ -51,6 +51,13 @@ void log_writer::left_wal_write(const commit_group& group, bool done) {
   go_on();
 }
 
+void log_writer::list_wal_memory(runtime::working_set& into) const noexcept {
+  into.add(this);
+  list_memory(into);
+  active_.get()->growing()->list_memory(into);
+  closer_.producers().list_memory(into);
+}
+
 bool log_writer::deferred_group_is_due() const noexcept {
   return deferred_.is_due() || (!deferred_.empty() && (closing_ || ending_ || stalled_ || lost_));
 }

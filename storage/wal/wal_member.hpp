@@ -4,6 +4,8 @@
 
 #include <cstdint>
 
+#include "runtime/working_set.hpp"
+
 namespace lance::storage {
 
 class wal_member {
@@ -23,6 +25,9 @@ class wal_member {
   virtual void got_turn() = 0;
   /// No replay will use the member's records.
   virtual void voided() = 0;
+
+  /// The member lists here what its calls touch, before it enlists.
+  runtime::working_set memory;
 
  protected:
   ~wal_member() = default;

@@ -16,6 +16,17 @@ namespace lance::storage {
 using runtime::plant;
 using runtime::planted;
 
+namespace {
+
+// The caller is about to take the first member of the row.
+void prefetch_members(const ring<wal_member*>& row) noexcept {
+  runtime::prefetch_ahead(0, row.size(), [&](std::size_t at) {
+    return row[at] != nullptr ? &row[at]->memory : nullptr;
+  });
+}
+
+} // namespace
+
 write_ahead_log::write_ahead_log(const log_environment& environment, const wal_options& chosen,
                                  runtime::buffer_pool& pool)
     : environment_(environment), prefix_(layout::join(chosen.data_directory, "")), buffers_(pool),
@@ -252,6 +263,7 @@ void write_ahead_log::append_closings() {
 
 void write_ahead_log::append_batches(std::uint64_t now_ns) {
   while (!waiting_.empty()) {
+    prefetch_members(waiting_);
     auto* member = waiting_.front();
     const auto bytes = member != nullptr ? member->record_bytes() : 0;
     if (bytes > 0) {
@@ -319,9 +331,11 @@ void write_ahead_log::write_ended(const result<>& outcome) {
   } else {
     give_up(outcome.error());
   }
-  while (!write_.members.empty())
+  while (!write_.members.empty()) {
+    prefetch_members(write_.members);
     if (auto* member = write_.members.pop(); member != nullptr)
       member->logged(outcome.has_value());
+  }
   if (outcome)
     report_voided(closings);
   // The newest batches stay in memory for consumers, though their segments have them.

@@ -1,0 +1,82 @@
+// Lists the memory that one of many objects touches when it works. With a thousand logs none of it
+// is in the CPU's caches when a batch comes, and following one pointer after the other takes longer
+// than the work. A loop therefore asks for the memory of the next objects all at once.
+//
+// A set is a hint that is never dereferenced, so it may name memory that was freed since.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+namespace lance::runtime {
+
+inline constexpr std::size_t prefetch_line_bytes = 64;
+
+/// Asks the CPU to load these bytes into its caches, and does not wait for them.
+inline void prefetch(const void* begin, std::size_t bytes) noexcept {
+  const auto first = std::bit_cast<std::uintptr_t>(begin);
+  for (auto at = first - first % prefetch_line_bytes; at < first + bytes; at += prefetch_line_bytes)
+    __builtin_prefetch(std::bit_cast<const void*>(at));
+}
+
+class working_set {
+ public:
+  /// A set ignores the places beyond this number, and the lines of a place beyond lines_max.
+  static constexpr std::size_t places_max = 23;
+  static constexpr std::size_t lines_max = prefetch_line_bytes - 1;
+
+  void clear() noexcept { size_ = 0; }
+  void add(const void* begin, std::size_t bytes) noexcept {
+    if (begin == nullptr || bytes == 0 || size_ == places_max)
+      return;
+    const auto first = std::bit_cast<std::uintptr_t>(begin);
+    const auto skipped = first % prefetch_line_bytes;
+    const auto lines = (skipped + bytes + prefetch_line_bytes - 1) / prefetch_line_bytes;
+    places_[size_++] = first - skipped + std::min(lines, lines_max);
+  }
+  template <class Object>
+  void add(const Object* object) noexcept {
+    add(object, sizeof(Object));
+  }
+  /// Adds the values, or the place of the first one while there is none.
+  template <class Value>
+  void add(const std::vector<Value>& values) noexcept {
+    add(values.data(), std::max<std::size_t>(values.size(), 1) * sizeof(Value));
+  }
+
+  /// Calls `each(address)` for every line of the set.
+  template <class Each>
+  void visit(Each each) const noexcept {
+    for (std::size_t i = 0; i < size_; ++i) {
+      auto lines = places_[i] % prefetch_line_bytes;
+      for (auto at = places_[i] - lines; lines > 0; --lines, at += prefetch_line_bytes)
+        each(std::bit_cast<const void*>(at));
+    }
+  }
+
+ private:
+  std::size_t size_ = 0;
+  // The low bits of a line's address hold the number of lines.
+  std::array<std::uintptr_t, places_max> places_{};
+};
+
+/// A loop over fewer objects neither prefetches their sets nor renews them.
+inline constexpr std::size_t prefetch_from_objects = 8;
+
+/// A loop over `count` objects calls this before it works on the one at `at`. `set_of(index)`
+/// returns the address of an object's set without reading that object, or null.
+template <class SetOf>
+void prefetch_ahead(std::size_t at, std::size_t count, SetOf set_of) noexcept {
+  if (count < prefetch_from_objects)
+    return;
+  if (const working_set* later = at + 3 < count ? set_of(at + 3) : nullptr)
+    prefetch(later, sizeof(working_set));
+  if (const working_set* next = at + 1 < count ? set_of(at + 1) : nullptr)
+    next->visit([](const void* line) { __builtin_prefetch(line); });
+}
+
+} // namespace lance::runtime
