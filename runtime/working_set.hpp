@@ -16,11 +16,16 @@ namespace lance::runtime {
 
 inline constexpr std::size_t prefetch_line_bytes = 64;
 
-/// Asks the CPU to load these bytes into its caches, and does not wait for them.
+/// Asks the CPU to load this address into its caches, and does not wait for it.
+inline void prefetch_line(const void* address) noexcept {
+  __builtin_prefetch(address);
+  asm volatile(""); // GCC removes loops and functions that do nothing but prefetch.
+}
+
 inline void prefetch(const void* begin, std::size_t bytes) noexcept {
   const auto first = std::bit_cast<std::uintptr_t>(begin);
   for (auto at = first - first % prefetch_line_bytes; at < first + bytes; at += prefetch_line_bytes)
-    __builtin_prefetch(std::bit_cast<const void*>(at));
+    prefetch_line(std::bit_cast<const void*>(at));
 }
 
 class working_set {
@@ -76,7 +81,7 @@ void prefetch_ahead(std::size_t at, std::size_t count, SetOf set_of) noexcept {
   if (const working_set* later = at + 3 < count ? set_of(at + 3) : nullptr)
     prefetch(later, sizeof(working_set));
   if (const working_set* next = at + 1 < count ? set_of(at + 1) : nullptr)
-    next->visit([](const void* line) { __builtin_prefetch(line); });
+    next->visit([](const void* line) { prefetch_line(line); });
 }
 
 } // namespace lance::runtime
