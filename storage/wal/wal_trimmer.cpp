@@ -25,6 +25,14 @@ std::optional<std::uint64_t> wal_trimmer::oldest() const noexcept {
   return holds_.empty() ? std::nullopt : std::optional{holds_.front().position};
 }
 
+// Few logs take longer steps, which saves flushes, in memory that is kept for consumers anyway.
+// With very many logs the steps become shorter, so that one round of them fits into the ring.
+std::uint64_t wal_trimmer::bytes_of_step() const noexcept {
+  const auto usual = options_.wal_step_bytes;
+  return std::min(std::clamp(options_.wal_cache_bytes / open_, usual, 3 * usual),
+                  span_bytes_ * 7 / 8 / open_);
+}
+
 void wal_trimmer::urge_due(std::uint64_t end, std::uint64_t now_ns, bool all) {
   while (next_ < first_ + holds_.size()) {
     const auto next = holds_[next_ - first_];
@@ -32,8 +40,7 @@ void wal_trimmer::urge_due(std::uint64_t end, std::uint64_t now_ns, bool all) {
       ++next_;
       continue;
     }
-    // With very many logs the steps become smaller, so that one round of them fits into the ring.
-    const auto step_bytes = std::min(options_.wal_step_bytes, span_bytes_ * 7 / 8 / open_);
+    const auto step_bytes = bytes_of_step();
     const auto step_ns = options_.wal_age_ns / open_;
     if (!all && end < paced_position_ + step_bytes && now_ns < paced_ns_ + step_ns &&
         end <= next.position + span_bytes_ && now_ns < next.since_ns + options_.wal_age_ns)

@@ -51,6 +51,7 @@ class wal_trimmer {
     std::uint64_t since_ns = 0;
     bool released = false;
   };
+  [[nodiscard]] std::uint64_t bytes_of_step() const noexcept;
   [[nodiscard]] held& entry(wal_hold which) noexcept {
     return holds_[static_cast<std::uint64_t>(which) - first_];
   }

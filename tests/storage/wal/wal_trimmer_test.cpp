@@ -25,6 +25,7 @@ struct counting_member final : wal_member {
 // Four members hold the first four blocks, since the time 0.
 struct four_holds {
   explicit four_holds(std::uint64_t span_bytes = 64 * MiB) : trimmer(chosen, span_bytes) {
+    chosen.wal_cache_bytes = 0;
     for (std::size_t n = 0; n < members.size(); ++n)
       holds[n] = trimmer.hold(members[n], n * block_bytes, 0);
   }
@@ -60,6 +61,16 @@ TEST_CASE("the trimmer urges all holds evenly within their greatest age", "[wal]
   CHECK(here.urged_at(16 * KiB, 2500 * ms_in_ns) == "1000");
   CHECK(here.urged_at(16 * KiB, 5 * s_in_ns) == "1100");
   CHECK(here.urged_at(16 * KiB, 10 * s_in_ns) == "1111");
+}
+
+TEST_CASE("the steps of few logs grow within the memory that consumers have", "[wal]") {
+  four_holds here;
+  here.chosen.wal_cache_bytes = 1 * MiB;
+  CHECK(here.urged_at(255 * KiB, 0) == "0000");
+  CHECK(here.urged_at(256 * KiB, 0) == "1000");
+  here.chosen.wal_cache_bytes = 32 * MiB;
+  CHECK(here.urged_at(639 * KiB, 0) == "1000");
+  CHECK(here.urged_at(640 * KiB, 0) == "1100");
 }
 
 TEST_CASE("the trimmer's steps shrink until one round fits into the ring", "[wal]") {
