@@ -22,6 +22,8 @@ WINDOW_RECORDS_MAX = 1 << 16
 SECTOR_BYTES = 512
 SETTLE_SECONDS = 30  # A broker that is still busy after this time is measured as it is.
 IDLE_CORES = 0.1
+IDLE_DEVICE_MS = 100  # of each second
+SECTORS_WRITTEN, BUSY_MS = 6, 9  # These are fields of a block device's file `stat`.
 # These are the options of Kafka's own start script, with twice its heap.
 KAFKA_JVM = ("-Xms2g", "-Xmx2g", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
              "-XX:+ExplicitGCInvokesConcurrent")
@@ -41,14 +43,16 @@ class Target:
     def cpu_seconds(self) -> float:
         return sum(cpu_seconds_of(pid) for pid in self.pids)
 
-    def settle(self) -> None:
-        """Waits until the broker has deleted its topics, and the kernel has written what the broker
-        left in the page cache: that work must not fall into the next measurement."""
+    def settle(self, directory: str) -> None:
+        """Waits until the broker has deleted its topics, the disk has discarded their blocks, and
+        the kernel has written what the broker left in the page cache: that work must not fall into
+        the next measurement."""
         deadline = time.monotonic() + SETTLE_SECONDS
         while time.monotonic() < deadline:
-            before = self.cpu_seconds()
+            cpu, busy_ms = self.cpu_seconds(), device_counter(directory, BUSY_MS) or 0
             time.sleep(1)
-            if self.cpu_seconds() - before <= IDLE_CORES * len(self.pids):
+            if (self.cpu_seconds() - cpu <= IDLE_CORES * len(self.pids)
+                    and (device_counter(directory, BUSY_MS) or 0) - busy_ms <= IDLE_DEVICE_MS):
                 break
         os.sync()
 
@@ -81,14 +85,19 @@ class Load:
             ["-impatient", "-keep"] if self.with_fault else [])
 
 
-def device_bytes(directory: str) -> int | None:
-    """Bytes written to the directory's block device so far; None if it has no such device."""
+def device_counter(directory: str, field: int) -> int | None:
+    """A counter of the directory's block device; None if it has no such device."""
     device = os.stat(directory).st_dev
     path = f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat"
     if not os.path.exists(path):
         return None
     with open(path, encoding="ascii") as file:
-        return int(file.read().split()[6]) * SECTOR_BYTES
+        return int(file.read().split()[field])
+
+
+def device_bytes(directory: str) -> int | None:
+    sectors = device_counter(directory, SECTORS_WRITTEN)
+    return None if sectors is None else sectors * SECTOR_BYTES
 
 
 def build_load() -> str:
@@ -144,7 +153,7 @@ class Loader:
             ended = next_line()
             cpu, written_after = target.cpu_seconds() - cpu, device_bytes(self._directory)
             figures: Figures = next_line()
-        target.settle()
+        target.settle(self._directory)
         produced = ended["records"] * load.record_bytes
         if produced == 0:
             sys.exit(f"{target.servers} acknowledged no record within {load.seconds} s")
