@@ -113,10 +113,16 @@ bool vacuous(const totals& sum, history_length length) {
     return false;
   // A brief history counts as a small part of a full one.
   const auto seeds = length == history_length::brief ? sum.seeds / 100 : sum.seeds;
-  const auto least = std::min<std::uint64_t>(100, seeds / 10);
+  // Few lives of either length end with deferred batches and then meet a fault in their replay.
+  const auto least_of = [&](fault kind) {
+    const bool rare = kind == fault::died_in_replay || kind == fault::replay_failed ||
+                      kind == fault::deferred_kept;
+    return std::min<std::uint64_t>(100, rare ? sum.seeds / 50 : seeds / 10);
+  };
   bool any = false;
   for (std::size_t i = 0; i < fault_kinds; ++i)
-    if (sum.faults.of(static_cast<fault>(i)) < least) {
+    if (const auto least = least_of(static_cast<fault>(i));
+        sum.faults.of(static_cast<fault>(i)) < least) {
       std::printf("too seldom: %s, wanted %llu times\n", std::string{fault_names[i]}.c_str(),
                   shown(least));
       any = true;
