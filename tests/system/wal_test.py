@@ -22,8 +22,10 @@ WAL = {"LANCE_IO_WAL_BYTES": "128MiB", "LANCE_IO_PREALLOCATE": "0"}
 
 
 def shards(count):
-    return {"LANCE_LANES_INGEST": str(count), "LANCE_LANES_IO": str(count),
-            "LANCE_LANES_NETWORK": "1"}
+    """A node has no more lanes than CPUs, so it is told that it has enough."""
+    return {"LD_PRELOAD": harness.program("many_cpus.so"), "PRETENDED_CPUS": "8",
+            "LANCE_LANES_IDLE": "park", "LANCE_LANES_INGEST": str(count),
+            "LANCE_LANES_IO": str(count), "LANCE_LANES_NETWORK": "1"}
 
 
 def corrupt(path):
