@@ -26,6 +26,7 @@ import confined  # noqa: E402  (the path first)
 
 CYCLES, SECONDS = campaign.bounds(cycles=1, seconds=20)
 PARTITIONS = 1000
+QUICK_CLUSTER_PARTITIONS = 240  # Three nodes on simulated disks take minutes for 1,000.
 EXIT_FULL = 10
 IO = "[io]\nsegment_bytes = 33554432\npreallocate = 0\n"
 DISK = '[disk]\nballast_bytes = "16MiB"\nstop_writes = 0.999\n'
@@ -67,7 +68,9 @@ class Crashes(harness.Test):
 
     def test_nothing_acknowledged_is_lost(self):
         self.start()
-        self.topic = busy_partitions.BusyTopic(self.nodes, PARTITIONS, self.rng.getrandbits(32))
+        quick = CYCLES == 1 and len(self.disks) > 1
+        self.topic = busy_partitions.BusyTopic(
+            self.nodes, QUICK_CLUSTER_PARTITIONS if quick else PARTITIONS, self.rng.getrandbits(32))
         began = time.monotonic()
         while self.goes_on(time.monotonic() - began):
             self.topic.begin()
@@ -101,8 +104,9 @@ class Crashes(harness.Test):
     def fault(self):
         self.crash()
         self.topic.end()
-        if self.counts["interrupted_replays"] == 0 or self.rng.random() < 0.5:
-            self.crash_during_replay(self.rng.choice(self.nodes))
+        for node in self.rng.sample(self.nodes, len(self.nodes)):
+            if self.counts["interrupted_replays"] == 0 or self.rng.random() < 0.5 / len(self.nodes):
+                self.crash_during_replay(node)
 
     def crash(self):
         for disk in self.disks:
