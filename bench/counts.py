@@ -62,7 +62,9 @@ def count_instructions(bindir: str, directory: str, cpu: list[str]) -> tuple[str
         # Upkeep allocates by time, less than once in two requests.
         figures[name] = {"instructions": round(instructions), "allocations": round(allocations)}
     built = build_of(bindir, broker)
-    broker.stop()
+    # Valgrind runs one thread at a time, and the timers of 1,000 closing logs would starve the rest.
+    broker.process.kill()
+    broker.process.wait()
     return built, figures
 
 
