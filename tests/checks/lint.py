@@ -72,7 +72,8 @@ def tidy(root: str, program: str, name: str, files: list[str]) -> str:
     ran = run(root, [
         program, "--quiet", f"--config-file={root}/.clang-tidy", f"--header-filter=({wanted})$",
         *([f"--checks={ONLY_SOURCES}"] if name.startswith("tests") else []), source, "--",
-        "-std=c++20", f"-I{root}", "-DLANCE_PLANTS=1", '-DLANCE_VERSION="0"',
+        "-std=c++20", f"-I{root}", "-isystem/usr/include/fuse3",
+        "-DLANCE_PLANTS=1", '-DLANCE_VERSION="0"',
         f'-DLANCE_SOURCE_DIR="{root}"'])
     if ran.returncode == 0:
         return ""
