@@ -31,6 +31,9 @@ class peer_lines {
   };
   change linked(const peer_link& link);
   [[nodiscard]] bool contains(node_id node) const;
+  /// Returns false if the node's messages must be dropped, because it has no connection. A broker
+  /// may still read some after the directory has reported its connection as lost.
+  [[nodiscard]] bool accepts_from(node_id node) const { return nodes_.contains(node); }
   /// All connected nodes know idle Raft groups. The formats of a node are known before it gets its
   /// first message.
   [[nodiscard]] bool know_idle_groups() const;

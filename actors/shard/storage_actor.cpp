@@ -136,7 +136,10 @@ caf::behavior storage_actor::make_behavior() {
       },
       [this](replica_routes& routes) { shard_.cluster_routes = std::move(routes); },
       [this](const peer_link& link) { peer_linked(link); },
-      [this](const peer_condition& heard) { shard_.pace.heard(heard.peer, heard.what.unready); },
+      [this](const peer_condition& heard) {
+        if (shard_.peers.accepts_from(heard.peer))
+          shard_.pace.heard(heard.peer, heard.what.unready);
+      },
       // -- the node stops: in this order
       [this](const hand_over_logs& wanted) {
         shard_.handing_over_for = wanted.requester;
@@ -266,6 +269,9 @@ void storage_actor::answer(const pending_ack& ack, log_id log, bool durable, err
 // -- other nodes -----------------------------------------------------------------------------
 
 void storage_actor::receive(peer_messages& heard) {
+  // A late heartbeat of a lost leader would cancel the election that the loss has brought forward.
+  if (!shard_.peers.accepts_from(heard.from))
+    return shard_.metrics.add(counter::group_messages_dropped, heard.list.size());
   shard_.read_clock();
   auto& list = heard.list;
   for (std::size_t i = 0; i < list.size(); ++i) {

@@ -154,6 +154,21 @@ TEST_CASE("partitions wait for the shard's own pair, and internal logs use the m
   CHECK(ends(control, 2) == change::lost);
 }
 
+TEST_CASE("messages of a node are accepted from its first connection until it is lost") {
+  lines_bench bench;
+  CHECK_FALSE(bench.lines.accepts_from(node_id{2}));
+  bench.link_pair(wire::main_pair, control, 1);
+  CHECK(bench.lines.accepts_from(node_id{2})); // The internal logs do not wait for the own pair.
+  CHECK_FALSE(bench.lines.accepts_from(node_id{3}));
+  bench.link_pair(3, control, 2);
+  CHECK(bench.end(control, 1) == change::none);
+  CHECK(bench.lines.accepts_from(node_id{2}));
+  CHECK(bench.lines.linked(
+            {.peer = node_id{2}, .lane = control, .broker = nullptr, .link = 2, .pair = 3}) ==
+        change::lost);
+  CHECK_FALSE(bench.lines.accepts_from(node_id{2}));
+}
+
 TEST_CASE("a shard queues its share for a node, and one frame of any size beyond it") {
   lines_bench bench;
   bench.link_pair(3, bulk, 1);
