@@ -1,12 +1,14 @@
 #include "storage/recovery/deferred_file.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <optional>
 #include <vector>
 
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
+#include "storage/disk/gap_file.hpp"
 #include "storage/disk/small_files.hpp"
 #include "storage/format/index_file.hpp"
 #include "storage/format/layout.hpp"
@@ -54,6 +56,17 @@ bool continue_entries(std::vector<index_entry>& entries, const deferred_run& run
   return true;
 }
 
+// Returns true if the run ends within a block that the device cannot return. The kernel cannot
+// write a part of such a block, and the other part may have had acknowledged batches.
+result<bool> ends_in_gap(gap_file& data, const deferred_run& run) {
+  if (run.end() % block_bytes == 0)
+    return false;
+  std::array<std::byte, 1> last{};
+  if (const auto got = data.read_now(run.end() - 1, last); !got)
+    return tl::unexpected(got.error());
+  return data.misses(run.end() - 1, run.end());
+}
+
 result<> write_run_from(file& data, const deferred_run& run, std::uint64_t from) {
   if (from < run.end())
     if (const auto written =
@@ -74,7 +87,8 @@ result<restored> restore_run(disk& disk, const std::string& directory, const def
   if (!batches)
     return restored::misfit;
   const auto needed = batches->back().header.number.value + 1 - run.segment.first.value;
-  const auto data = disk.open(layout::join(directory, layout::active_name(run.segment)), {});
+  const auto data =
+      open_past_gaps(disk, layout::join(directory, layout::active_name(run.segment)), {});
   if (!data && data.error().system == ENOENT)
     return restored::no_segment;
   if (!data)
@@ -94,7 +108,10 @@ result<restored> restore_run(disk& disk, const std::string& directory, const def
   const auto intact_end = found->facts.file_bytes;
   const auto sound = found->sound_entries;
   auto& entries = found->entries;
-  if (found->damaged || !continue_entries(entries, run, *batches))
+  const auto in_gap = ends_in_gap(**data, run);
+  if (!in_gap)
+    return tl::unexpected(in_gap.error());
+  if (*in_gap || found->damaged || !continue_entries(entries, run, *batches))
     return restored::misfit;
   const auto flushed_end = sound == 0 ? 0 : entries[sound - 1].file_end();
   const auto from =

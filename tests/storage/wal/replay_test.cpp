@@ -210,6 +210,27 @@ TEST_CASE("a log whose batches do not continue its segment is damaged, and keeps
   here.expect_open(1, 3);
 }
 
+TEST_CASE("an unreadable block does not keep a log with deferred batches from opening", "[wal]") {
+  wal_bench here;
+  here.prime();
+  here.commit(0, 12 * KiB); // The batch begins in block 0 of the segment, and ends in block 3.
+  const auto segment_file = here.segment_path(0);
+  const auto kept = wal_bench::directory_of(0) + "/deferred";
+  here.crash();
+  SECTION("the batches cover the whole block") {
+    here.door.inode(segment_file).spoil(block_bytes, 1);
+    CHECK(here.restart(false).logs_kept == 0);
+    here.expect_open(0, 3);
+  }
+  SECTION("the block may have other batches") {
+    const auto spoilt_block = GENERATE(0U, 3U);
+    here.door.inode(segment_file).spoil(spoilt_block * block_bytes, 1);
+    CHECK(here.restart(false).logs_kept == 1);
+    CHECK(here.at(0).state() == log_state::damaged);
+    CHECK(here.door.exists(kept));
+  }
+}
+
 TEST_CASE("a log with a corrupted file deferred is damaged", "[wal]") {
   wal_bench here;
   defer_one_each(here);
