@@ -52,13 +52,6 @@ void write_ahead_log::tick(std::uint64_t now_ns) {
     used_ns_ = now_ns;
   if (!file_.writing() && now_ns >= used_ns_ + unused_cache_ns)
     buffers_.release_before(start());
-  // A deleted file takes writes as before, but no start would find them.
-  if (state_ == state::ready && !file_.busy() && used_ns_ > looked_for_ns_ &&
-      now_ns >= looked_for_ns_ + environment_.chosen.lazy_flush_ns) {
-    looked_for_ns_ = now_ns;
-    if (file_.is_lost())
-      give_up({errc::io_failed, ENOENT});
-  }
   pump(now_ns);
 }
 
@@ -72,6 +65,14 @@ wal_progress write_ahead_log::take_progress() noexcept {
 
 void write_ahead_log::step(std::uint64_t now_ns) {
   has_work_ = false;
+  // A deleted file takes writes as before, but no start would find them. The check runs between two
+  // writes, because under load every tick meets a write.
+  if (state_ == state::ready && !file_.busy() && used_ns_ > looked_for_ns_ &&
+      now_ns >= looked_for_ns_ + environment_.chosen.lazy_flush_ns) {
+    looked_for_ns_ = now_ns;
+    if (file_.is_lost())
+      give_up({errc::io_failed, ENOENT});
+  }
   trimmer_.grant_turns();
   trimmer_.urge_due(buffers_.end(), now_ns, state_ == state::failed);
   if (file_.busy() || state_ == state::closed)

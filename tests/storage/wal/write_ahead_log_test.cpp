@@ -355,6 +355,20 @@ TEST_CASE("after a failure of the WAL all logs write directly until there is a n
   here.expect_open(1, 3);
 }
 
+TEST_CASE("a deleted WAL is noticed though every tick meets a write", "[wal]") {
+  wal_bench here;
+  here.prime();
+  here.faulty.moved = bench_wal_path;
+  here.append(0);
+  here.pump();
+  REQUIRE(here.wal().writing());
+  here.wal().tick(here.clock.steady_ns());
+  here.settle();
+  CHECK(here.wal().take_progress().failures == 1);
+  CHECK(here.is_in_segment(0));
+  here.expect_open(0, 3);
+}
+
 TEST_CASE("logs write directly while the disk has no room for the WAL", "[wal]") {
   wal_bench here;
   here.commit(0);
