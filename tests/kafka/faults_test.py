@@ -17,6 +17,7 @@ import collections
 import json
 import os
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -26,6 +27,7 @@ import unittest
 
 import brokers  # makes tests/system and tests/fault importable
 import campaign
+import evidence
 import harness
 
 import judge
@@ -44,6 +46,7 @@ PATIENCE = 90.0
 ANSWER_SECONDS = 10.0  # of one request; then it is asked again
 STRATEGIES = ("range", "roundrobin", "cooperative-sticky", "consumer")
 LOG_LEVEL = 2  # refused connections are expected
+SHOWN_LINES = 40  # of the log of a member that hangs
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
 
@@ -93,11 +96,16 @@ class Member:
 
     def __init__(self, broker, strategy, number, group=GROUP):
         self.name, self.events = f"member {number}", []
+        self.log_path = os.path.join(harness.temp_dir(), f"{group}-member-{number}.log")
+        evidence.CLIENT_LOGS.append(self.log_path)
         self.process = subprocess.Popen(
             [sys.executable, "-B", os.path.join(tools.HERE, "member.py"), broker.servers, TOPIC,
              group, strategy, str(int(1000 * SESSION_S))],
             env=os.environ | {"PYTHONPATH": tools.python_packages()}, stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE)
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.log_tail = collections.deque(maxlen=SHOWN_LINES)
+        self.logger = threading.Thread(target=self.keep_log, daemon=True)
+        self.logger.start()
         self.reader = threading.Thread(target=self.read, daemon=True)
         self.reader.start()
 
@@ -106,6 +114,28 @@ class Member:
             if line.endswith(b"\n"):  # else it died in the middle of it
                 self.events.append(json.loads(line))
 
+    def keep_log(self):
+        """The thread of a broker that librdkafka has forgotten can log its state each millisecond
+        for as long as the client lives. The log keeps only changes of that state."""
+        states = {}
+        with self.process.stderr, open(self.log_path, "wb", buffering=0) as log:
+            for line in self.process.stderr:
+                if found := re.search(rb"Handle is terminating.*\((0x\w+)\).*", line):
+                    if states.get(found[1]) == found[0]:
+                        continue
+                    states[found[1]] = found[0]
+                log.write(line)
+                self.log_tail.append(line.decode(errors="replace"))
+
+    def kill_hanging(self):
+        """Returns the last events and the end of the log, which has the stack."""
+        self.process.send_signal(signal.SIGUSR1)
+        harness.wait_up_to(lambda: "most recent call first" in "".join(self.log_tail.copy()),
+                           harness.SLOWEST, 0.2)
+        self.process.kill()
+        self.logger.join()
+        return "".join([f"{str(each)[:200]}\n" for each in self.events[-10:]] + [*self.log_tail])
+
     def end(self, kill):
         if not harness.wait_up_to(lambda: self.events, PATIENCE):
             raise AssertionError(f"{self.name} does not start")
@@ -113,8 +143,8 @@ class Member:
         try:
             code = self.process.wait(PATIENCE)
         except subprocess.TimeoutExpired:
-            self.process.kill()
-            raise AssertionError(f"{self.name} does not end after SIGTERM") from None
+            raise AssertionError(
+                f"{self.name} does not end after SIGTERM\n{self.kill_hanging()}") from None
         self.reader.join()
         self.process.stdout.close()
         self.events.append({"at": time.monotonic(), "event": "ended", "what": None})

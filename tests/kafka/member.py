@@ -12,8 +12,12 @@ released  partitions that it gives up, after it has committed them
 lost      partitions that the group has taken from it
 read      [partition, offset, value] of each record
 committed {partition: offset} that the broker has confirmed
+closing   it has stopped reading, and calls close()
+
+The debug log of librdkafka goes to stderr. SIGUSR1 writes the Python stack there.
 """
 
+import faulthandler
 import json
 import signal
 import sys
@@ -25,6 +29,7 @@ import tools
 
 HEARTBEATS = 6  # within a session
 POLL_SECONDS = 0.2
+DEBUG = "cgrp,consumer,broker,topic,metadata"
 
 
 class Member:
@@ -37,7 +42,7 @@ class Member:
             "heartbeat.interval.ms": int(session_ms) // HEARTBEATS}
         self.consumer = Consumer({
             "bootstrap.servers": servers, "group.id": group, "auto.offset.reset": "earliest",
-            "enable.auto.commit": False, "log_level": 2} | protocol | tools.KEEP_BROKERS)
+            "enable.auto.commit": False, "debug": DEBUG} | protocol | tools.KEEP_BROKERS)
         self.consumer.subscribe([topic], on_assign=self.on_assign, on_revoke=self.on_revoke,
                                 on_lost=self.on_lost)
 
@@ -81,10 +86,12 @@ class Member:
             if read:
                 self.tell("read", read)
             self.commit()
+        self.tell("closing", None)
         self.consumer.close()  # on_revoke commits the rest
 
 
 def main():
+    faulthandler.register(signal.SIGUSR1)
     member = Member(*sys.argv[1:])
 
     def end(*_):

@@ -1,5 +1,6 @@
-"""Keeps what a failed test leaves behind: the logs and configurations of its brokers, its seed, and
-the command that repeats it. All lies in build/failures, or where LANCE_FAILURES says."""
+"""Keeps what a failed test leaves behind: the logs and configurations of its brokers, the logs of its
+clients, its seed, and the command that repeats it. All lies in build/failures, or where
+LANCE_FAILURES says."""
 
 import contextlib
 import os
@@ -9,6 +10,7 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SETTINGS = ("LANCE_CYCLES", "LANCE_SECONDS", "LANCE_RELEASED", "LANCE_SOAK")  # They shape a test.
+CLIENT_LOGS = []  # A test adds the paths of its clients' logs, which keep their file names.
 
 
 def keep(name, words, brokers, seed):
@@ -27,4 +29,7 @@ def keep(name, words, brokers, seed):
             with contextlib.suppress(FileNotFoundError):
                 if path:
                     shutil.copyfile(path, os.path.join(folder, f"broker-{number}.{ending}"))
+    for path in CLIENT_LOGS:
+        with contextlib.suppress(FileNotFoundError):
+            shutil.copy(path, folder)
     return folder
