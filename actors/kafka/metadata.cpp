@@ -130,7 +130,7 @@ std::vector<known_broker> brokers_of(request_context& host) {
     all.push_back({broker.id,
                    {host.keep(std::string{at.host}), at.port},
                    broker.rack.empty() ? std::nullopt : std::optional{host.keep(broker.rack)},
-                   certain && !broker.connected});
+                   certain && broker.session_ended});
   };
   if (!host.stands_alone())
     for (const auto& each : node.nodes.list)

@@ -67,6 +67,7 @@ struct nodes_seen {
     bool reports_leaders = true; ///< Its version tells other nodes which logs it leads.
     bool started = true;         ///< It says that its replicas have caught up since its start.
     bool lags = false;           ///< It has not caught up in the internal logs since it connected.
+    bool session_ended = false;  ///< It has not been connected for a whole broker session.
     friend bool operator==(const node&, const node&) = default;
   };
   std::string cluster; ///< its id, as hello_reply::cluster; empty: there is none yet

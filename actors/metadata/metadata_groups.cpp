@@ -30,7 +30,7 @@ void metadata_actor::tell_nodes(std::span<const nodes_seen::node> connected) {
   const auto news = options_.member.alone
                         ? news_.only_node(cluster_uuid(), options_.member.self.id,
                                           options_.advertised, options_.member.self.rack)
-                        : news_.nodes(cluster_uuid(), connected);
+                        : news_.nodes(cluster_uuid(), connected, clock_.steady_ns());
   if (!news)
     return;
   for (const auto& network : routes_.networks)

@@ -61,8 +61,10 @@ std::optional<topics_seen> table_news::topic(topic_id id) {
 }
 
 std::optional<nodes_seen> table_news::nodes(std::string cluster,
-                                            std::span<const nodes_seen::node> connected) {
+                                            std::span<const nodes_seen::node> connected,
+                                            std::uint64_t now_ns) {
   nodes_seen now{std::move(cluster)};
+  const auto absent_before = std::exchange(absent_since_ns_, {});
   for (const auto& [id, row] : tables_.places.nodes()) {
     if (is_nil(row.uuid))
       continue; // The node was named, and has never connected.
@@ -71,6 +73,12 @@ std::optional<nodes_seen> table_news::nodes(std::string cluster,
         found != connected.end() ? *found : nodes_seen::node{.id = id, .connected = false});
     node.address = address_for_clients(row.client);
     node.rack = row.rack;
+    if (node.connected)
+      continue;
+    const auto before = absent_before.find(id);
+    const auto since_ns = before != absent_before.end() ? before->second : now_ns;
+    absent_since_ns_.emplace(id, since_ns);
+    node.session_ended = now_ns >= since_ns + broker_session_ns;
   }
   return unless_told(std::move(now));
 }

@@ -4,6 +4,8 @@
 // Plain; one thread.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,6 +18,11 @@ namespace lance::actors {
 
 class table_news {
  public:
+  /// Kafka's Metadata lists a node for this long after its connection has ended, which is the
+  /// default of Kafka's `broker.session.timeout.ms`. librdkafka ends the thread of each broker that
+  /// Metadata omits, and can hang afterwards, so a quick restart must not remove a broker.
+  static constexpr std::uint64_t broker_session_ns = 9 * s_in_ns;
+
   /// `tables` outlives this.
   explicit table_news(const journal_contents& tables) noexcept : tables_(tables) {}
 
@@ -27,9 +34,10 @@ class table_news {
   [[nodiscard]] std::optional<topics_seen> topic(topic_id id);
 
   /// None: as it was told. `cluster`: its id. `connected` has the condition of each connected
-  /// node; addresses and racks come from the table.
-  [[nodiscard]] std::optional<nodes_seen> nodes(std::string cluster,
-                                                std::span<const nodes_seen::node> connected);
+  /// node; addresses and racks come from the table. The session of another node runs from the
+  /// first call that misses it, so a node that has just started lists all nodes.
+  [[nodiscard]] std::optional<nodes_seen>
+  nodes(std::string cluster, std::span<const nodes_seen::node> connected, std::uint64_t now_ns);
   /// The same of a node that runs alone; its table of nodes may be empty. `advertised` may be
   /// empty.
   [[nodiscard]] std::optional<nodes_seen> only_node(std::string cluster, node_id self,
@@ -47,6 +55,7 @@ class table_news {
   };
   std::unordered_map<std::uint32_t, told_topic> told_topics_;
   std::optional<nodes_seen> told_nodes_;
+  std::map<node_id, std::uint64_t> absent_since_ns_;
 };
 
 } // namespace lance::actors

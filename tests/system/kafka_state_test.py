@@ -12,6 +12,7 @@ import signal
 import socket
 import struct
 import sys
+import time
 
 import busy_partitions
 import clusters
@@ -22,6 +23,7 @@ sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import raw  # noqa: E402  (the path first)
 
 SECONDS = 20.0
+BROKER_SESSION_S = 9.0
 LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 2, 3, 8, 9, 10
 ELECT_LEADERS = 43
 UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER, LOAD_IN_PROGRESS = 3, 5, 6, 14
@@ -145,16 +147,20 @@ class Replicas(State):
                 self.assertGreater(row.epoch, 0)
                 self.assertEqual((len(row.replicas), row.offline), (3, []))
 
+        killed_at = time.monotonic()
         self.cluster.kill([4])
         for node in self.cluster.running():
             # A leader's report may arrive before this node sees its connection to node 4 end.
             told = self.wait_partitions(node, "orders", lambda row: row.leader in row.in_sync and
                                         row.in_sync == [one for one in row.replicas if one != 4] and
                                         (4 in row.offline or 4 not in row.replicas))
-            self.assertEqual(sorted(told.racks), [1, 2, 3])
+            if time.monotonic() - killed_at < BROKER_SESSION_S:
+                self.assertEqual(sorted(told.racks), [1, 2, 3, 4])
             for row in told.partitions["orders"]:
                 self.assertGreater(row.epoch, 0)
                 self.assertEqual(row.offline, [4] if 4 in row.replicas else [])
+        for node in self.cluster.running():
+            self.eventually(lambda node=node: sorted(metadata(node).racks) == [1, 2, 3])
 
     def test_exporters_that_ask_at_the_same_time_get_all_ends(self):
         """Each end is confirmed by the followers, and the rounds of the requests overlap."""

@@ -106,17 +106,37 @@ TEST_CASE("clients get the addresses of nodes that have connected, when they cha
   auto everywhere = cluster::node(3);
   everywhere.client = "0.0.0.0:1992";
   tables.join(everywhere);
-  const auto told = news.nodes("c", {});
+  const auto told = news.nodes("c", {}, 0);
   REQUIRE(told);
   CHECK(told->cluster == "c");
   CHECK(addresses_in(*told) == std::vector<std::string>{"10.0.0.1:1992", ""});
-  CHECK_FALSE(news.nodes("c", {}));
+  CHECK_FALSE(news.nodes("c", {}, 0));
   tables.join(cluster::node(2));
-  REQUIRE(news.nodes("c", {}));
+  REQUIRE(news.nodes("c", {}, 0));
   auto moved = cluster::node(1);
   moved.client = "west:1992";
   tables.join(moved);
-  CHECK(addresses_in(*news.nodes("c", {})).front() == "west:1992");
+  CHECK(addresses_in(*news.nodes("c", {}, 0)).front() == "west:1992");
+}
+
+TEST_CASE("the session of a broker ends after nine seconds without a connection") {
+  changing_tables tables;
+  table_news news{tables.now};
+  tables.join(cluster::node(2));
+  const std::vector<nodes_seen::node> present{{.id = node_id{2}}};
+  const auto ended_at = [&](std::uint64_t seconds, std::span<const nodes_seen::node> connected) {
+    const auto told = news.nodes("c", connected, seconds * s_in_ns);
+    REQUIRE(told);
+    REQUIRE(told->list.size() == 1);
+    return told->list[0].session_ended;
+  };
+  CHECK_FALSE(ended_at(100, {})); // This node has just started.
+  CHECK_FALSE(ended_at(101, present));
+  CHECK_FALSE(ended_at(200, {}));
+  CHECK_FALSE(news.nodes("c", {}, 208 * s_in_ns));
+  CHECK(ended_at(209, {}));
+  CHECK_FALSE(ended_at(210, present));
+  CHECK_FALSE(ended_at(211, {}));
 }
 
 TEST_CASE("a node that runs alone names itself") {
