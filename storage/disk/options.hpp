@@ -49,7 +49,8 @@ struct options {
   /// group would only make its first batch wait.
   std::uint64_t group_bytes = 4 * MiB;
   /// A commit group below this length goes into the shard's write-ahead log. For a longer one the
-  /// second write would cost more than the flush that it saves.
+  /// second write would cost more than the flush that it saves. With many busy logs the length is
+  /// up to four times this.
   std::uint64_t wal_group_bytes = 32 * KiB;
   /// For so many bytes that enter the write-ahead log, one log writes its deferred batches. That is
   /// the usual length of such a write, and the memory that a busy log takes.

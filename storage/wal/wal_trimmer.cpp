@@ -33,6 +33,13 @@ std::uint64_t wal_trimmer::bytes_of_step() const noexcept {
                   span_bytes_ * 7 / 8 / open_);
 }
 
+// Among many busy logs a long group is a matter of chance. Its flush would cut a step short, and
+// flushes cost such a shard more than bytes do.
+std::uint64_t wal_trimmer::direct_group_bytes() const noexcept {
+  constexpr std::size_t holds_per_length = 24;
+  return options_.wal_group_bytes * std::clamp<std::size_t>(open_ / holds_per_length, 1, 4);
+}
+
 void wal_trimmer::urge_due(std::uint64_t end, std::uint64_t now_ns, bool all) {
   while (next_ < first_ + holds_.size()) {
     const auto next = holds_[next_ - first_];

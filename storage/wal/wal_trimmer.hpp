@@ -33,6 +33,8 @@ class wal_trimmer {
   /// Returns the position of the oldest hold.
   [[nodiscard]] std::optional<std::uint64_t> oldest() const noexcept;
   [[nodiscard]] std::size_t holds() const noexcept { return open_; }
+  /// Returns the length from which a commit group is worth a flush of its own.
+  [[nodiscard]] std::uint64_t direct_group_bytes() const noexcept;
   /// Urges the holds that are due when the write-ahead log ends at `end`, or all of them.
   void urge_due(std::uint64_t end, std::uint64_t now_ns, bool all);
 

@@ -73,6 +73,22 @@ TEST_CASE("the steps of few logs grow within the memory that consumers have", "[
   CHECK(here.urged_at(640 * KiB, 0) == "1100");
 }
 
+TEST_CASE("among many busy logs only a longer group is worth its own flush", "[wal]") {
+  const options chosen;
+  wal_trimmer trimmer{chosen, 64 * MiB};
+  counting_member member;
+  const auto with_holds = [&](std::size_t holds) {
+    while (trimmer.holds() < holds)
+      (void)trimmer.hold(member, 0, 0);
+    return trimmer.direct_group_bytes();
+  };
+  CHECK(with_holds(0) == 32 * KiB);
+  CHECK(with_holds(47) == 32 * KiB);
+  CHECK(with_holds(48) == 64 * KiB);
+  CHECK(with_holds(96) == 128 * KiB);
+  CHECK(with_holds(10'000) == 128 * KiB);
+}
+
 TEST_CASE("the trimmer's steps shrink until one round fits into the ring", "[wal]") {
   four_holds here{128 * KiB};
   CHECK(here.urged_at(27 * KiB, 0) == "0000");
