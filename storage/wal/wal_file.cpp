@@ -65,6 +65,7 @@ void wal_file::create(completion then) {
 
 void wal_file::remove(completion then) {
   file_.reset();
+  first_position_.reset();
   job_.start(
       environment_.helper,
       [this] {
@@ -86,6 +87,7 @@ void wal_file::write(const wal_buffers& buffers, std::uint64_t from, std::uint64
   parts.clear();
   for (auto at = from; at < to; at += parts.back().data.size())
     parts.push_back({head_.file_position(at), buffers.bytes(at, to), nullptr});
+  add_zeros(from, to);
   flush = flushed && (parts.empty() || !runtime::planted(runtime::plant::wal_without_flush));
   writing_ = true;
   began_ns_ = flush_began_ns_ = environment_.clock->steady_ns();
@@ -93,6 +95,25 @@ void wal_file::write(const wal_buffers& buffers, std::uint64_t from, std::uint64
   if (environment_.pulse != nullptr)
     environment_.pulse->begin(pulse_, began_ns_);
   file_->write(*this);
+}
+
+// A flush into written blocks is faster than one into blocks that are only allocated. So in the
+// file's first lap a short write that passes the written blocks has zeros behind it, for the next
+// ones. Long writes would only double their bytes.
+void wal_file::add_zeros(std::uint64_t from, std::uint64_t to) {
+  if (from == to)
+    return;
+  if (!first_position_)
+    first_position_ = written_end_ = from;
+  const auto lap_end = *first_position_ + head_.ring_bytes;
+  if (to <= written_end_ || to >= lap_end || to - from > zeros().size() / 8)
+    return;
+  const auto bytes = std::min<std::uint64_t>(
+      {zeros().size(), align_down(environment_.chosen.preallocate_bytes, block_bytes), lap_end - to,
+       head_.ring_bytes - to % head_.ring_bytes});
+  if (bytes > 0)
+    parts.push_back({head_.file_position(to), zeros().first(bytes), nullptr});
+  written_end_ = to + bytes;
 }
 
 void wal_file::parts_written() {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "storage/disk/cold_job.hpp"
@@ -49,6 +50,7 @@ class wal_file final : private write_request {
 
  private:
   [[nodiscard]] result<std::unique_ptr<file>> make() const;
+  void add_zeros(std::uint64_t from, std::uint64_t to);
   void parts_written() override;
   void parts_flushed() override;
   void written(result<> outcome) override;
@@ -59,6 +61,8 @@ class wal_file final : private write_request {
   const bool direct_;
   completion write_ended_;
   std::unique_ptr<file> file_;
+  std::optional<std::uint64_t> first_position_; // The first write into this file began here.
+  std::uint64_t written_end_ = 0;               // Zeros were written up to this position.
   disk_pulse::request pulse_;
   bool writing_ = false;
   std::uint64_t began_ns_ = 0;

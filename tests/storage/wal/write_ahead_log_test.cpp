@@ -38,6 +38,36 @@ TEST_CASE("one write and one flush make the groups of many logs durable", "[wal]
     here.expect_open(n, 3);
 }
 
+TEST_CASE("short writes have zeros ahead of them in the first lap only", "[wal]") {
+  wal_setup how;
+  how.chosen.preallocate_bytes = 1 * MiB;
+  how.chosen.wal_step_bytes = 16 * KiB;
+  wal_bench here{how};
+  here.prime();
+  std::uint64_t wal_bytes = 0;
+  std::uint64_t batches = 1;
+  // Beside a write of the WAL the disk gets its zeros, and at most a short deferred group.
+  const auto zeros_of_next_write = [&] {
+    here.settle();
+    (void)here.wal().take_progress();
+    const auto written = here.door.written_bytes;
+    here.commit(0, 10);
+    ++batches;
+    const auto bytes = here.wal().take_progress().bytes;
+    wal_bytes += bytes;
+    return here.door.written_bytes - written - bytes;
+  };
+  std::uint64_t writes_with_zeros = 0;
+  while (wal_bytes < how.ring_bytes)
+    writes_with_zeros += zeros_of_next_write() >= 128 * KiB ? 1U : 0U;
+  CHECK(writes_with_zeros >= 3);
+  CHECK(writes_with_zeros <= 4);
+  while (wal_bytes < 2 * how.ring_bytes)
+    REQUIRE(zeros_of_next_write() < 128 * KiB);
+  here.restart();
+  here.expect_open(0, batches + 1);
+}
+
 TEST_CASE("segments and indexes have the same bytes with and without the WAL", "[wal]") {
   const auto run = [](wal_bench& bench) {
     std::mt19937_64 random{7};
