@@ -127,7 +127,10 @@ replicator::tail_piece replicator::piece(const follower_view& view,
   const auto furthest = reach(next, own);
   const auto left = chosen_.window_bytes - std::min(chosen_.window_bytes, view.window_bytes);
   const auto limit = std::min(chosen_.append_bytes, left);
-  auto run = std::ranges::upper_bound(tail_, next, {}, &tail_run::end);
+  // A follower that keeps up lacks only the newest run. A search would read old ones from memory.
+  auto run = !tail_.empty() && tail_.back().from == next
+                 ? std::prev(tail_.end())
+                 : std::ranges::upper_bound(tail_, next, {}, &tail_run::end);
   tail_piece found{next, 0};
   for (; run != tail_.end(); ++run) {
     if (found.bytes > 0 && (found.bytes + run->bytes > limit || run->end > furthest))

@@ -445,9 +445,15 @@ bool replica::take_read() {
 }
 
 bool replica::take_message() {
+  // The log has copied the batches of the previous append. Their memory is freed while the CPU's
+  // caches have it, and no follower keeps its last append.
+  if (incoming_.beside.capacity() > 0) {
+    incoming_ = {};
+    batches_ = std::vector<batch_copy>{};
+  }
   while (!waiting_.empty()) {
     incoming_ = std::move(waiting_.front());
-    waiting_.pop_front();
+    waiting_.erase(waiting_.begin());
     waiting_bytes_ -= incoming_.beside.size();
     if (!usable())
       continue;

@@ -16,7 +16,6 @@
 // and chance are arguments. Destroy it only when idle(), or together with the disk's memory of it.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
@@ -272,7 +271,7 @@ class replica final : private runtime::blocking_job {
   std::vector<std::byte> new_producers_;
   std::vector<byte_view> pieces_;
 
-  std::deque<waiting_message> waiting_;
+  std::vector<waiting_message> waiting_;
   std::uint64_t waiting_bytes_ = 0;
   storage::ring<appended_run> appended_; ///< submitted, and not told to the core yet
 
