@@ -29,7 +29,9 @@ constexpr std::size_t greeting_read_bytes = 4 * KiB;
 /// And later: votes and beats are small, bulk may be large.
 constexpr std::size_t read_bytes_min = 16 * KiB;
 constexpr std::size_t bulk_read_bytes_max = 256 * KiB;
-/// Of one frame, before other connections have their turn.
+/// One read of frames that are too short for reads of their own takes this much.
+constexpr std::size_t short_frames_bytes = 64 * KiB;
+/// A connection reads this much before other connections have their turn.
 constexpr std::size_t bulk_turn_bytes = 1 * MiB;
 
 /// Between two looks whether what was handed on has been taken.
@@ -157,6 +159,15 @@ void peer_broker::take(byte_view bytes) {
   heard_ns_ = clock_.steady_ns();
   if (stage_ == stage::judged) // read before reading was halted
     early_.insert(early_.end(), bytes.begin(), bytes.end());
+  take_frames(bytes);
+  if (bytes.size() >= read_bytes_ && lane_ == peer_lane::bulk && stream_.tls() == nullptr)
+    read_bulk();
+  hand_on();
+  flush();
+  steer();
+}
+
+void peer_broker::take_frames(byte_view bytes) {
   while (stage_ == stage::greeting || stage_ == stage::open) {
     auto frame = stream_.read(bytes);
     if (!frame && frame.error().code == errc::closed)
@@ -170,26 +181,27 @@ void peer_broker::take(byte_view bytes) {
     if (stage_ == stage::judged)
       early_.assign(bytes.begin(), bytes.end());
   }
-  read_bulk();
-  hand_on();
-  flush();
-  steer();
 }
 
-// The rest of a long frame goes from the socket to its place, not by way of CAF's buffer. CAF
-// notices an error or the end with its next read.
+// The socket has more than CAF's buffer took. The rest of a long frame goes from the socket to its
+// place, and short frames come many in one read. CAF notices an error or the end with its next
+// read.
 void peer_broker::read_bulk() {
+  std::array<std::byte, short_frames_bytes> short_frames;
   for (std::size_t came = 0; stage_ == stage::open && descriptor_ >= 0 && came < bulk_turn_bytes;) {
-    const auto room = stream_.room();
-    const auto bytes = room.empty() ? 0 : receive_now(descriptor_, room);
+    const auto place = stream_.room();
+    const bool in_place = place.size() >= read_bytes_min;
+    const auto room = in_place ? place : byte_span{short_frames};
+    const auto bytes = receive_now(descriptor_, room);
     if (bytes == 0)
       return;
     came += bytes;
     metrics_.add(counter::peer_bytes_in, bytes);
-    auto frame = stream_.filled(bytes);
-    if (!frame)
+    if (!in_place)
+      take_frames(room.first(bytes));
+    else if (auto frame = stream_.filled(bytes); !frame)
       return refuse(refusal_reason::malformed, "invalid frame");
-    if (*frame)
+    else if (*frame)
       take(**frame);
     if (bytes < room.size())
       return;

@@ -119,6 +119,7 @@ class peer_broker final : public caf::io::broker {
   void hand_over();
   void take_over();
   void take(byte_view bytes);
+  void take_frames(byte_view bytes);
   void take(peer_frame& frame);
   void read_bulk();
   void fit_reads(std::size_t came);
