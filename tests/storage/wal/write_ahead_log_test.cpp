@@ -253,6 +253,8 @@ TEST_CASE("a log that defers needs no ticks and writes no zeros", "[wal]") {
   how.chosen.preallocate_bytes = 1 * MiB;
   wal_bench here{how};
   here.prime();
+  here.commit(0); // The WAL writes its own zeros.
+  (void)here.wal().take_progress();
   const auto written = here.door.written_bytes;
   for (int i = 0; i < 10; ++i) {
     here.append(0, 10 * KiB);
