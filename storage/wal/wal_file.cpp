@@ -7,6 +7,7 @@
 
 #include "runtime/plant.hpp"
 #include "storage/disk/paths.hpp"
+#include "storage/disk/zeros.hpp"
 
 namespace lance::storage {
 
