@@ -56,7 +56,7 @@ std::uint64_t deferred_batches::uncovered_bytes() const noexcept {
 
 bool deferred_batches::has_room(std::uint64_t bytes) const noexcept {
   const auto& chosen = shared_.environment.chosen;
-  return wal_ != nullptr && !leaving_ && bytes < wal_->trimmer().direct_group_bytes() &&
+  return wal_ != nullptr && !leaving_ && bytes < wal_->direct_group_bytes() &&
          wal_->fits(bytes + overhead_bytes()) &&
          uncovered_bytes() < 2 * deferred_steps * chosen.wal_step_bytes;
 }

@@ -68,6 +68,10 @@ class write_ahead_log {
   [[nodiscard]] std::uint64_t ring_bytes() const noexcept { return file_.head().ring_bytes; }
 
   // -- for members: writing ----------------------------------------------------------------------
+  /// Returns the length from which a group is written directly.
+  [[nodiscard]] std::uint64_t direct_group_bytes() const noexcept {
+    return trimmer_.direct_group_bytes();
+  }
   /// Returns true if records of this length fit into one write.
   [[nodiscard]] bool fits(std::uint64_t record_bytes) const noexcept {
     return wal_write_header_bytes + record_bytes <= write_bytes_max_;
