@@ -40,6 +40,7 @@ struct peer_link {
   bool takes_condition = false;                    ///< and frames of that kind
   std::uint8_t pair = wire::main_pair;
   std::uint8_t shard_pairs = 0; ///< The two nodes have so many pairs beside the main one.
+  bool silent = false;          ///< The link is lost because the node has sent nothing.
 };
 
 /// A peer's broker tells the metadata and storage actors what the other node says of itself.

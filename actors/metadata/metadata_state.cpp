@@ -59,6 +59,8 @@ void metadata_actor::state_part::linked(const peer_link& what, bool was_connecte
   if (was_connected) {
     watch_.unlinked(what.peer);
     caught_up_.erase(what.peer);
+    if (what.silent)
+      actor_.news_.end_session(what.peer);
     take({.node = what.peer, .unlinked = true});
   }
   if (what.broker) {

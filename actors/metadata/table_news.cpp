@@ -64,7 +64,7 @@ std::optional<nodes_seen> table_news::nodes(std::string cluster,
                                             std::span<const nodes_seen::node> connected,
                                             std::uint64_t now_ns) {
   nodes_seen now{std::move(cluster)};
-  const auto absent_before = std::exchange(absent_since_ns_, {});
+  const auto absent_before = std::exchange(session_ends_ns_, {});
   for (const auto& [id, row] : tables_.places.nodes()) {
     if (is_nil(row.uuid))
       continue; // The node was named, and has never connected.
@@ -76,9 +76,10 @@ std::optional<nodes_seen> table_news::nodes(std::string cluster,
     if (node.connected)
       continue;
     const auto before = absent_before.find(id);
-    const auto since_ns = before != absent_before.end() ? before->second : now_ns;
-    absent_since_ns_.emplace(id, since_ns);
-    node.session_ended = now_ns >= since_ns + broker_session_ns;
+    const auto ends_ns =
+        before != absent_before.end() ? before->second : now_ns + broker_session_ns;
+    session_ends_ns_.emplace(id, ends_ns);
+    node.session_ended = now_ns >= ends_ns;
   }
   return unless_told(std::move(now));
 }

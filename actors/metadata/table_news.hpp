@@ -38,7 +38,10 @@ class table_news {
   /// first call that misses it, so a node that has just started lists all nodes.
   [[nodiscard]] std::optional<nodes_seen>
   nodes(std::string cluster, std::span<const nodes_seen::node> connected, std::uint64_t now_ns);
-  /// The same of a node that runs alone; its table of nodes may be empty. `advertised` may be
+  /// Ends the session of a node that hangs. A client that asked it would wait for its own timeout,
+  /// whereas a process that has ended refuses the connection at once.
+  void end_session(node_id node) { session_ends_ns_[node] = 0; }
+  /// Like nodes(), of a node that runs alone; its table of nodes may be empty. `advertised` may be
   /// empty.
   [[nodiscard]] std::optional<nodes_seen> only_node(std::string cluster, node_id self,
                                                     std::string advertised, std::string rack = {});
@@ -55,7 +58,7 @@ class table_news {
   };
   std::unordered_map<std::uint32_t, told_topic> told_topics_;
   std::optional<nodes_seen> told_nodes_;
-  std::map<node_id, std::uint64_t> absent_since_ns_;
+  std::map<node_id, std::uint64_t> session_ends_ns_; // Only absent nodes have an entry.
 };
 
 } // namespace lance::actors

@@ -372,9 +372,9 @@ void peer_directory_actor::take(const peer_ended& ended) {
     const peer_redial::line line{gone.greeted->node, gone.greeted->lane, gone.greeted->pair};
     const bool has_shard_pairs = book_.shard_pairs(*gone.greeted) > 0;
     if (const auto held = links_.find(line); held != links_.end() && held->second == ended.number) {
-      lose(line, ended.words);
+      lose(line, ended.words, ended.silent);
       if (has_shard_pairs)
-        lose_all(line.peer, ended.words);
+        lose_all(line.peer, ended.words, ended.silent);
     }
     // The other lane gives no signs of life: who waits there for an answer would do so for long.
     if (const auto other = links_.find({line.peer, wire::peer_lane::bulk});
@@ -392,12 +392,13 @@ void peer_directory_actor::take(const peer_ended& ended) {
   }
 }
 
-void peer_directory_actor::lose(peer_redial::line line, std::string_view why) {
+void peer_directory_actor::lose(peer_redial::line line, std::string_view why, bool silent) {
   const auto held = links_.find(line);
   const auto number = held->second;
   links_.erase(held);
   peer_link lost{line.peer, line.lane, nullptr, number};
   lost.pair = line.pair;
+  lost.silent = silent;
   lost.shard_pairs = book_.shard_pairs(*connections_.at(number).greeted);
   tell(lost, why);
 }
@@ -405,11 +406,11 @@ void peer_directory_actor::lose(peer_redial::line line, std::string_view why) {
 // Between nodes with pairs for shards all connections end together, so that the shards, the
 // metadata actor and the other node agree on whether the two are connected. The links are lost at
 // once: the later ends of their brokers leave newer connections alone.
-void peer_directory_actor::lose_all(node_id node, std::string_view why) {
+void peer_directory_actor::lose_all(node_id node, std::string_view why, bool silent) {
   redial_.want_shard_pairs(node, 0);
   for (auto next = links_.lower_bound({node}); next != links_.end() && next->first.peer == node;) {
     const auto [line, number] = *next++;
-    lose(line, why);
+    lose(line, why, silent);
     caf::anon_send_exit(connections_.at(number).broker, caf::exit_reason::kill);
   }
 }

@@ -111,8 +111,8 @@ class peer_directory_actor final : public caf::io::broker {
   void dial();
   void inquire();
   void link(std::uint64_t number, const wire::peer_hello& hello);
-  void lose(peer_redial::line line, std::string_view why);
-  void lose_all(node_id node, std::string_view why);
+  void lose(peer_redial::line line, std::string_view why, bool silent = false);
+  void lose_all(node_id node, std::string_view why, bool silent = false);
   void tell(const peer_link& what, std::string_view why);
   void end();
   void note(runtime::log_name event, std::optional<node_id> node, std::string_view address,

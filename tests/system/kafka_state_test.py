@@ -162,6 +162,16 @@ class Replicas(State):
         for node in self.cluster.running():
             self.eventually(lambda node=node: sorted(metadata(node).racks) == [1, 2, 3])
 
+    def test_a_node_that_hangs_leaves_the_brokers_when_its_replicas_are_offline(self):
+        self.begin(clusters.Cluster(3))
+        self.lnc("topic", "create", "orders", "--partitions", "3", "--replicas", "3")
+        self.wait_partitions(self.cluster[1], "orders", lambda row: row.in_sync == row.replicas)
+        self.cluster[3].process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.cluster[3].process.send_signal, signal.SIGCONT)
+        told = self.wait_partitions(self.cluster[1], "orders",
+                                    lambda row: row.offline == [3] and row.leader in (1, 2))
+        self.assertEqual(sorted(told.racks), [1, 2])
+
     def test_exporters_that_ask_at_the_same_time_get_all_ends(self):
         """Each end is confirmed by the followers, and the rounds of the requests overlap."""
         self.begin(clusters.Cluster(3, more=clusters.PATIENT))

@@ -137,6 +137,11 @@ TEST_CASE("the session of a broker ends after nine seconds without a connection"
   CHECK(ended_at(209, {}));
   CHECK_FALSE(ended_at(210, present));
   CHECK_FALSE(ended_at(211, {}));
+  CHECK_FALSE(ended_at(212, present));
+  news.end_session(node_id{2});
+  CHECK(ended_at(213, {}));
+  CHECK_FALSE(ended_at(214, present));
+  CHECK_FALSE(ended_at(215, {}));
 }
 
 TEST_CASE("a node that runs alone names itself") {
