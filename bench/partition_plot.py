@@ -20,7 +20,7 @@ PARTITIONS = (1, 1_000)
 # A panel has a part, a figure and a title.
 PANELS = (("full", "mb_s", "Throughput, MB/s\n(more is better)"),
           ("full", "cpu_s_per_gb", "Broker's CPU, s/GB\n(less is better)"),
-          ("steady", "ack_p99_ms", "Acknowledgement p99 at {rate:.0f} MB/s, ms\n(less is better)"))
+          ("steady", "ack_p50_ms", "Acknowledgement p50 at {rate:.0f} MB/s, ms\n(less is better)"))
 BARS = {LANCE: ("LANCE, acknowledged after a flush", "#0072b2"),
         KAFKA: ("Apache Kafka, without a flush", "#b0b0b0")}
 BAR_WIDTH = 0.38
