@@ -30,16 +30,28 @@ std::size_t bisect_entries(std::size_t low, std::size_t high, Before before) noe
   return low;
 }
 
+// Returns the same number. Most readers follow the end of a log, so this search begins there.
+template <class Before>
+std::size_t search_from_end(std::size_t low, std::size_t high, Before before) noexcept {
+  constexpr std::size_t longest_step = 4;
+  for (std::size_t step = 1; step <= longest_step && step <= high - low; step *= 2) {
+    if (before(high - step))
+      return bisect_entries(high - step + 1, high, before);
+    high -= step;
+  }
+  return bisect_entries(low, high, before);
+}
+
 // The number of leading entries for which `before` holds; it holds for a prefix.
 template <class Before>
 std::size_t partition(const index_view& index, Before before) noexcept {
   const auto size = index.size();
   const auto stride = index.stride();
-  const auto low = stride * bisect_entries(0, size / stride, [&](std::size_t group) {
+  const auto low = stride * search_from_end(0, size / stride, [&](std::size_t group) {
                      return before(index.entry(group * stride + stride - 1));
                    });
-  return bisect_entries(low, std::min(low + stride - 1, size),
-                        [&](std::size_t at) { return before(index.entry(at)); });
+  return search_from_end(low, std::min(low + stride - 1, size),
+                         [&](std::size_t at) { return before(index.entry(at)); });
 }
 
 } // namespace
