@@ -33,6 +33,11 @@ std::byte* map_aligned(std::size_t bytes) noexcept {
   return begin + before;
 }
 
+// The call changes no byte, so another thread may use the memory meanwhile.
+void populate(byte_span memory) noexcept {
+  (void)::madvise(memory.data(), memory.size(), MADV_POPULATE_WRITE);
+}
+
 } // namespace
 
 void buffer_ref::reset() noexcept {
@@ -69,20 +74,47 @@ result<std::unique_ptr<buffer_pool>> buffer_pool::make(const buffer_pool_options
   return pool;
 }
 
+std::size_t buffer_pool::next_extent() const noexcept {
+  return static_cast<std::size_t>(std::ranges::find(resident_, false) - resident_.begin());
+}
+
+byte_span buffer_pool::memory_of(std::size_t extent) const noexcept {
+  const auto first = static_cast<std::uint32_t>(extent) * buffers_in_extent();
+  return {slots_[first].data,
+          std::min(buffers_in_extent(), options_.count - first) * options_.buffer_bytes};
+}
+
 // Touched as a whole: a page fault for each 4 KiB costs 11 us here, which nothing on the path of
 // records should pay.
 void buffer_pool::add_extent() noexcept {
-  const auto extent =
-      static_cast<std::size_t>(std::ranges::find(resident_, false) - resident_.begin());
+  const auto extent = next_extent();
   const auto first = static_cast<std::uint32_t>(extent) * buffers_in_extent();
   const auto end = std::min(options_.count, first + buffers_in_extent());
-  (void)::madvise(slots_[first].data, (end - first) * options_.buffer_bytes, MADV_POPULATE_WRITE);
+  populate(memory_of(extent));
   for (auto i = end; i-- > first;) {
     slots_[i].next = free_;
     free_ = &slots_[i];
   }
   resident_[extent] = true;
   ++resident_count_;
+  if (prefault_.extent == extent)
+    prefault_.extent.reset();
+  prefault_next();
+}
+
+// A pool with one extent does not count as growing: most pools of an idle node stay at that size.
+void buffer_pool::prefault_next() noexcept {
+  if (helper_ == nullptr || prefault_.under_way || prefault_.extent || resident_count_ < 2 ||
+      resident_count_ == resident_.size())
+    return;
+  prefault_.extent = next_extent();
+  prefault_.memory = memory_of(*prefault_.extent);
+  prefault_.under_way = true;
+  helper_->submit(prefault_);
+}
+
+void buffer_pool::prefault_job::run() {
+  populate(memory);
 }
 
 void buffer_pool::release_all() noexcept {
@@ -92,6 +124,10 @@ void buffer_pool::release_all() noexcept {
 
 void buffer_pool::release_unused() {
   fetch_returned();
+  if (prefault_.extent && !prefault_.under_way) {
+    ::madvise(prefault_.memory.data(), prefault_.memory.size(), MADV_DONTNEED);
+    prefault_.extent.reset();
+  }
   const auto each = buffers_in_extent();
   const auto most = std::exchange(most_lent_, lent());
   const auto needed = most == 0 ? 0 : most / std::max(each, 1U) + 1;

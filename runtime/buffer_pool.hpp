@@ -7,10 +7,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "runtime/blocking_thread.hpp"
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
 
@@ -105,6 +107,9 @@ class buffer_pool {
   /// The owner's thread only. Gives the memory of extents back that were not needed since the last
   /// call.
   void release_unused();
+  /// The owner's thread only. While the pool grows, `helper` faults the next extent in, which
+  /// takes milliseconds in a virtual machine. The pool outlives that job. Null turns this off.
+  void prefault_with(job_runner* helper) noexcept { helper_ = helper; }
   /// How often the extent gave its memory back. Any thread; it does not change while the caller has
   /// one of the extent's buffers.
   [[nodiscard]] std::uint32_t releases(std::size_t extent) const noexcept {
@@ -125,10 +130,21 @@ class buffer_pool {
 
  private:
   friend class buffer_ref;
+  struct prefault_job final : blocking_job {
+    void run() override;
+    void finish() override { under_way = false; }
+    byte_span memory;
+    std::optional<std::size_t> extent; ///< This extent has memory, and is not in use yet.
+    bool under_way = false;
+  };
+
   explicit buffer_pool(const buffer_pool_options& options) : options_(options) {}
   void give_back(buffer_slot* slot) noexcept;
   void fetch_returned() noexcept;
+  [[nodiscard]] std::size_t next_extent() const noexcept;
+  [[nodiscard]] byte_span memory_of(std::size_t extent) const noexcept;
   void add_extent() noexcept;
+  void prefault_next() noexcept;
   [[nodiscard]] std::uint32_t buffers_in_extent() const noexcept {
     return static_cast<std::uint32_t>(extent_bytes_ / options_.buffer_bytes);
   }
@@ -142,6 +158,8 @@ class buffer_pool {
   std::vector<std::atomic<std::uint32_t>> releases_; ///< by extent
   std::uint32_t most_lent_ = 0;                      ///< since release_unused()
   std::unique_ptr<buffer_slot[]> slots_;
+  job_runner* helper_ = nullptr;
+  prefault_job prefault_;
   int registered_index_ = -1;
   bool misplaced_ = false;
   void (*waker_)(void*) = nullptr;

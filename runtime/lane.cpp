@@ -60,7 +60,9 @@ result<> lane::start() {
     if (failed)
       return;
     system().thread_started();
+    prefault_pools_with(helper_.get());
     run();
+    prefault_pools_with(nullptr);
     system().thread_terminates();
   }};
   auto stands = outcome.get();
@@ -112,6 +114,11 @@ void lane::register_pools() {
     if (const auto done = ring()->register_pool(*pool); !done)
       note_unregistered(done.error().system != 0 ? done.error().system : EINVAL);
   }
+}
+
+void lane::prefault_pools_with(job_runner* helper) noexcept {
+  for (auto* pool : options_.own_pools)
+    pool->prefault_with(helper);
 }
 
 void lane::release_memory(std::uint64_t now_ns) {

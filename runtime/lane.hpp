@@ -137,6 +137,7 @@ class lane final : public caf::execution_unit {
   result<> prepare_ring();
   void register_pools();
   void note_unregistered(int error);
+  void prefault_pools_with(job_runner* helper) noexcept;
   void release_memory(std::uint64_t now_ns);
   void run();
   bool work_once();

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <cstring>
@@ -10,6 +11,8 @@
 #include <set>
 #include <thread>
 #include <vector>
+
+#include <sys/mman.h>
 
 #include "runtime/types.hpp"
 
@@ -22,6 +25,24 @@ std::unique_ptr<buffer_pool> pool_of(std::uint32_t count, std::size_t bytes = 40
   auto made = buffer_pool::make({count, bytes, -1, true});
   REQUIRE(made.has_value());
   return std::move(*made);
+}
+
+struct held_jobs final : job_runner {
+  void submit(blocking_job& job) override { jobs.push_back(&job); }
+  void run() {
+    for (auto* job : std::exchange(jobs, {})) {
+      job->run();
+      job->finish();
+    }
+  }
+  std::vector<blocking_job*> jobs;
+};
+
+bool has_memory(const buffer_pool& pool, std::size_t extent) {
+  std::vector<unsigned char> pages(pool.extent_bytes() / 4096);
+  REQUIRE(::mincore(pool.memory().data() + extent * pool.extent_bytes(), pool.extent_bytes(),
+                    pages.data()) == 0);
+  return std::ranges::all_of(pages, [](unsigned char page) { return (page & 1U) != 0; });
 }
 
 } // namespace
@@ -203,4 +224,48 @@ TEST_CASE("memory that was unused for a while is given back, and comes again") {
   }
   CHECK_FALSE(pool->take());
   CHECK(kept[0] == std::byte{7});
+}
+
+TEST_CASE("a helper faults in the next extent of a growing pool, which gives it back unused") {
+  auto pool = pool_of(8, 1 * MiB); // Each of the four extents has two buffers.
+  held_jobs helper;
+  pool->prefault_with(&helper);
+  std::vector<buffer_ref> lent;
+  const auto take_extent = [&] {
+    for (int i = 0; i < 2; ++i)
+      lent.push_back(pool->take());
+  };
+  take_extent();
+  if (!has_memory(*pool, 0)) {
+    WARN("skipped: this kernel has no MADV_POPULATE_WRITE");
+    return;
+  }
+  CHECK(helper.jobs.empty());
+  take_extent();
+  REQUIRE(helper.jobs.size() == 1);
+  CHECK_FALSE(has_memory(*pool, 2));
+
+  SECTION("the extent is not needed") {
+    helper.run();
+    CHECK(has_memory(*pool, 2));
+    pool->release_unused();
+    CHECK_FALSE(has_memory(*pool, 2));
+    CHECK(has_memory(*pool, 1));
+  }
+  SECTION("the pool is faster than its helper") {
+    take_extent();
+    CHECK(helper.jobs.size() == 1);
+    std::memset(lent.back().data(), 7, lent.back().size());
+    helper.run();
+    pool->release_unused();
+    CHECK(lent.back().data()[lent.back().size() - 1] == std::byte{7});
+  }
+  SECTION("the last extent has no successor") {
+    helper.run();
+    take_extent();
+    helper.run();
+    CHECK(has_memory(*pool, 3));
+    take_extent();
+    CHECK(helper.jobs.empty());
+  }
 }
