@@ -65,6 +65,23 @@ void choose_wal(const config::config& values, choice& made) {
                                "io.wal_bytes sets another size.");
 }
 
+/// Chooses how many clients may connect, and says so if the shards' connections leave them few.
+void choose_connections(const config::config& values, choice& made) {
+  const auto files = made.machine.open_files;
+  const auto of_shards = descriptors_of_shard_pairs(values, made.plan.shards.size());
+  // Clients get half of plentiful descriptors, so those of the shards count twice then.
+  const auto reserved = std::min({2 * of_shards, std::max(of_shards, files / 2), files});
+  made.max_connections = connections_allowed(values, made.memory_limit_bytes(), files - reserved);
+  if (reserved > 0 && values.network.max_connections == 0 &&
+      made.max_connections < connections_at_least)
+    made.plan.why.push_back("Of " + std::to_string(files) +
+                            " descriptors, the connections between "
+                            "nodes take " +
+                            std::to_string(of_shards) + ", so only " +
+                            std::to_string(made.max_connections) +
+                            " clients may connect: raise the limit of open files.");
+}
+
 } // namespace
 
 std::uint32_t connections_allowed(const config::config& values, std::uint64_t memory_limit_bytes,
@@ -112,11 +129,7 @@ choice choose(const config::config& values, const runtime::machine& machine,
   request.chunk_bytes = values.io.batch_size;
   made.plan = place_within(values, made, request);
   choose_wal(values, made);
-  // Clients get half of the descriptors, so those of the shards' pairs count twice.
-  const auto for_shards = 2 * descriptors_of_shard_pairs(values, made.plan.shards.size());
-  made.max_connections =
-      connections_allowed(values, made.memory_limit_bytes(),
-                          machine.open_files - std::min(machine.open_files, for_shards));
+  choose_connections(values, made);
   auto& memory = made.plan.memory;
   if (values.io.read_depth <= memory.reads_max())
     memory.make_room_for_reads(static_cast<std::uint32_t>(values.io.read_depth));

@@ -1,5 +1,6 @@
 #include "actors/node/choice.hpp"
 
+#include <algorithm>
 #include <cerrno>
 
 #include <catch2/catch.hpp>
@@ -64,6 +65,31 @@ TEST_CASE("a node takes as many connections as its memory and descriptors allow"
   CHECK(connections_allowed(values, 1024 * GiB, ~std::uint64_t{0}) == 1'000'000);
   values.network.max_connections = 1024;
   CHECK(connections_allowed(values, 64 * GiB, 65'536) == 1024);
+}
+
+TEST_CASE("many shards with few descriptors leave some to clients, and say so", "[choice]") {
+  config::config values;
+  values.replication.peers.resize(7);
+  runtime::machine machine;
+  for (int cpu = 0; cpu < 128; ++cpu)
+    machine.cpus.push_back({.id = cpu, .core = cpu});
+  machine.memory_limit_bytes = 256 * GiB;
+  const auto advises = [](const choice& made) {
+    return std::ranges::any_of(made.plan.why, [](const std::string& sentence) {
+      return sentence.ends_with("raise the limit of open files.");
+    });
+  };
+  machine.open_files = 65'536;
+  const auto plenty = choose(values, machine, {});
+  const auto of_shards = plenty.plan.shards.size() * (3 + 2 * 7);
+  CHECK(plenty.max_connections == 32'768 - of_shards);
+  CHECK_FALSE(advises(plenty));
+
+  machine.open_files = of_shards + 300;
+  const auto few = choose(values, machine, {});
+  REQUIRE(of_shards > 300);
+  CHECK(few.max_connections == 300 - 64);
+  CHECK(advises(few));
 }
 
 TEST_CASE("node.memory_bytes lowers the limit, and buffers leave room for the shares", "[choice]") {
