@@ -37,9 +37,8 @@ class log_readers final : private fetch_owner, private ahead_host {
   /// Reads what can be read within this turn of the lane.
   void serve_waiting();
   void send_replies();
-  [[nodiscard]] bool has_replies() const noexcept {
-    return !finished_.empty() || watches_.has_news();
-  }
+  [[nodiscard]] bool has_replies() const noexcept { return !finished_.empty(); }
+  [[nodiscard]] bool has_news() const noexcept { return watches_.has_news(); }
   /// The log has more for waiting requests; `all`: they wait no longer.
   void wake(shard_log& log, bool all);
   /// From now on every request is answered at once.

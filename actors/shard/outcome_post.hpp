@@ -20,6 +20,7 @@ class outcome_post {
 
   /// For a connection of a network actor, which `to` names.
   void add(const reply_address& to, ingest_outcome outcome);
+  [[nodiscard]] bool has_waiting() const noexcept { return !waiting_.empty(); }
   /// Sends as much as there are messages for; those that return call for the next time.
   /// `durable_ns`: as in outcomes.
   void send(const std::vector<caf::actor>& networks, std::uint64_t durable_ns,

@@ -172,7 +172,8 @@ void storage_actor::wake(void* self) {
 }
 
 bool storage_actor::ready() const {
-  return resident_actor<>::ready() || has_work() || shard_.has_turn.load(std::memory_order_acquire);
+  return resident_actor<>::ready() || has_work() || shard_.readers->has_news() ||
+         shard_.has_turn.load(std::memory_order_acquire);
 }
 
 bool storage_actor::has_work() const noexcept {
@@ -186,7 +187,7 @@ bool storage_actor::poll() {
   const bool woken =
       shard_.has_turn.load(std::memory_order_relaxed) && shard_.has_turn.exchange(false);
   if (got == mail::none && !woken && !has_work())
-    return false;
+    return send_news();
   if (woken)
     shard_.lifecycle->deliver();
   settle_changed();
@@ -196,13 +197,27 @@ bool storage_actor::poll() {
     shard_.lifecycle->report_closed();
   shard_.catch_up.resume_waiting(shard_.now_ns());
   shard_.readers->serve_waiting();
+  if (answers_.has_waiting() && shard_.readers->has_news() && !news_held_in_)
+    news_held_in_ = home_lane().turns();
   answers_.send(shard_.routes.networks, shard_.now_ns(), context());
   shard_.readers->send_replies();
-  shard_.readers->send_news();
+  (void)send_news();
   shard_.peers.flush([this](const caf::actor& broker, peer_write frames) {
     frames.from = shard_.self();
     send(broker, std::move(frames));
   });
+  return true;
+}
+
+// A lane enters the kernel once in a turn. So that acknowledgements do not wait for the reads that
+// their batches cause, the news of these batches leave in the next turn.
+bool storage_actor::send_news() {
+  if (news_held_in_ == home_lane().turns())
+    return false;
+  news_held_in_.reset();
+  if (!shard_.readers->has_news())
+    return false;
+  shard_.readers->send_news();
   return true;
 }
 

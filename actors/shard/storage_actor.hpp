@@ -57,6 +57,8 @@ class storage_actor final : public runtime::resident_actor<>,
   void hand_over_all();
 
   // -- when a log has something to do
+  /// Returns true if waiting fetches were told of new records.
+  bool send_news();
   void settle_changed();
   void settle(shard_log& log);
   void tick(shard_log& log, std::uint64_t now_ns);
@@ -76,6 +78,7 @@ class storage_actor final : public runtime::resident_actor<>,
   storage::tail_cache cache_;
   shard_context shard_;
   outcome_post answers_;
+  std::optional<std::uint64_t> news_held_in_; // News wait for the end of this turn of the lane.
   std::uint64_t next_tick_ns_ = 0;
   std::uint64_t next_stall_report_ns_ = 0;
   std::optional<std::uint64_t> committed_ns_; // A log last wrote then; none: the shard is idle.

@@ -118,7 +118,8 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
 
   /// As on a lane, the shard gets a turn only if something has woken it.
   void turn(std::uint64_t messages) {
-    if (!context_->has_turn.exchange(false) && inbox.empty() && !readers().has_replies())
+    if (!context_->has_turn.exchange(false) && inbox.empty() && !readers().has_replies() &&
+        !readers().has_news())
       return;
     for (; messages > 0 && !inbox.empty(); --messages, inbox.pop_front())
       std::visit([this](auto& each) { take(each); }, inbox.front());
