@@ -57,6 +57,10 @@ struct raft_options {
   /// flush of all members. So a cluster of slow disks evicts nobody.
   std::uint64_t evict_ns = 10 * ms_in_ns;
   std::uint32_t evict_flushes = 5;
+  /// A window below both of these sizes holds little that an eviction would free. Its
+  /// acknowledgements are late only after an election timeout.
+  std::uint32_t light_window_appends = 32;
+  std::uint64_t light_window_bytes = 256 * KiB;
   std::uint32_t evict_after = 3;   ///< late ones in a row
   std::uint32_t rejoin_after = 10; ///< in time in a row
   /// A voter that was away for so long may be made a learner: what a restart takes is shorter.

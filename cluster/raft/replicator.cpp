@@ -184,11 +184,10 @@ void replicator::received(node_id from, const beat_reply& reply, const replica_l
   if (forgot && !view->asked)
     start_over(*view, view->received_end);
   // Where nothing is appended there is nothing else to show that it keeps up: its last flush may
-  // have been slow hours ago.
+  // have been slow hours ago. A late answer counts too: the heartbeats for many evicted followers
+  // may be the load that makes their answers late.
   const bool whole = view->window.empty() && view->durable_end == own.terms.end();
-  // The answers of a recovering follower are late while the backlog of other logs fills the link.
-  const bool prompt = reply.round == round_ || view->recovering;
-  if (view->speed.evicted() && whole && prompt && view->speed.in_time(chosen_))
+  if (view->speed.evicted() && whole && view->speed.in_time(chosen_))
     out.events.push_back({view->node, follower_news::returned});
   feed_one(*view, own, now_ns, out);
 }
@@ -210,7 +209,7 @@ void replicator::took(follower_view& view, batch_number durable_end, batch_numbe
     view.next = std::max(view.next, view.durable_end);
   if (view.window.empty())
     return; // most beats bring no news
-  const auto limit_ns = late_limit();
+  const auto limit_ns = late_limit(view, own);
   while (!view.window.empty() && view.window.front().end <= view.durable_end) {
     const auto done = view.window.front();
     view.window.pop_front();
@@ -265,12 +264,17 @@ void replicator::probe_again(follower_view& view, const replica_log& own, std::u
 
 // -- who is slow, and what was lost --------------------------------------------------------------
 
-std::uint64_t replicator::late_limit() const {
+std::uint64_t replicator::late_limit(const follower_view& view, const replica_log& own) const {
   // A leader that has removed itself is not one of the members.
   std::array<std::uint64_t, members_max + 1> flushes{own_flush_ns_};
   for (std::size_t i = 0; i < views_.size(); ++i)
     flushes.at(i + 1) = views_[i].flush_ns;
-  return late_after_ns(chosen_, std::span{flushes}.first(views_.size() + 1));
+  const auto limit_ns = late_after_ns(chosen_, std::span{flushes}.first(views_.size() + 1));
+  // An evicted follower has a short window, so the batches that it has not been sent count too.
+  const auto lacked = own.terms.end().value - std::min(own.terms.end(), view.next).value;
+  const bool is_light = view.window.size() + lacked < chosen_.light_window_appends &&
+                        view.window_bytes < chosen_.light_window_bytes;
+  return is_light ? std::max(limit_ns, chosen_.election_ns) : limit_ns;
 }
 
 // Late appends count together only if they left soon after each other. A log with a batch now and
@@ -301,14 +305,11 @@ void replicator::evict(follower_view& view, std::uint64_t now_ns, raft_output& o
 }
 
 void replicator::tick(const replica_log& own, std::uint64_t now_ns, raft_output& out) {
-  const bool idle =
-      std::ranges::all_of(views_, [](const auto& view) { return view.window.empty(); });
-  const auto limit_ns = idle ? 0 : late_limit();
   // Beats tell what came: before some of them nothing is taken for lost.
   const auto resend_ns = std::max(chosen_.resend_ns, 3 * chosen_.heartbeat_ns);
   for (auto& view : views_) {
-    if (view.how == feed::streaming)
-      judge_late(view, limit_ns, now_ns, out);
+    if (view.how == feed::streaming && !view.window.empty())
+      judge_late(view, late_limit(view, own), now_ns, out);
     const bool timed_out = now_ns - view.moved_ns >= resend_ns << (view.asked ? 0 : view.timeouts);
     if (timed_out && view.asked) {
       probe_again(view, own, now_ns, out);

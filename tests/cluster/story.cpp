@@ -33,7 +33,8 @@ std::string text(const membership& members) {
 cluster_story::cluster_story() {
   options_.resend_ns = 300 * ms_in_ns;
   options_.window_appends = 4;
-  options_.idle_heartbeat_ns = 0; // each term begins with a control batch
+  options_.light_window_appends = 0; // The stories have few batches.
+  options_.idle_heartbeat_ns = 0;    // each term begins with a control batch
 }
 
 std::uint64_t cluster_story::number(const std::string& word) {

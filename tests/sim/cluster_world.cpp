@@ -60,6 +60,7 @@ void cluster_history::choose_options() {
   sparing_ = ticking.coin();
   options_.idle_heartbeat_ns = ticking.coin() ? 0 : 25 * options_.heartbeat_ns;
   options_.sparse_heartbeats = ticking.below(4) != 0;
+  options_.light_window_appends = report_.seed % 4 == 0 ? 3 : 0;
   random_stream bounds{report_.seed, concern::bounds};
   options_.append_has = {bounds.between(1, 5), bounds.between(1, 3)};
   may_lose_ = bounds.below(6) == 0;

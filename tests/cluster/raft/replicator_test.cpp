@@ -202,7 +202,8 @@ TEST_CASE("a refusal of an append that was given up says nothing") {
 }
 
 TEST_CASE("an evicted follower keeps its vote, gets no window, and returns") {
-  const raft_options chosen;
+  raft_options chosen;
+  chosen.light_window_appends = 0;
   feeding_bench one{chosen};
   for (int i = 0; i < 3; ++i)
     one.append_one(10);
@@ -233,7 +234,8 @@ TEST_CASE("an evicted follower keeps its vote, gets no window, and returns") {
 }
 
 TEST_CASE("late appends evict a follower only if they follow each other closely") {
-  const raft_options chosen;
+  raft_options chosen;
+  chosen.light_window_appends = 0;
   feeding_bench one{chosen};
   const auto answer_late = [&](std::uint64_t pause_ns) {
     for (std::uint32_t i = 0; i < chosen.evict_after; ++i) {
@@ -249,8 +251,32 @@ TEST_CASE("late appends evict a follower only if they follow each other closely"
   CHECK(one.view().speed.evicted());
 }
 
-TEST_CASE("where nothing is appended an evicted follower returns by its answers to beats") {
+TEST_CASE("a follower that lacks little is late only after an election timeout") {
   const raft_options chosen;
+  feeding_bench one{chosen};
+  const auto evicts = [&](std::uint32_t appends, std::uint64_t bytes, std::uint64_t delay_ns) {
+    for (std::uint32_t i = 0; i < appends; ++i)
+      one.append_one(bytes);
+    one.now_ns += delay_ns;
+    one.answer(one.own.terms.end());
+    return one.view().speed.evicted();
+  };
+  const auto few = chosen.light_window_appends - 1;
+  CHECK_FALSE(evicts(few, 10, chosen.election_ns));
+  SECTION("a long delay") {
+    CHECK(evicts(few, 10, chosen.election_ns + 1));
+  }
+  SECTION("many appends") {
+    CHECK(evicts(few + 1, 10, chosen.evict_ns + 1));
+  }
+  SECTION("many bytes") {
+    CHECK(evicts(4, chosen.light_window_bytes / 4, chosen.evict_ns + 1));
+  }
+}
+
+TEST_CASE("where nothing is appended an evicted follower returns by its answers to beats") {
+  raft_options chosen;
+  chosen.light_window_appends = 0;
   feeding_bench one{chosen};
   one.feeding.set_own_flush(1);
   one.answer(batch_number{1}, 2 * chosen.evict_ns); // its last flush was slow
@@ -268,11 +294,9 @@ TEST_CASE("where nothing is appended an evicted follower returns by its answers 
   };
   for (int i = 0; i < 20; ++i)
     beat(batch_number{3}, 0); // it lacks one
-  for (int i = 0; i < 20; ++i)
-    beat(batch_number{4}, 1); // it answers late
   for (std::uint32_t i = 0; i < chosen.rejoin_after; ++i) {
     CHECK(one.view().speed.evicted());
-    beat(batch_number{4}, 0);
+    beat(batch_number{4}, i % 2); // On a busy machine answers are late.
   }
   CHECK_FALSE(one.view().speed.evicted());
   REQUIRE(one.out.events.size() == 1);
