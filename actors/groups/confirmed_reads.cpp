@@ -29,18 +29,23 @@ bool confirmed_reads::reads_table(const control_request& request) {
   }
 }
 
-std::optional<std::uint64_t> confirmed_reads::ask() {
+std::optional<std::uint64_t> confirmed_reads::ask(std::uint64_t now_ns) {
   if (!asked_.empty() || next_.empty())
     return std::nullopt;
   asked_.swap(next_);
+  asked_ns_ = now_ns;
   return ++cookie_;
 }
 
-std::vector<control_request> confirmed_reads::answered(std::uint64_t cookie) {
-  return cookie == cookie_ ? std::exchange(asked_, {}) : std::vector<control_request>{};
+std::vector<control_request> confirmed_reads::answered(std::uint64_t cookie, bool leads) {
+  if (cookie != cookie_ || asked_.empty())
+    return {};
+  confirmed_ns_ = leads ? asked_ns_ : 0;
+  return std::exchange(asked_, {});
 }
 
 std::vector<control_request> confirmed_reads::abandon() {
+  confirmed_ns_ = 0;
   auto all = std::exchange(asked_, {});
   std::ranges::move(next_, std::back_inserter(all));
   next_.clear();

@@ -3,7 +3,9 @@
 // have a successor, which has acknowledged newer commits.
 //
 // One confirmation is under way at a time, for all requests that came before it was asked for. Each
-// request is its connection's only one, which bounds their number. The class has one owner.
+// request is its connection's only one, which bounds their number. A request of Kafka's about many
+// groups comes as several rounds of commands, and one confirmation counts for all of them. The
+// class has one owner.
 #pragma once
 
 #include <cstdint>
@@ -19,16 +21,22 @@ class confirmed_reads {
   /// Returns whether the answer to a request may come from the table without a write to the log.
   [[nodiscard]] static bool reads_table(const control_request& request);
 
+  /// Returns true if a confirmation that began after the client's request has succeeded.
+  [[nodiscard]] bool is_confirmed(const control_request& request) const noexcept {
+    return request.since_ns < confirmed_ns_;
+  }
   void add(control_request request) { next_.push_back(std::move(request)); }
   /// Returns the cookie of a confirmation that the owner has to ask for now, if there is one.
-  [[nodiscard]] std::optional<std::uint64_t> ask();
+  [[nodiscard]] std::optional<std::uint64_t> ask(std::uint64_t now_ns);
   /// Returns the requests that waited for this confirmation.
-  [[nodiscard]] std::vector<control_request> answered(std::uint64_t cookie);
+  [[nodiscard]] std::vector<control_request> answered(std::uint64_t cookie, bool leads);
   /// Returns all requests, because this node coordinates no longer. Late answers are ignored.
   [[nodiscard]] std::vector<control_request> abandon();
 
  private:
   std::uint64_t cookie_ = 0;
+  std::uint64_t asked_ns_ = 0;     // The newest confirmation began at this time.
+  std::uint64_t confirmed_ns_ = 0; // The newest one that succeeded began at this time.
   std::vector<control_request> asked_;
   std::vector<control_request> next_;
 };

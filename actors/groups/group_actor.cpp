@@ -293,14 +293,14 @@ void group_actor::handle(const control_request& request) {
   if (!one.core.in_charge())
     return refuse_or_hold(
         request, "the group's coordinator is not ready yet, or has just changed; try again");
-  if (!confirmed_reads::reads_table(request))
+  if (!confirmed_reads::reads_table(request) || one.reads.is_confirmed(request))
     return one.core.handle(request, clock_.steady_ns());
   one.reads.add(request);
   confirm(log);
 }
 
 void group_actor::confirm(log_id log) {
-  if (const auto cookie = find(log)->reads.ask())
+  if (const auto cookie = find(log)->reads.ask(clock_.steady_ns()))
     send(routes_.storage[shard_of(log)], confirm_leadership{log, *cookie});
 }
 
@@ -308,7 +308,7 @@ void group_actor::confirmed(const leadership_confirmed& what) {
   auto* one = find(what.log);
   if (one == nullptr)
     return;
-  for (const auto& each : one->reads.answered(what.cookie))
+  for (const auto& each : one->reads.answered(what.cookie, what.leads))
     if (!what.leads || !one->core.in_charge())
       refuse_unconfirmed(each);
     else if (each.code == command::list_groups)

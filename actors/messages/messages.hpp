@@ -366,6 +366,8 @@ struct control_request {
   wire::command code{};
   std::vector<std::byte> payload;
   std::shared_ptr<const caller> who; ///< null: everybody may see everything
+  /// The client's request was whole at this steady time of this node. The greatest value: unknown.
+  std::uint64_t since_ns = ~std::uint64_t{0};
 };
 
 /// Its answer: the payload of a control frame with this code, or an Ack frame with this batch id.

@@ -698,7 +698,8 @@ void network_actor::hand_on(connection& from, const caf::actor& to, wire::comman
   send(to, control_request{from.body_address(),
                            code,
                            {payload.begin(), payload.end()},
-                           by_caller ? asker(from) : nullptr});
+                           by_caller ? asker(from) : nullptr,
+                           from.request_ns()});
 }
 
 bool network_actor::judges_by_caller(wire::command code) {

@@ -11,26 +11,52 @@ TEST_CASE("a confirmation counts only for the reads that came before it was aske
     return control_request{{.ticket = ticket}, wire::command::get_group_positions, {}, nullptr};
   };
   confirmed_reads reads;
-  CHECK_FALSE(reads.ask());
+  CHECK_FALSE(reads.ask(1));
   reads.add(read(1));
-  const auto first = reads.ask();
+  const auto first = reads.ask(1);
   REQUIRE(first);
   reads.add(read(2));
   reads.add(read(3));
-  CHECK_FALSE(reads.ask());
-  const auto ready = reads.answered(*first);
+  CHECK_FALSE(reads.ask(1));
+  const auto ready = reads.answered(*first, true);
   REQUIRE(ready.size() == 1);
   CHECK(ready[0].from.ticket == 1);
 
-  const auto second = reads.ask();
+  const auto second = reads.ask(1);
   REQUIRE(second);
   reads.add(read(4));
   CHECK(reads.abandon().size() == 3);
   reads.add(read(5)); // The node coordinates again, in a later term.
-  const auto third = reads.ask();
+  const auto third = reads.ask(1);
   REQUIRE(third);
-  CHECK(reads.answered(*second).empty());
-  CHECK(reads.answered(*third).size() == 1);
+  CHECK(reads.answered(*second, true).empty());
+  CHECK(reads.answered(*third, true).size() == 1);
+}
+
+TEST_CASE("a confirmation counts for later commands of the requests that came before it") {
+  const auto read = [](std::uint64_t since_ns) {
+    return control_request{{}, wire::command::get_group_positions, {}, nullptr, since_ns};
+  };
+  confirmed_reads reads;
+  reads.add(read(10));
+  const auto cookie = reads.ask(20).value_or(0);
+  CHECK_FALSE(reads.is_confirmed(read(10)));
+
+  SECTION("the node leads") {
+    CHECK(reads.answered(cookie, true).size() == 1);
+    CHECK(reads.is_confirmed(read(10)));
+    CHECK_FALSE(reads.is_confirmed(read(20)));
+    CHECK_FALSE(reads.is_confirmed({{}, wire::command::get_group_positions, {}, nullptr}));
+    CHECK(reads.abandon().empty());
+  }
+  SECTION("the node has a successor") {
+    CHECK(reads.answered(cookie, false).size() == 1);
+  }
+  SECTION("the answer comes after the node has given the log up") {
+    CHECK(reads.abandon().size() == 1);
+    CHECK(reads.answered(cookie, true).empty());
+  }
+  CHECK_FALSE(reads.is_confirmed(read(10)));
 }
 
 TEST_CASE("descriptions of groups wait for a confirmation, heartbeats and commits do not") {
