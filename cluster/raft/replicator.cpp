@@ -264,17 +264,20 @@ void replicator::probe_again(follower_view& view, const replica_log& own, std::u
 
 // -- who is slow, and what was lost --------------------------------------------------------------
 
-std::uint64_t replicator::late_limit(const follower_view& view, const replica_log& own) const {
+std::uint64_t replicator::late_limit() const {
   // A leader that has removed itself is not one of the members.
   std::array<std::uint64_t, members_max + 1> flushes{own_flush_ns_};
   for (std::size_t i = 0; i < views_.size(); ++i)
     flushes.at(i + 1) = views_[i].flush_ns;
-  const auto limit_ns = late_after_ns(chosen_, std::span{flushes}.first(views_.size() + 1));
+  return late_after_ns(chosen_, std::span{flushes}.first(views_.size() + 1));
+}
+
+std::uint64_t replicator::late_limit(const follower_view& view, const replica_log& own) const {
   // An evicted follower has a short window, so the batches that it has not been sent count too.
   const auto lacked = own.terms.end().value - std::min(own.terms.end(), view.next).value;
   const bool is_light = view.window.size() + lacked < chosen_.light_window_appends &&
                         view.window_bytes < chosen_.light_window_bytes;
-  return is_light ? std::max(limit_ns, chosen_.election_ns) : limit_ns;
+  return is_light ? std::max(late_limit(), chosen_.election_ns) : late_limit();
 }
 
 // Late appends count together only if they left soon after each other. A log with a batch now and
@@ -308,9 +311,10 @@ void replicator::tick(const replica_log& own, std::uint64_t now_ns, raft_output&
   // Beats tell what came: before some of them nothing is taken for lost.
   const auto resend_ns = std::max(chosen_.resend_ns, 3 * chosen_.heartbeat_ns);
   for (auto& view : views_) {
-    if (view.how == feed::streaming && !view.window.empty())
-      judge_late(view, late_limit(view, own), now_ns, out);
     const bool timed_out = now_ns - view.moved_ns >= resend_ns << (view.asked ? 0 : view.timeouts);
+    // A timeout empties the window, so its appends count as late now, however light it is.
+    if (view.how == feed::streaming && !view.window.empty())
+      judge_late(view, timed_out ? late_limit() : late_limit(view, own), now_ns, out);
     if (timed_out && view.asked) {
       probe_again(view, own, now_ns, out);
     } else if (timed_out && !view.window.empty()) {

@@ -151,6 +151,8 @@ class replicator {
   [[nodiscard]] batch_number reach(batch_number next, const replica_log& own) const noexcept;
   [[nodiscard]] tail_piece piece(const follower_view& view, const replica_log& own) const noexcept;
   [[nodiscard]] bool room(const follower_view& view, std::uint64_t bytes) const noexcept;
+  [[nodiscard]] std::uint64_t late_limit() const;
+  /// Returns the same limit, or a longer one if the follower lacks little.
   [[nodiscard]] std::uint64_t late_limit(const follower_view& view, const replica_log& own) const;
   [[nodiscard]] bool may_fetch(const follower_view& view, const replica_log& own) const noexcept;
 

@@ -266,6 +266,16 @@ TEST_CASE("a follower that lacks little is late only after an election timeout")
   SECTION("a long delay") {
     CHECK(evicts(few, 10, chosen.election_ns + 1));
   }
+  SECTION("no progress") {
+    for (std::uint32_t i = 0; i < chosen.evict_after; ++i)
+      one.append_one(10);
+    one.now_ns += chosen.resend_ns - 1;
+    one.tick();
+    CHECK_FALSE(one.view().speed.evicted());
+    one.now_ns += 1;
+    one.tick();
+    CHECK(one.view().speed.evicted());
+  }
   SECTION("many appends") {
     CHECK(evicts(few + 1, 10, chosen.evict_ns + 1));
   }
