@@ -37,7 +37,7 @@ class ClusterDisk(harness.Test):
         leader = run.cluster.wait_leader(1).number  # The workload writes to log 1.
         others = [disk for number, disk in self.disks.items() if number != leader]
         for disk in others:
-            disk.delay("fsync", 400)
+            disk.delay("fsync", 900)  # An eviction takes 300 ms without progress.
         evicted = "event=follower_changed log=1 "
         log = next(node for node in run.cluster if node.number == leader).log
         self.assertTrue(harness.wait_until(lambda: log().count(evicted) >= 2, 10))
