@@ -4,9 +4,11 @@ and the offline tools. tests/fault/wal_crash_test.py has the campaigns.
     wal_test.py <bindir> [TestClass ...]
 """
 
+import collections
 import glob
 import os
 import shutil
+import struct
 
 import busy_partitions
 import clusters
@@ -16,6 +18,7 @@ from busy_partitions import replayed_logs, wal_files
 PARTITIONS = 60
 DAMAGED, UNAVAILABLE = 10, 5
 BLOCK, WRITE_HEADER = 4096, 44
+Write = collections.namedtuple("Write", "salt position start flushed record_bytes")
 WAITING = "a write-ahead log is waiting"
 # The tests end long before a write-ahead log of this size begins its second lap.
 WAL = {"LANCE_IO_WAL_BYTES": "128MiB", "LANCE_IO_PREALLOCATE": "0"}
@@ -28,14 +31,31 @@ def shards(count):
             "LANCE_LANES_IO": str(count), "LANCE_LANES_NETWORK": "1"}
 
 
+def wait_for_several_writes(node):
+    """A replay takes a corrupted last write for a torn one, so corrupt() needs earlier writes. A
+    write has at most one commit group of each log."""
+    if not node.wait_metric(busy_partitions.GROUPS, 3 * PARTITIONS, busy_partitions.SECONDS):
+        raise AssertionError(f"the write-ahead log gets too few writes:\n{node.log_tail()}")
+
+
 def corrupt(path):
-    """Changes a byte in each write but the last, whose header says that the others were flushed.
-    Each write begins with the salt of the file's head."""
+    """Changes a byte in the records of each write that a replay reads, if a later header says that
+    the write was flushed. Each write begins with the salt of the file's head."""
     with open(path, "r+b") as file:
         salt = file.read(16)[8:]
-        writes = [at for at in range(BLOCK, os.path.getsize(path), BLOCK)
-                  if os.pread(file.fileno(), len(salt), at) == salt]
-        for at in writes[:-1]:
+        writes = {}
+        for at in range(BLOCK, os.path.getsize(path), BLOCK):
+            header = os.pread(file.fileno(), WRITE_HEADER, at)
+            if header.startswith(salt):
+                writes[at] = Write(*struct.unpack_from("<QQQQI", header))
+        start = max((write.start for write in writes.values()), default=0)
+        flushed = max((write.flushed for write in writes.values()), default=0)
+        chosen = [at for at, write in writes.items()
+                  if start <= write.position < flushed and write.record_bytes > 0]
+        if not chosen:
+            raise AssertionError(f"cannot corrupt {path}: none of its {len(writes)} writes has "
+                                 f"records between start={start} and flushed={flushed}")
+        for at in chosen:
             (byte,) = os.pread(file.fileno(), 1, at + WRITE_HEADER)
             os.pwrite(file.fileno(), bytes([byte ^ 1]), at + WRITE_HEADER)
 
@@ -142,6 +162,7 @@ class Tools(Busy):
         self.node.restart()  # The topic itself must not be among the losses.
         self.topic.verify()
         self.topic.begin()
+        wait_for_several_writes(self.node)
         self.crash()
         (wal,) = wal_files(self.node)
         corrupt(wal)
@@ -192,8 +213,10 @@ class Cluster(clusters.Test):
         self.addCleanup(self.cluster.kill)
         self.cluster.start().wait_healthy()
         self.topic = busy_partitions.BusyTopic(list(self.cluster), PARTITIONS, harness.seed())
+        self.cluster.wait_whole()  # A majority acknowledges before node 1 has all its replicas.
         self.topic.begin()
         self.node = self.cluster[1]
+        wait_for_several_writes(self.node)
 
     def new_cluster(self, *words):
         done = harness.run(harness.program("lance"), "new-cluster", "--data-dir", self.node.data_dir,
