@@ -20,6 +20,7 @@ PARTITIONS = 12
 ROUND_BYTES = 500_000  # Each partition gets so much at a time.
 SEGMENTS = "[io]\nsegment_bytes = 33554432\n[disk]\nballast_bytes = 0\n"
 TOPIC = "spread"
+MEASUREMENTS = 3  # The bytes of a shard are measured at most so many times.
 
 
 def on_cores(cores):
@@ -39,6 +40,7 @@ def shards_of(node):
 
 class Shards(clusters.Test):
     options = ()  # of lnc
+    prefix = ()  # These words give the same options to the lnc of Cluster.wait_whole().
 
     def lnc(self, *words, **options):
         return super().lnc(*self.options, *words, **options)
@@ -82,27 +84,42 @@ class Shards(clusters.Test):
             read = self.lnc("consume", "--topic", TOPIC, "--partition", str(partition)).out
             self.assertTrue(read == lines, f"partition {partition}")
 
-    def assert_each_shard_carries_its_bytes(self):
-        def totals(name):
-            each = [bytes_by_shard(node, name) for node in self.cluster]
-            return [sum(found[shard] for found in each) for shard in range(shards)]
+    def bytes_beside(self, shard, shards):
+        """Produces to the partitions of one shard, and waits until its connections have carried the
+        bytes. Returns what the other shards have carried meanwhile, by metric and shard."""
+        def totals():
+            each = {name: [bytes_by_shard(node, name) for node in self.cluster]
+                    for name in (SENT, RECEIVED)}
+            return {(name, number): sum(found[number] for found in each[name])
+                    for name in each for number in range(shards)}
 
+        def grown():
+            return {key: count - before[key] for key, count in totals().items()}
+
+        def is_carried():
+            now = grown()
+            return min(now[SENT, shard], now[RECEIVED, shard]) >= 2 * ROUND_BYTES * len(partitions)
+
+        partitions = [number for number, log in enumerate(self.logs) if log % shards == shard]
+        self.assertTrue(partitions)
+        before = totals()
+        self.produce(partitions)
+        self.assertTrue(harness.wait_until(is_carried, 30, 0.1), (shard, grown()))
+        return {key: count for key, count in grown().items() if key[1] != shard}
+
+    def assert_each_shard_carries_its_bytes(self):
         shards = shards_of(self.cluster[1])
         self.assertGreater(shards, 2)
         for shard in range(shards):
-            partitions = [number for number, log in enumerate(self.logs) if log % shards == shard]
-            copied = 2 * ROUND_BYTES * len(partitions)
-            self.assertGreater(copied, 0)
-            before = {name: totals(name) for name in (SENT, RECEIVED)}
-            self.produce(partitions)
-            for name, earlier in before.items():
-                def grown(name=name, earlier=earlier):
-                    return [now - then for now, then in zip(totals(name), earlier, strict=True)]
-
-                self.assertTrue(harness.wait_until(
-                    lambda at=shard, least=copied, now=grown: now()[at] >= least, 30, 0.1), grown())
-                others = [count for number, count in enumerate(grown()) if number != shard]
-                self.assertLess(max(others), ROUND_BYTES, (name, shard, grown()))
+            # The counters include resent batches, so a follower of another shard may still have
+            # been catching up. Bytes on a wrong connection would show in every measurement.
+            for _ in range(MEASUREMENTS):
+                others = self.bytes_beside(shard, shards)
+                if max(others.values()) < ROUND_BYTES:
+                    break
+                self.cluster.wait_whole(prefix=self.prefix)
+            else:
+                self.fail(f"other shards carry the bytes of shard {shard}: {others}")
 
     def assert_kills_change_nothing(self):
         self.assert_each_shard_carries_its_bytes()
@@ -116,6 +133,7 @@ class Shards(clusters.Test):
                 sum(bytes_by_shard(it, RECEIVED).values()) >= PARTITIONS * ROUND_BYTES, 60, 0.2))
         self.assert_each_shard_carries_its_bytes()
         self.assert_nothing_is_lost()
+        self.cluster.wait_whole(prefix=self.prefix)
         self.assertEqual(self.cluster.stop(), {1: 0, 2: 0, 3: 0})
         self.assertEqual(self.cluster.differences(), [])
 
@@ -131,6 +149,7 @@ class Kills(Shards):
         made.authority("ca")
         made.make("node", "ca")
         self.options = ("--tls-ca", made.path("ca.crt"))
+        self.prefix = ("env", f"LANCE_TLS_CA={made.path('ca.crt')}")
         self.start(secure=True, more=f'{SEGMENTS}[tls]\ncert = "{made.path("node.crt")}"\n'
                    f'key = "{made.path("node.key")}"\nca = "{made.path("ca.crt")}"\n')
         self.assert_kills_change_nothing()
@@ -177,6 +196,7 @@ class Neighbours(Shards):
         self.cluster.start([3], 300)
         self.assertTrue(harness.wait_until(
             lambda: self.cluster[3].http("/health/ready")[0] == 200, 300, 0.5))
+        self.cluster.wait_whole()  # Readiness does not wait for a partition without a leader.
         received = sum(bytes_by_shard(self.cluster[3], RECEIVED).values())
         self.assertGreater(received, PARTITIONS * ROUND_BYTES)
         self.assertLess(received, 1.3 * PARTITIONS * ROUND_BYTES)
