@@ -137,7 +137,7 @@ class State(clusters.Test):
 
 class Replicas(State):
     def test_every_node_shows_leaders_replicas_and_brokers(self):
-        self.begin(clusters.Cluster(4, each=lambda number: {
+        self.begin(clusters.Cluster(4, more=clusters.PATIENT, each=lambda number: {
             "env": {"LANCE_CLUSTER_RACK": f"rack-{number}"}}))
         self.lnc("topic", "create", "orders", "--partitions", "4", "--replicas", "3")
         for node in self.cluster:
