@@ -12,6 +12,8 @@ import dropfs
 import cluster_campaign
 import harness
 
+EVICTION_ATTEMPTS, EVICTION_SECONDS = 8, 10
+
 
 class ClusterDisk(harness.Test):
     def begin(self, **bounds):
@@ -34,13 +36,8 @@ class ClusterDisk(harness.Test):
 
     # What the leader's disk does not take stands in no segment, so such followers never get it.
     def fill_a_leader_with_slow_followers(self, run):
-        leader = run.cluster.wait_leader(1).number  # The workload writes to log 1.
-        others = [disk for number, disk in self.disks.items() if number != leader]
-        for disk in others:
-            disk.delay("fsync", 900)  # An eviction takes 300 ms without progress.
-        evicted = "event=follower_changed log=1 "
-        log = next(node for node in run.cluster if node.number == leader).log
-        self.assertTrue(harness.wait_until(lambda: log().count(evicted) >= 2, 10))
+        leader, others = self.evict_followers(run)
+        log = run.cluster[leader].log
         self.disks[leader].fail("write", "ENOSPC")
         self.assertTrue(harness.wait_until(lambda: "from=open to=stalled" in log(), 10))
         for disk in others:
@@ -48,6 +45,27 @@ class ClusterDisk(harness.Test):
         run.acknowledges()
         self.disks[leader].clear()
         run.cluster.wait_whole(behind=100)
+
+    def evict_followers(self, run):
+        """Returns the leader's number and its followers' disks, which stay slow.
+
+        A follower is late after five times the median flush of the replicas. When both followers
+        have reported a slow flush, neither is late any more. So the leader evicts them during their
+        first slow flush or never, and the next attempt must begin with fast disks."""
+        changed = "event=follower_changed log=1 "  # The workload writes to log 1.
+        for _ in range(EVICTION_ATTEMPTS):
+            leader = run.cluster.wait_leader(1)
+            others = [disk for number, disk in self.disks.items() if number != leader.number]
+            wanted = leader.log().count(changed) + 2
+            for disk in others:
+                disk.delay("fsync", 900)  # An eviction takes 300 ms without progress.
+            if harness.wait_up_to(lambda it=leader, count=wanted: it.log().count(changed) >= count,
+                                  EVICTION_SECONDS):
+                return leader.number, others
+            for disk in others:
+                disk.clear()
+            run.cluster.wait_whole(behind=100)
+        raise AssertionError(f"the followers are not evicted in {EVICTION_ATTEMPTS} attempts")
 
     def cycle(self, run):
         rng = run.rng

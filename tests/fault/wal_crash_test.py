@@ -27,6 +27,7 @@ import confined  # noqa: E402  (the path first)
 CYCLES, SECONDS = campaign.bounds(cycles=1, seconds=20)
 PARTITIONS = 1000
 QUICK_CLUSTER_PARTITIONS = 240  # Three nodes on simulated disks take minutes for 1,000.
+ATTEMPTS = 3  # A run that has proven nothing gets so many cycles, however long they take.
 EXIT_FULL = 10
 IO = "[io]\nsegment_bytes = 33554432\npreallocate = 0\n"
 DISK = '[disk]\nballast_bytes = "16MiB"\nstop_writes = 0.999\n'
@@ -93,7 +94,8 @@ class Crashes(harness.Test):
     def goes_on(self, seconds):
         if self.counts["cycles"] < CYCLES and seconds < SECONDS:
             return True
-        return not self.has_proven() and seconds < SECONDS + campaign.OVERTIME_SECONDS
+        return not self.has_proven() and (self.counts["cycles"] < ATTEMPTS or
+                                          seconds < SECONDS + campaign.OVERTIME_SECONDS)
 
     def start(self):
         for node in self.nodes:
