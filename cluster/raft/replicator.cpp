@@ -203,6 +203,11 @@ void replicator::took(follower_view& view, batch_number durable_end, batch_numbe
     view.received_in = round_;
     view.timeouts = 0;
   }
+  // A timeout has counted the appends of a light window as late, and has removed them from it. A
+  // follower that confirms them within the limit of such a window was only busy.
+  if (view.late_sent_ns != 0 && !view.speed.evicted() && durable > view.durable_end &&
+      now_ns - view.late_sent_ns <= late_limit(view, own))
+    view.speed = {};
   view.durable_end = std::max(view.durable_end, durable);
   view.received_end = std::max(view.received_end, received);
   if (view.how == feed::streaming || view.how == feed::catching_up)

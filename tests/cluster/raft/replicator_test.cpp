@@ -276,6 +276,16 @@ TEST_CASE("a follower that lacks little is late only after an election timeout")
     one.tick();
     CHECK(one.view().speed.evicted());
   }
+  SECTION("timeouts between which the follower confirms its batches") {
+    for (std::uint32_t i = 0; i < 2 * chosen.evict_after; ++i) {
+      one.append_one(10);
+      one.now_ns += chosen.resend_ns;
+      one.tick();
+      REQUIRE(one.view().window.empty());
+      one.answer(one.own.terms.end());
+    }
+    CHECK_FALSE(one.view().speed.evicted());
+  }
   SECTION("many appends") {
     CHECK(evicts(few + 1, 10, chosen.evict_ns + 1));
   }
