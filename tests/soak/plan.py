@@ -8,6 +8,9 @@ import dataclasses
 
 APPLICATIONS = 100
 RECORDS_PER_SECOND = 5000
+# A record costs clients in Python several times the CPU time that it costs franz-go. So their
+# applications write at most so many records a second, and those with franz-go write the rest.
+PYTHON_RECORDS_PER_SECOND = 10
 PARTITIONS = ((2, 18), (10, 10), (4, 16), (8, 12))  # The two topics of an application have 20.
 PASSWORD = "the password of {}"
 RECORD_BYTES = 300
@@ -46,6 +49,13 @@ class Client:
     def __post_init__(self):
         self.password = PASSWORD.format(self.user)
 
+    @property
+    def process(self):
+        """Clients with the same value share a process. Those that give up after ANSWER_SECONDS have
+        their own: each step of a login would otherwise wait behind two hundred busy clients."""
+        gives_up = self.library == "franz-go" and (self.role == "poll" or self.how == "assign")
+        return self.library, gives_up
+
 
 @dataclasses.dataclass
 class Application:
@@ -55,10 +65,24 @@ class Application:
     backlog: bool
 
 
+def uses_python(application):
+    return application % 50 < len(CONSUMERS)
+
+
+def divide_rate(total, count):
+    """Returns the records a second of each of `count` applications."""
+    in_python = sum(map(uses_python, range(count)))
+    if in_python == count:
+        return [total / count] * count
+    low = min(total / count, PYTHON_RECORDS_PER_SECOND)
+    high = (total - low * in_python) / (count - in_python)
+    return [low if uses_python(number) else high for number in range(count)]
+
+
 class Plan:
     def __init__(self, scale, rate=None):
         count = max(len(CONSUMERS), round(APPLICATIONS * scale))
-        rate = rate / count if rate else RECORDS_PER_SECOND / APPLICATIONS
+        rates = divide_rate(rate or RECORDS_PER_SECOND * count / APPLICATIONS, count)
         self.applications, self.clients = [], []
         self.vanishing = []  # These members run in a process of their own, which is stopped.
         for number in range(count):
@@ -68,11 +92,11 @@ class Plan:
             group = f"{user}.readers"
             library, how = CONSUMERS[number % len(CONSUMERS)]
             writer = PRODUCERS[number % len(PRODUCERS)]
-            if number % 50 >= len(CONSUMERS):
+            if not uses_python(number):
                 library = writer = "franz-go"
             self.applications.append(Application(user, topics, group, backlog=number % 3 == 0))
             self.clients.append(Client(f"{user}.producer", writer, "produce", user, topics,
-                                       how=CODECS[number % len(CODECS)], rate=rate))
+                                       how=CODECS[number % len(CODECS)], rate=rates[number]))
             members = [Client(f"{user}.consumer{each}", library, "consume", user, topics, group, how)
                        for each in range(1 if how == "assign" else 3 if number % 10 == 9 else 2)]
             if number % 50 in (4, 5):

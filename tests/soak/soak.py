@@ -83,8 +83,8 @@ class Soak:
             raise Broken(f"after {seconds} s: {complaint()}")
 
     def start_clients(self):
-        for library in sorted({each.library for each in self.plan.clients}):
-            some = [each for each in self.plan.clients if each.library == library]
+        for process in sorted({each.process for each in self.plan.clients}):
+            some = [each for each in self.plan.clients if each.process == process]
             self.workers.append(Worker(some, self.site, self.book))
         self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
 

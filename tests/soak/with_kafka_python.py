@@ -54,6 +54,7 @@ def consume(reporter, client):
                              auto_offset_reset="latest", fetch_max_wait_ms=plan.FETCH_WAIT_MS,
                              session_timeout_ms=1000 * plan.SESSION_SECONDS)
     while True:
+        time.sleep(0.5)  # Polls without a pause take an eighth of a small machine.
         try:
             read = consumer.poll(timeout_ms=1000)
         except KafkaError as error:
