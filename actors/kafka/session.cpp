@@ -129,6 +129,10 @@ input::pause session::end(std::string_view why) {
                   {"version", head_.version},
                   {"reason", why},
                   {"suppressed", told->held_back}});
+  // franz-go takes an orderly end before the first response for wrong settings of TLS or SASL, and
+  // fails its buffered records. After a reset it retries.
+  if (why == tables_not_current && connection_.open())
+    reset_connection(connection_.client.descriptor);
   connection_.close();
   return input_.event(); // which never comes
 }

@@ -42,4 +42,12 @@ socket_end peer_end(int socket) {
   return end_of(socket, &::getpeername);
 }
 
+// AF_UNSPEC dissolves the association (connect(2)). SO_LINGER would not do, because a reactor may
+// shut a socket down before it closes it, and the client would read that orderly end first.
+void reset_connection(int socket) noexcept {
+  sockaddr nowhere{};
+  nowhere.sa_family = AF_UNSPEC;
+  (void)::connect(socket, &nowhere, sizeof nowhere);
+}
+
 } // namespace lance::actors

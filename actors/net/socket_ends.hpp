@@ -14,4 +14,7 @@ struct socket_end {
 [[nodiscard]] socket_end own_end(int socket);
 [[nodiscard]] socket_end peer_end(int socket);
 
+/// Separates the ends with a TCP reset, and drops unsent bytes. The owner still closes the socket.
+void reset_connection(int socket) noexcept;
+
 } // namespace lance::actors

@@ -25,7 +25,7 @@ import raw  # noqa: E402  (the path first)
 SECONDS = 20.0
 BROKER_SESSION_S = 9.0
 LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 2, 3, 8, 9, 10
-ELECT_LEADERS = 43
+API_VERSIONS, ELECT_LEADERS = 18, 43
 UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER, LOAD_IN_PROGRESS = 3, 5, 6, 14
 ELECTION_NOT_NEEDED = 84
 
@@ -322,6 +322,26 @@ class Tables(State):
         self.eventually(lambda: listens(node))
         self.assertIsNone(metadata(node, ["orders"]))
         self.assertEqual(list(metadata(self.cluster[1]).racks), [1])
+
+    def test_a_node_without_tables_resets_connections(self):
+        """After an orderly end of a new connection, franz-go fails the records that it buffers."""
+        cluster = clusters.Cluster(3)
+        self.addCleanup(cluster.kill)
+        cluster[2].env = {**cluster[2].env, "LANCE_IO_BACKEND": "pwritev"}
+        with contextlib.ExitStack() as stack:
+            lines = []
+            for node in (cluster[1].launch(), cluster[2].launch()):  # They wait for the third node.
+                self.eventually(lambda it=node: listens(it))
+                for request in ((API_VERSIONS, 0, b""), metadata_request(None),
+                                offset_request("shop", "orders", [0])):
+                    lines.append(stack.enter_context(
+                        socket.create_connection(node.client_address, raw.SECONDS)))
+                    send(lines[-1], *request)
+            for line in lines:
+                self.assertRaises(ConnectionResetError, line.recv, 1)
+        cluster[3].launch()
+        self.eventually(lambda: metadata(cluster[1]) and metadata(cluster[2]))
+        self.assertEqual([cluster[1].stop(), cluster[2].stop()], [0, 0])
 
 
 class Names(State):
