@@ -20,7 +20,6 @@ PARTITIONS = 12
 ROUND_BYTES = 500_000  # Each partition gets so much at a time.
 SEGMENTS = "[io]\nsegment_bytes = 33554432\n[disk]\nballast_bytes = 0\n"
 TOPIC = "spread"
-MEASUREMENTS = 3  # The bytes of a shard are measured at most so many times.
 
 
 def on_cores(cores):
@@ -111,15 +110,11 @@ class Shards(clusters.Test):
         shards = shards_of(self.cluster[1])
         self.assertGreater(shards, 2)
         for shard in range(shards):
-            # The counters include resent batches, so a follower of another shard may still have
-            # been catching up. Bytes on a wrong connection would show in every measurement.
-            for _ in range(MEASUREMENTS):
-                others = self.bytes_beside(shard, shards)
-                if max(others.values()) < ROUND_BYTES:
-                    break
-                self.cluster.wait_whole(prefix=self.prefix)
-            else:
-                self.fail(f"other shards carry the bytes of shard {shard}: {others}")
+            # The counters include resent batches, so they do not show that the followers of the
+            # previous shard have caught up.
+            self.cluster.wait_whole(prefix=self.prefix)
+            others = self.bytes_beside(shard, shards)
+            self.assertLess(max(others.values()), ROUND_BYTES, (shard, others))
 
     def assert_kills_change_nothing(self):
         self.assert_each_shard_carries_its_bytes()
