@@ -180,15 +180,8 @@ func (w *worker) poll(c client) {
 }
 
 func (w *worker) askGroups(admin *kadm.Client) error {
-	// Each request has the whole time for an answer.
-	ctx, cancel := context.WithCancelCause(context.Background())
-	defer cancel(nil)
-	limit := time.AfterFunc(seconds(w.Times.Answer), func() { cancel(context.DeadlineExceeded) })
-	defer limit.Stop()
-	next := func() context.Context {
-		limit.Reset(seconds(w.Times.Answer))
-		return ctx
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), seconds(w.Times.Answer))
+	defer cancel()
 	listed, err := admin.ListGroups(ctx)
 	if err != nil {
 		return fmt.Errorf("ListGroups: %w", err)
@@ -196,13 +189,13 @@ func (w *worker) askGroups(admin *kadm.Client) error {
 	groups := listed.Groups()
 	// Each of the two requests refuses the groups of the other protocol, so only a failure of a
 	// whole request counts.
-	if _, err := admin.DescribeGroups(next(), groups...); err != nil {
+	if _, err := admin.DescribeGroups(ctx, groups...); err != nil {
 		return fmt.Errorf("DescribeGroups: %w", err)
 	}
-	if _, err := admin.DescribeConsumerGroups(next(), groups...); err != nil {
+	if _, err := admin.DescribeConsumerGroups(ctx, groups...); err != nil {
 		return fmt.Errorf("ConsumerGroupDescribe: %w", err)
 	}
-	if err := admin.FetchManyOffsets(next(), groups...).Error(); err != nil {
+	if err := admin.FetchManyOffsets(ctx, groups...).Error(); err != nil {
 		return fmt.Errorf("OffsetFetch: %w", err)
 	}
 	return nil
