@@ -46,6 +46,7 @@ struct kafka_section {
   std::uint64_t retention_s = 7 * 24 * 3600; ///< of topics made without `retention.ms`; 0: no limit
   bool count_records = true;                 ///< also those of compressed batches
   bool raise_replicas = true;                ///< A new topic with two replicas gets three.
+  std::uint64_t transaction_timeout_max_s = 3600; ///< Flink's sink asks for an hour.
 };
 
 struct http_section {

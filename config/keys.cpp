@@ -135,6 +135,11 @@ constexpr key key_table[] = {
      [](config& c) -> field { return &c.kafka.raise_replicas; },
      "Give three replicas to a topic that Kafka's clients create with two, where there are three "
      "nodes. With two replicas, a partition stops when either node does."},
+    {"kafka", "transaction_timeout_max_s", kind::duration,
+     [](config& c) -> field { return &c.kafka.transaction_timeout_max_s; },
+     "Longest transaction.timeout.ms that a producer may ask for. A producer that dies holds up "
+     "readers for its timeout.",
+     1, 2'147'483},
     {"kafka", "count_records", kind::boolean,
      [](config& c) -> field { return &c.kafka.count_records; },
      "Decompress the batches of Kafka's producers to verify their number of records; false trusts "

@@ -35,6 +35,10 @@ enum class errc : std::uint8_t {
   out_of_sequence = 0x13,  ///< a producer's batch, of which one before is missing
   unknown_producer = 0x14, ///< not its first batch, and the log knows none of it
   outcome_unknown = 0x15, ///< perhaps stored: leadership or a link between nodes was lost meanwhile
+  not_in_transaction = 0x16, ///< The client has not added the partition to its transaction.
+  transaction_open = 0x17,   ///< A producer with an open transaction has sent a plain batch.
+  wrong_transaction = 0x18,  ///< The producer id is not that of the transactional id.
+  transaction_busy = 0x19,   ///< The partition cannot join the transaction yet; the client retries.
 
   io_failed = 0x80,  ///< a system call failed; error::system holds errno
   incomplete = 0x81, ///< more bytes are needed before anything can be said

@@ -39,7 +39,7 @@ enum class command : std::uint8_t {
   subscribe_ack = 0x23,
   commit_ack = 0x24,
 
-  // Ours, 30-7F: 40-4F groups, 50-5F administration, 60-6F tee, 70-7F free.
+  // Ours, 30-7F: 40-4F groups, 50-5F administration, 60-6F tee, 71-7F transactions.
   hello = 0x30,
   create_topic_x = 0x31,
   describe_topic = 0x32,
@@ -54,7 +54,8 @@ enum class command : std::uint8_t {
   partitions_reply = 0x3b,
   end_fetch = 0x3c,      ///< between nodes only
   delete_records = 0x3d, ///< payload and answer as offset_lookup's
-  join_group = 0x40,     ///< of these see wire/group_commands.hpp
+  describe_producers = 0x3e,
+  join_group = 0x40, ///< of these see wire/group_commands.hpp
   heartbeat_group = 0x41,
   group_status = 0x42,
   commit_group = 0x43,
@@ -88,6 +89,14 @@ enum class command : std::uint8_t {
   delete_tee = 0x63,
   report_tee = 0x64,             ///< between nodes only
   delete_group_positions = 0x70, ///< payload as get_group_positions'
+  transaction_request = 0x71,    ///< wire/transaction_commands.hpp has these payloads.
+  join_transaction = 0x72,       ///< Only nodes send it.
+  commit_in_transaction = 0x73,  ///< wire/group_commands.hpp has its payload.
+  settle_offsets = 0x74,         ///< Only nodes send it.
+  list_transactions = 0x75,
+  abort_transaction = 0x76,
+  transaction_reply = 0x77,
+  describe_transaction = 0x78,
 
   topic_response = 0x80, ///< JSON; also the answer to every rare command of ours
   cluster_status_response = 0x81,

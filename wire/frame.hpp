@@ -45,6 +45,10 @@ enum class payload_format : std::uint8_t {
   plain = 0,          ///< records of LWP, or anything
   record_batch = 1,   ///< a Kafka record batch (wire/kafka/record_batch.hpp)
   produced_batch = 2, ///< one that counts as its own idempotent producer's, by its sequences
+  /// A produced batch that adds its partition to its transaction. Only nodes send transactional
+  /// batches, and `batch_id` then has the hash of the transactional id.
+  joining_batch = 3,
+  marker = 4, ///< Only nodes send markers. `batch_id` has the number of the transaction.
 };
 
 /// The header's content. Checksum of the header, magic and version are made when it is written.

@@ -38,11 +38,12 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
 # stand in no room are above all of them.
 ROOMS = {
     "storage": ["disk", "format", "segments", "wal", "node", "integrity", "recovery", "log"],
-    "cluster": ["raft", "entries", "replica", "metadata", "groups", "security", "health"],
+    "cluster": ["raft", "entries", "replica", "metadata", "groups", "transactions", "security",
+                "health"],
     "client": ["records", "net", "admin", "producer", "consumer"],
     "client/cli": ["input", "output", "servers", "commands", "backup"],
-    "actors": ["messages", "auth", "net", "kafka", "ops", "peers", "shard", "tees", "metadata", "groups",
-               "node", "doctor"],
+    "actors": ["messages", "auth", "net", "kafka", "ops", "peers", "shard", "tees", "journal", "metadata",
+               "transactions", "groups", "node", "doctor"],
 }
 
 # The files that talk to the kernel; what stands beside them decides and can be tested without it.
@@ -72,7 +73,7 @@ FOREIGN = {
     "nlohmann/*": ["wire/json_layout.hpp", "client/cli/*.cpp", "actors/ops/http*.cpp",
                    "actors/node/ready_file.cpp", "actors/node/new_cluster_report.cpp",
                    "actors/doctor/report.cpp", "client/consumer/group_view.cpp"],
-    "re2/*": ["actors/groups/topic_pattern.cpp"],
+    "re2/*": ["actors/groups/topic_pattern.cpp", "actors/kafka/transaction_reports.cpp"],
     "toml++/*": ["config/load.cpp"],
     "CLI/*": ["client/cli/*", "actors/main.cpp"],
     "tl/expected.hpp": ["runtime/result.hpp", "runtime/saved_text.hpp"],

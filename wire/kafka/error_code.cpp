@@ -10,15 +10,40 @@ error_code not_authorized(subject about) noexcept {
     return error_code::topic_authorization_failed;
   case subject::group:
     return error_code::group_authorization_failed;
+  case subject::transaction:
+    return error_code::transactional_id_authorization_failed;
   case subject::cluster:
     break;
   }
   return error_code::cluster_authorization_failed;
 }
 
+// A client takes any error that it does not retry for a failed commit, and repeats the work. So
+// only a request that surely had no effect gets such an error.
+error_code code_of_transaction(errc code) noexcept {
+  switch (code) {
+  case errc::not_authenticated:
+  case errc::not_authorized:
+    return not_authorized(subject::transaction);
+  case errc::invalid_name:
+  case errc::invalid_request:
+  case errc::too_large:
+    return error_code::invalid_request;
+  case errc::unsupported:
+    return error_code::unsupported_version;
+  case errc::forward_failed:
+  case errc::not_leader:
+    return error_code::not_coordinator;
+  default:
+    return error_code::coordinator_not_available;
+  }
+}
+
 } // namespace
 
 error_code code_of(errc code, subject about) noexcept {
+  if (about == subject::transaction)
+    return code_of_transaction(code);
   const bool group = about == subject::group;
   switch (code) {
   case errc::topic_not_found:
@@ -65,6 +90,14 @@ error_code code_of(errc code, subject about) noexcept {
     return error_code::out_of_order_sequence_number;
   case errc::unknown_producer:
     return error_code::unknown_producer_id;
+  case errc::not_in_transaction:
+    return error_code::transaction_abortable;
+  case errc::transaction_open:
+    return error_code::invalid_txn_state;
+  case errc::wrong_transaction:
+    return error_code::invalid_producer_id_mapping;
+  case errc::transaction_busy: // Every producer retries this code, and keeps its metadata.
+    return error_code::not_enough_replicas;
   case errc::internal:
   case errc::incomplete:
   case errc::bad_frame:

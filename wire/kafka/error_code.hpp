@@ -26,6 +26,7 @@ enum class error_code : std::int16_t {
   coordinator_not_available = 15,
   not_coordinator = 16,
   invalid_topic = 17,
+  not_enough_replicas = 19,
   invalid_required_acks = 21,
   illegal_generation = 22,
   inconsistent_group_protocol = 23,
@@ -52,8 +53,13 @@ enum class error_code : std::int16_t {
   out_of_order_sequence_number = 45,
   duplicate_sequence_number = 46,
   invalid_producer_epoch = 47,
+  invalid_txn_state = 48,
+  invalid_producer_id_mapping = 49,
+  invalid_transaction_timeout = 50,
+  concurrent_transactions = 51,
   transactional_id_authorization_failed = 53,
   security_disabled = 54,
+  operation_not_attempted = 55,
   kafka_storage_error = 56,
   log_dir_not_found = 57,
   sasl_authentication_failed = 58,
@@ -74,21 +80,25 @@ enum class error_code : std::int16_t {
   no_reassignment_in_progress = 85,
   group_subscribed_to_topic = 86,
   invalid_record = 87,
+  unstable_offset_commit = 88,
+  producer_fenced = 90,
   resource_not_found = 91,
   duplicate_resource = 92,
   unacceptable_credential = 93,
   unknown_topic_id = 100,
   inconsistent_topic_id = 103,
+  transactional_id_not_found = 105,
   fenced_member_epoch = 110,
   unreleased_instance_id = 111,
   unsupported_assignor = 112,
   stale_member_epoch = 113,
   mismatched_endpoint_type = 114,
+  transaction_abortable = 120,
   invalid_regular_expression = 128,
 };
 
 /// What a failure was met in: several of LANCE's codes mean another one of Kafka's there.
-enum class subject : std::uint8_t { topic, group, cluster };
+enum class subject : std::uint8_t { topic, group, cluster, transaction };
 
 /// For answers about something else than a batch that a producer sent.
 [[nodiscard]] error_code code_of(errc code, subject about = subject::topic) noexcept;
