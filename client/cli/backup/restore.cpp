@@ -23,10 +23,10 @@
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/acl_text.hpp"
 #include "client/cli/output/progress.hpp"
-#include "client/cli/output/shell_word.hpp"
 #include "client/cli/servers/fitting_policy.hpp"
 #include "client/cli/servers/payload_limit.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/shell_word.hpp"
 
 namespace lance::client::cli {
 
@@ -695,15 +695,15 @@ class restore_command {
     std::vector<std::string> commands;
     commands.reserve(tokens_.size() + unset_rules_.size() + state_.tees.size());
     for (const auto& rule : unset_rules_) // first: without rules a new token may do everything
-      commands.push_back("lnc acl allow " + shell_word(rule.identity) + " " + rule.rights + " " +
-                         shell_word(joined(rule.topics, ",")) + " --cluster");
+      commands.push_back("lnc acl allow " + runtime::shell_word(rule.identity) + " " + rule.rights +
+                         " " + runtime::shell_word(joined(rule.topics, ",")) + " --cluster");
     for (const auto& acl : unset_acls_)
       commands.push_back("lnc acl add " + acl_arguments(acl) + " --cluster");
     for (const auto& name : tokens_)
-      commands.push_back("lnc token create " + shell_word(name) + " --cluster");
+      commands.push_back("lnc token create " + runtime::shell_word(name) + " --cluster");
     for (const auto& quota : unset_quotas_)
       commands.push_back(
-          "lnc quota set " + shell_word(quota.identity) +
+          "lnc quota set " + runtime::shell_word(quota.identity) +
           (quota.ingest ? " --ingest " + std::to_string(*quota.ingest) : std::string{}) +
           (quota.fetch ? " --fetch " + std::to_string(*quota.fetch) : std::string{}));
     const auto plans = plans_by_name();
@@ -712,11 +712,11 @@ class restore_command {
       const auto offset = tee.partition < tasks.size()
                               ? less(tee.offset, tasks[tee.partition].shift.offset)
                               : tee.offset;
-      auto command = "lnc tee create " + shell_word(tee.topic) + " --partition " +
-                     std::to_string(tee.partition) + " --to " + shell_word(tee.to) + " --offset " +
-                     std::to_string(offset.value);
+      auto command = "lnc tee create " + runtime::shell_word(tee.topic) + " --partition " +
+                     std::to_string(tee.partition) + " --to " + runtime::shell_word(tee.to) +
+                     " --offset " + std::to_string(offset.value);
       if (!tee.key_prefix.empty())
-        command += " --filter " + shell_word(tee.key_prefix);
+        command += " --filter " + runtime::shell_word(tee.key_prefix);
       if (tee.sample != wire::tee_sample_all)
         command +=
             " --sample " + std::to_string(static_cast<double>(tee.sample) / wire::tee_sample_all);

@@ -10,10 +10,10 @@
 #include "client/cli/input/plain_file.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/json_text.hpp"
-#include "client/cli/output/shell_word.hpp"
 #include "client/cli/servers/client_token.hpp"
 #include "client/cli/servers/contexts.hpp"
 #include "client/cli/servers/saved_contexts.hpp"
+#include "runtime/shell_word.hpp"
 #include "runtime/user_file.hpp"
 
 namespace lance::client::cli {
@@ -76,7 +76,7 @@ bool same_options(const saved_context& one, const saved_context& other) {
 void tell_of_lost(const context& shared, const saved_context& gone) {
   std::string options;
   for (const auto& each : gone.options)
-    options += " --" + each.key + (each.key == "tls" ? "" : " " + shell_word(each.value));
+    options += " --" + each.key + (each.key == "tls" ? "" : " " + runtime::shell_word(each.value));
   shared.notice("will be lost: context '" + gone.name + "':" + options);
 }
 

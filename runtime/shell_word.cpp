@@ -1,6 +1,6 @@
-#include "client/cli/output/shell_word.hpp"
+#include "runtime/shell_word.hpp"
 
-namespace lance::client::cli {
+namespace lance::runtime {
 
 std::string shell_word(std::string_view text) {
   constexpr std::string_view plain =
@@ -17,4 +17,4 @@ std::string shell_word(std::string_view text) {
   return word + "'";
 }
 
-} // namespace lance::client::cli
+} // namespace lance::runtime

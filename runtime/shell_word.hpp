@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
-namespace lance::client::cli {
+namespace lance::runtime {
 
 /// One word of a POSIX shell that means exactly this text, in quotes where it needs them.
 [[nodiscard]] std::string shell_word(std::string_view text);
 
-} // namespace lance::client::cli
+} // namespace lance::runtime

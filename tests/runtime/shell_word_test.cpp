@@ -1,4 +1,4 @@
-#include "client/cli/output/shell_word.hpp"
+#include "runtime/shell_word.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <string>
 
-using lance::client::cli::shell_word;
+using lance::runtime::shell_word;
 
 namespace {
 
@@ -21,7 +21,7 @@ std::string said_by_shell(const std::string& word) {
 
 } // namespace
 
-TEST_CASE("a shell reads a word as the text that it was made of", "[cli]") {
+TEST_CASE("a shell reads a word as the text that it was made of", "[shell_word]") {
   CHECK(shell_word("token:shop") == "token:shop");
   CHECK(shell_word("") == "''");
   CHECK(shell_word("orders*") == "'orders*'");
