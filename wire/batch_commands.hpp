@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <variant>
 
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
@@ -14,6 +15,21 @@
 #include "wire/layout.hpp"
 
 namespace lance::wire {
+
+/// A reader names its place in a log by a byte offset or by the number of a record.
+using read_position = std::variant<byte_offset, record_number>;
+
+/// Returns the number that stands for a position in a frame, where a flag tells its kind.
+[[nodiscard]] constexpr std::uint64_t encoded_position(const read_position& position) noexcept {
+  if (const auto* record = std::get_if<record_number>(&position))
+    return record->value;
+  const auto* offset = std::get_if<byte_offset>(&position);
+  return offset != nullptr ? offset->value : 0;
+}
+
+/// A committed reader sees a log up to its stable end, without the records of aborted transactions.
+/// An uncommitted reader sees all batches that the Raft group has committed.
+enum class isolation : std::uint8_t { committed, uncommitted };
 
 // --- OffsetLookup ------------------------------------------------------------------------------
 
@@ -48,9 +64,13 @@ struct offset_lookup_request {
 struct offset_lookup_reply {
   byte_offset offset{};
   record_number first_record{};
-  /// When the batch was appended; 0 when there is none. Of term_end: the term that ends there.
-  /// Of newest_record: the offset at which the last of those batches ends.
+  /// The batch was appended at this time; 0 means that there is none. Two kinds of lookup put
+  /// another number here, which the following functions return.
   std::uint64_t time_ns = 0;
+  /// After lookup_kind::term_end, returns the term that ends at the offset.
+  [[nodiscard]] constexpr term ended_term() const noexcept { return term{time_ns}; }
+  /// After lookup_kind::newest_record, returns where the last of the batches ends.
+  [[nodiscard]] constexpr byte_offset range_end() const noexcept { return byte_offset{time_ns}; }
   static constexpr void layout(auto& self, auto& io) {
     io.all(self.offset, self.first_record, self.time_ns);
   }

@@ -18,7 +18,15 @@ namespace lance::wire {
 struct wanted_partition {
   log_id log{}; ///< where the request goes on: the partition's number instead
   std::uint32_t max_bytes = 0;
-  byte_offset start{}; ///< as of fetch_batches_request
+  byte_offset start{}; ///< Requests by record use at() and position() instead of this member.
+
+  [[nodiscard]] static constexpr wanted_partition at(log_id which, const read_position& from,
+                                                     std::uint32_t most = 0) noexcept {
+    return {which, most, byte_offset{encoded_position(from)}};
+  }
+  [[nodiscard]] constexpr read_position position(bool by_record) const noexcept {
+    return by_record ? read_position{record_number{start.value}} : read_position{start};
+  }
   static constexpr void layout(auto& self, auto& io) {
     io.all(self.log, self.max_bytes, self.start);
   }

@@ -162,11 +162,9 @@ void group_actor::read_on(log_id log) {
     return;
   }
   request->from = {.network = reply_address::internal};
-  request->kind = read_kind::batches;
   request->log = log;
-  request->start = one->core.position();
-  request->max_bytes = read_bytes;
-  request->min_bytes = 1;
+  request->what =
+      data_fetch{.start = one->core.position(), .max_bytes = read_bytes, .min_bytes = 1};
   request->max_wait_ms = read_wait_ms;
   request->received_ns = clock_.steady_ns();
   options_.reads->send(routes_.storage[shard_of(log)], std::move(request), context());

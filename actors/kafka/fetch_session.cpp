@@ -35,6 +35,11 @@ fetch_session::topic topic_named_by(std::string_view name, const wire::kafka::uu
                                : fetch_session::topic{.id = id};
 }
 
+wire::wanted_partition wanted_from(const fetch_session::partition& one, log_id log) noexcept {
+  return wire::wanted_partition::at(log, record_number{static_cast<std::uint64_t>(one.offset)},
+                                    one.max_bytes);
+}
+
 std::int32_t epoch_after(std::int32_t epoch) noexcept {
   return epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
 }
@@ -291,8 +296,7 @@ std::optional<wire::fetch_partitions_request> fetch_session::next() {
   if (known_) {
     for (std::size_t number = 0; number < asked_.size(); ++number)
       if (auto& one = partitions_[asked_[number]]; std::exchange(one.moved, false))
-        request.partitions.push_back({log_id{static_cast<std::uint32_t>(number)}, one.max_bytes,
-                                      byte_offset{static_cast<std::uint64_t>(one.offset)}});
+        request.partitions.push_back(wanted_from(one, log_id{static_cast<std::uint32_t>(number)}));
   } else {
     asked_.clear();
     for (std::size_t at = 0; at < partitions_.size(); ++at) {
@@ -301,8 +305,7 @@ std::optional<wire::fetch_partitions_request> fetch_session::next() {
         continue;
       one.moved = false;
       asked_.push_back(at);
-      request.partitions.push_back(
-          {*one.log, one.max_bytes, byte_offset{static_cast<std::uint64_t>(one.offset)}});
+      request.partitions.push_back(wanted_from(one, *one.log));
     }
   }
   known_ = !asked_.empty();

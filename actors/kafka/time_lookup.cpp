@@ -133,7 +133,7 @@ task<timed_record> find_newest_record(request_context& host, log_id log) {
   if (!range)
     co_return timed_record{wire::kafka::code_of(range.error().code)};
   record_search search{0, range->first_record, true};
-  co_return co_await search_batches(host, log, range->offset, byte_offset{range->time_ns}, search);
+  co_return co_await search_batches(host, log, range->offset, range->range_end(), search);
 }
 
 } // namespace lance::actors::kafka

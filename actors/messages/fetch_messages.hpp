@@ -33,13 +33,12 @@ struct fetch_address {
 struct watch_logs {
   struct place {
     log_id log;
-    byte_offset start;
+    wire::read_position start;
   };
   fetch_address to;
   std::uint64_t since_ns = 0; ///< when the request came: it sees what had been acknowledged then
   bool waits = true;          ///< false: read_logs follows, whatever there is
   bool stays = false;
-  bool by_record = false; ///< each `start` is the number of a record, also in watch_on
   std::vector<place> logs;
 };
 
@@ -48,7 +47,7 @@ struct watch_logs {
 struct watch_on {
   struct place {
     std::uint32_t at = 0; ///< in the list of watch_logs
-    byte_offset start;
+    wire::read_position start;
   };
   fetch_address to;
   std::uint64_t since_ns = 0;
@@ -68,7 +67,7 @@ struct logs_changed {
     std::uint32_t at = 0;                  ///< in the list of watch_logs
     std::uint64_t bytes = 0;               ///< that can be read
     bool wrong = false;                    ///< it cannot be waited for: reading it tells why
-    std::optional<record_range> records{}; ///< of a watch by_record, unless `wrong`
+    std::optional<record_range> records{}; ///< of a reader by record, unless `wrong`
   };
   std::uint64_t fetch = 0;
   std::uint16_t shard = 0;
@@ -86,7 +85,7 @@ struct read_logs {
   std::uint32_t max_bytes = 0;   ///< of all together
   std::uint16_t front_bytes = 0; ///< left free in front of what is read of each log
   bool whole_first = false;      ///< the first batch of all is read even above the limits
-  bool formats = false;          ///< as in read_request
+  bool formats = false;          ///< as in data_fetch
   bool waits_for_buffers = true; ///< as in read_request
   std::vector<log> logs;
 };

@@ -13,6 +13,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include <caf/actor.hpp>
@@ -46,9 +47,14 @@ struct reply_address {
 
   static constexpr std::uint16_t internal = 0xffff;
   static constexpr std::uint16_t nobody = 0xfffe; ///< waits for no answer
+  static constexpr std::uint16_t actor = 0xfffd;  ///< The forwarder answers a node_call.
 };
 
 // -- network to ingestion --------------------------------------------------------------------
+
+/// A batch takes this part in a transaction. `verified` needs a partition that the client has
+/// added, `joining` adds it, and the last two are markers.
+enum class transaction_part : std::uint8_t { none, verified, joining, abort, commit };
 
 /// One ingest frame, judged and checked. Its payload lies in `pieces` of the message around it.
 struct incoming_batch {
@@ -64,6 +70,9 @@ struct incoming_batch {
   bool record_batch = false;        ///< the payload is a Kafka record batch, which was judged
   std::uint64_t record_time_ms = 0; ///< of such a batch: the greatest time of its records
   bool control = false;             ///< a record of an internal log: takes no stream offsets
+  transaction_part transaction = transaction_part::none;
+  /// This is the hash of the transactional id, or for a marker the number of its transaction.
+  std::uint64_t transaction_key = 0;
   storage::producer_stamp producer; ///< of nobody, or of an idempotent producer
   std::uint32_t first_piece = 0;
   std::uint32_t piece_count = 0;
@@ -155,6 +164,7 @@ struct pending_ack {
   /// `records_each`.
   std::uint32_t batches = 1;
   std::uint32_t records_each = 0;
+  bool needs_commit = false; ///< A part of a transaction waits for a majority in mode L1, too.
 };
 
 /// Carries the runs that a turn of ingestion has sealed, and the producers that wait for them. The
@@ -228,6 +238,7 @@ struct outcomes {
 
 // -- network to storage and back -------------------------------------------------------------
 
+/// A reply has one of these forms.
 enum class read_kind : std::uint8_t {
   bytes,      ///< LWP v1's Fetch: payload bytes from any offset
   batches,    ///< FetchBatches: whole batches with their facts
@@ -236,39 +247,68 @@ enum class read_kind : std::uint8_t {
   partitions, ///< of a reply: what read_logs asked for (fetch_messages.hpp)
 };
 
-/// A connection wants to read a log.
-struct read_request {
-  reply_address from;
-  read_kind kind = read_kind::bytes;
-  log_id log;
-  byte_offset start;
+/// A reader asks for the data of a log.
+struct data_fetch {
+  byte_offset start{};
+  /// A reader that counts in records starts with this one. The storage actor then finds `start`.
+  std::optional<record_number> record{};
   std::uint32_t max_bytes = 0;
   std::uint32_t min_bytes = 0;
-  std::uint32_t max_wait_ms = 0;
-  wire::lookup_kind lookup = wire::lookup_kind::earliest;
-  std::uint64_t lookup_value = 0;
+  std::uint16_t front_bytes = 0; ///< The reply leaves so much room in front of the batches.
+  bool batches = true;           ///< LWP v1's Fetch takes bytes instead of whole batches.
+  bool whole_first = true;       ///< The first batch is read even above max_bytes.
+  bool formats = false;          ///< Batch entries say which payloads are record batches.
+
+  void start_at(const wire::read_position& position) noexcept {
+    if (const auto* number = std::get_if<record_number>(&position))
+      record = *number;
+    else if (const auto* offset = std::get_if<byte_offset>(&position))
+      start = *offset;
+  }
+};
+
+/// A reader asks where a batch begins, or where the log ends.
+struct position_lookup {
+  wire::lookup_kind kind = wire::lookup_kind::earliest;
+  std::uint64_t value = 0; ///< The kind says what this number means.
+  bool as_fetch = false;   ///< LWP v1 asks for the end with a Fetch, and gets such a reply.
+  batch_number term_end{}; ///< The storage actor notes here what lookup_kind::term_end finds.
+};
+
+/// A client deletes records. The reply is that of a lookup, and says where the log begins then.
+struct record_deletion {
+  std::optional<record_number> before{}; ///< Without a number, all records are deleted.
+};
+
+/// Carries a fetch, a lookup or a deletion to a log, where all three may have to wait.
+struct read_request {
+  reply_address from;
+  log_id log;
+  std::uint32_t max_wait_ms = 0; ///< A fetch waits so long for its min_bytes.
+  std::variant<data_fetch, position_lookup, record_deletion> what{data_fetch{}};
   std::uint64_t received_ns = 0;
-  /// The storage actor's: what had been acknowledged when it came, and is waited for to be
-  /// readable.
-  std::optional<batch_number> acknowledged{};
-  /// The storage actor's, of a consumer that catches up beside producers: its turn; 0: none yet.
-  std::uint64_t turn_ns = 0;
-  /// The storage actor's, of a fetch of many partitions: which of its logs this is. Its batches are
-  /// added to the fetch's reply, `front_bytes` behind what is there.
-  std::optional<std::uint32_t> part{};
-  std::uint16_t front_bytes = 0;
-  bool whole_first = true; ///< the first batch is read even above max_bytes
-  bool formats = false;    ///< batch entries say which payloads are record batches
-  bool by_record = false;  ///< `start` is the number of a record
-  bool deletes = false;    ///< what lies before the record that is looked up
+  wire::isolation isolation = wire::isolation::committed;
   /// False if the client holds reply buffers or has hung up: where the read would have to wait for
   /// buffers, it is refused as throttled.
   bool waits_for_buffers = true;
-  /// The storage actor's, where `start` is one: the number. `start` says where it lies from then
-  /// on.
-  std::optional<record_number> record{};
-  batch_number term_end{}; ///< the storage actor's: what lookup_kind::term_end finds
 
+  // The storage actor sets the remaining members.
+  /// The request is for this log of a fetch of many partitions, and adds to that fetch's reply.
+  std::optional<std::uint32_t> part{};
+  /// The batches below this one were acknowledged when the request came, so it waits for them.
+  std::optional<batch_number> acknowledged{};
+  /// A consumer that catches up beside producers has its turn at this time; 0 means none yet.
+  std::uint64_t turn_ns = 0;
+
+  /// Returns null unless the request is a fetch.
+  [[nodiscard]] data_fetch* fetch() noexcept { return std::get_if<data_fetch>(&what); }
+  [[nodiscard]] const data_fetch* fetch() const noexcept { return std::get_if<data_fetch>(&what); }
+  [[nodiscard]] read_kind reply_kind() const noexcept {
+    if (const auto* data = fetch())
+      return data->batches ? read_kind::batches : read_kind::bytes;
+    const auto* lookup = std::get_if<position_lookup>(&what);
+    return lookup != nullptr && lookup->as_fetch ? read_kind::end_only : read_kind::lookup;
+  }
   void recycle() noexcept { *this = read_request{}; }
 };
 
@@ -322,8 +362,10 @@ struct read_reply {
   byte_offset next;
   byte_offset end; ///< readers see the log up to here
   record_number start_record;
-  record_places records; ///< when done
-  std::uint64_t time_ns = 0;
+  record_places records;      ///< when done
+  wire::lookup_kind lookup{}; ///< The reply answers a lookup of this kind.
+  std::uint64_t time_ns = 0;  ///< The batch that a lookup has found was appended then.
+  byte_offset range_end;      ///< The batches that lookup_kind::newest_record has found end here.
   std::uint32_t batch_count = 0;
   bool catching_up = false; ///< asked for what lies beyond the end
   bool scarce = false;      ///< the shard has few free reply buffers

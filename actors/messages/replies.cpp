@@ -31,6 +31,13 @@ std::vector<std::byte> framed(const wire::frame_header& header, wire::checksum_k
   return frame;
 }
 
+// The last field of an OffsetReply depends on the kind of the lookup.
+std::uint64_t lookup_detail_of(const read_reply& reply) noexcept {
+  if (reply.lookup == wire::lookup_kind::term_end)
+    return reply.records.in_term.value;
+  return reply.lookup == wire::lookup_kind::newest_record ? reply.range_end.value : reply.time_ns;
+}
+
 std::string damage_sentence(log_id log, byte_offset damaged, byte_offset damaged_end) {
   if (damaged_end <= damaged)
     return refusal_sentence(errc::corrupt, log.value);
@@ -238,7 +245,8 @@ read_front front_of(const read_reply& reply, wire::checksum_kind kind) noexcept 
     break;
   case read_kind::lookup:
     code = wire::command::offset_reply;
-    put(wire::encode(wire::offset_lookup_reply{reply.next, reply.start_record, reply.time_ns}));
+    put(wire::encode(
+        wire::offset_lookup_reply{reply.next, reply.start_record, lookup_detail_of(reply)}));
     break;
   case read_kind::partitions: // those of a shard are a part of the answer (net/partitions_body.hpp)
     break;

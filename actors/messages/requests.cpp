@@ -8,6 +8,7 @@
 #include "wire/compress.hpp"
 #include "wire/fetch_partitions.hpp"
 #include "wire/group_commands.hpp"
+#include "wire/transaction_commands.hpp"
 
 namespace lance::actors {
 
@@ -31,6 +32,14 @@ std::optional<log_id> group_log_of(command code, byte_view payload, std::uint32_
   if (code == command::list_groups) {
     const auto number = wire::decode_list_groups(payload);
     return number && *number < logs ? std::optional{group_log_at(*number)} : std::nullopt;
+  }
+  if (code == command::list_transactions || code == command::join_transaction) {
+    if (payload.size() < sizeof(std::uint32_t))
+      return std::nullopt;
+    const auto first = load_le<std::uint32_t>(payload.data());
+    if (code == command::join_transaction) // Any coordinator refuses a producer of no log.
+      return group_log_at(wire::coordinator_of_producer(first) % logs);
+    return first < logs ? std::optional{group_log_at(first)} : std::nullopt;
   }
   const auto group = wire::group_of(payload);
   return group ? std::optional{log_of_group(*group, logs)} : std::nullopt;
@@ -78,6 +87,7 @@ incoming_batch batch_of(const wire::frame_header& header, wire::checksum_kind ki
   batch.payload_bytes = header.payload_length;
   batch.payload_crc = header.payload_crc;
   batch.kind = kind;
+  batch.transaction_key = header.batch_id;
   if (producer.producer != 0)
     batch.producer = {producer.producer, producer.epoch, header.batch_id};
   return batch;
@@ -91,13 +101,22 @@ void take_record_batch(incoming_batch& batch, wire::payload_format format,
       std::clamp<std::int64_t>(head.max_timestamp, 0, storage::record_time_ms_max));
   batch.record_count = static_cast<std::uint32_t>(head.last_offset_delta) + 1;
   batch.count_promised = true;
-  if (format != wire::payload_format::produced_batch)
+  if (format < wire::payload_format::produced_batch)
     return; // the connection's producer counts batches
   batch.producer = {};
+  if (head.transactional)
+    batch.transaction = format == wire::payload_format::joining_batch ? transaction_part::joining
+                                                                      : transaction_part::verified;
   if (head.producer > 0)
     batch.producer = {static_cast<std::uint64_t>(head.producer),
                       static_cast<std::uint32_t>(head.producer_epoch),
                       static_cast<std::uint64_t>(head.first_sequence), batch.record_count};
+}
+
+void take_marker(incoming_batch& batch, const wire::kafka::batch_head& head, bool commit) noexcept {
+  take_record_batch(batch, wire::payload_format::marker, head);
+  batch.transaction = commit ? transaction_part::commit : transaction_part::abort;
+  batch.producer.sequence = 0;
 }
 
 result<> open_payload(incoming_batch& batch, byte_view envelope, std::uint32_t payload_limit,
@@ -112,12 +131,13 @@ result<> open_payload(incoming_batch& batch, byte_view envelope, std::uint32_t p
   return {};
 }
 
-void look_up_start(read_request& request) noexcept {
-  request.kind = read_kind::lookup;
-  request.lookup = request.start == wire::partition_begin ? wire::lookup_kind::earliest
-                   : request.start == wire::partition_end ? wire::lookup_kind::latest
-                                                          : wire::lookup_kind::record;
-  request.lookup_value = request.start.value;
+position_lookup lookup_of(const wire::read_position& start) noexcept {
+  const auto number = wire::encoded_position(start);
+  if (number == wire::partition_begin.value)
+    return {.kind = wire::lookup_kind::earliest};
+  if (number == wire::partition_end.value)
+    return {.kind = wire::lookup_kind::latest};
+  return {.kind = wire::lookup_kind::record, .value = number};
 }
 
 result<> read_of(command code, byte_view payload, read_request& to) noexcept {
@@ -125,32 +145,36 @@ result<> read_of(command code, byte_view payload, read_request& to) noexcept {
     const auto asked = wire::decode_fetch(payload);
     if (!asked)
       return tl::unexpected{asked.error()};
-    to.kind = asked->start == wire::fetch_end_query ? read_kind::end_only : read_kind::bytes;
     to.log = asked->log;
-    to.start = asked->start;
-    to.max_bytes = std::min(asked->max_bytes, wire::fetch_data_bytes_max);
+    if (asked->start == wire::fetch_end_query)
+      to.what = position_lookup{.kind = wire::lookup_kind::latest, .as_fetch = true};
+    else
+      to.what = data_fetch{.start = asked->start,
+                           .max_bytes = std::min(asked->max_bytes, wire::fetch_data_bytes_max),
+                           .batches = false};
   } else if (code == command::fetch_batches) {
     const auto asked = wire::decode_fetch_batches(payload);
     if (!asked)
       return tl::unexpected{asked.error()};
-    to.kind = read_kind::batches;
     to.log = asked->log;
-    to.start = asked->start;
-    to.max_bytes = asked->max_bytes;
-    to.min_bytes = asked->min_bytes;
     to.max_wait_ms = asked->max_wait_ms;
-    to.formats = asked->formats;
+    to.what = data_fetch{.start = asked->start,
+                         .max_bytes = asked->max_bytes,
+                         .min_bytes = asked->min_bytes,
+                         .formats = asked->formats};
   } else {
     const auto asked = wire::decode_offset_lookup(payload);
     if (!asked)
       return tl::unexpected{asked.error()};
-    to.kind = read_kind::lookup;
     to.log = asked->log;
-    to.lookup = asked->kind;
-    to.lookup_value = asked->value;
-    to.deletes = code == command::delete_records;
-    if (to.deletes && asked->kind != wire::lookup_kind::record)
+    if (code != command::delete_records)
+      to.what = position_lookup{.kind = asked->kind, .value = asked->value};
+    else if (asked->kind != wire::lookup_kind::record)
       return fail(errc::invalid_request);
+    else if (asked->value == ~std::uint64_t{0})
+      to.what = record_deletion{};
+    else
+      to.what = record_deletion{record_number{asked->value}};
   }
   return {};
 }

@@ -37,14 +37,17 @@ namespace lance::actors {
 void take_record_batch(incoming_batch& batch, wire::payload_format format,
                        const wire::kafka::batch_head& head) noexcept;
 
+/// Makes the batch the marker whose head this is.
+void take_marker(incoming_batch& batch, const wire::kafka::batch_head& head, bool commit) noexcept;
+
 /// Opens a compressed payload and makes `batch` say what is stored of it. Errors: those of
 /// wire::decompress; invalid_request when nothing is in it.
 result<> open_payload(incoming_batch& batch, byte_view envelope, std::uint32_t payload_limit,
                       std::vector<std::byte>& plain);
 
-/// Makes a request that asks for no data one for the place that its `start` names: the first batch,
-/// the end (wire::partition_begin, partition_end), or the batch that holds a record.
-void look_up_start(read_request& request) noexcept;
+/// Returns the lookup that a FetchPartitions without data means by this start: the first batch, the
+/// end (wire::partition_begin, partition_end), or the batch that holds a record.
+[[nodiscard]] position_lookup lookup_of(const wire::read_position& start) noexcept;
 
 /// Fetch, FetchBatches and OffsetLookup, but for who asks and when. Errors: invalid_request.
 [[nodiscard]] result<> read_of(wire::command code, byte_view payload, read_request& to) noexcept;

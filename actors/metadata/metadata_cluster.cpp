@@ -124,11 +124,9 @@ void metadata_actor::cluster_part::read_on() {
     return;
   }
   request->from = {.network = reply_address::internal};
-  request->kind = read_kind::batches;
   request->log = meta_log;
-  request->start = journal_.position();
-  request->max_bytes = journal_read_bytes;
-  request->min_bytes = 1;
+  request->what =
+      data_fetch{.start = journal_.position(), .max_bytes = journal_read_bytes, .min_bytes = 1};
   request->max_wait_ms = journal_read_wait_ms;
   request->received_ns = actor_.clock_.steady_ns();
   options_.reads->send(actor_.routes_.storage[actor_.shard_of(meta_log)], std::move(request),

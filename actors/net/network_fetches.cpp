@@ -50,7 +50,8 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
   if (!request->goes_on) {
     wanted.reserve(request->partitions.size());
     for (const auto& each : request->partitions)
-      wanted.push_back({.log = each.log, .start = each.start, .max_bytes = each.max_bytes});
+      wanted.push_back(
+          {.log = each.log, .start = each.position(limits.by_record), .max_bytes = each.max_bytes});
   } else {
     const auto before = fetches_.asked(from.client.fetch);
     if (std::ranges::any_of(request->partitions,
@@ -65,13 +66,13 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
     if (may_go_on(from)) {
       std::vector<partition_fetches::move> moved;
       for (const auto& each : request->partitions)
-        moved.push_back({each.log.value, each.max_bytes, each.start});
+        moved.push_back({each.log.value, each.max_bytes, each.position(limits.by_record)});
       fetches_.go_on(from.client.fetch, from.body_address(), moved, limits, now_ns_);
       return true;
     }
     wanted.assign(before.begin(), before.end());
     for (const auto& each : request->partitions) {
-      wanted[each.log.value].start = each.start;
+      wanted[each.log.value].start = each.position(limits.by_record);
       wanted[each.log.value].max_bytes = each.max_bytes;
     }
   }

@@ -26,7 +26,7 @@ namespace lance::actors {
 /// What a client wants of one partition, as far as it may have it.
 struct asked_partition {
   log_id log;
-  byte_offset start;
+  wire::read_position start;
   std::uint32_t max_bytes = 0;
   std::string refusal{}; ///< `CODE: sentence`; empty: it is read
   whereabouts way{};     ///< place::node: another one leads it
@@ -38,9 +38,9 @@ struct fetch_limits {
   std::uint64_t until_ns = 0; ///< it is answered then, whatever there is
   std::uint32_t first = 0;    ///< the partition with this number is looked at first
   bool stays = false;         ///< the next request of the client may go on with it
-  bool formats = false;       ///< as in read_request, as is the next
+  bool formats = false;       ///< as in wire::fetch_partitions_request, as are the next
   bool by_record = false;
-  bool ends = false; ///< as in wire::fetch_partitions_request
+  bool ends = false;
   /// The client's protocol remembers the partitions itself, so an eviction need not keep them.
   bool remembered = false;
 };

@@ -86,7 +86,7 @@ void partition_fetches::make_room(std::size_t partitions) {
     if (!kept.limits.remembered) {
       kept.partitions.reserve(one.asked.size());
       for (const auto& each : one.asked)
-        kept.partitions.push_back({each.log, each.max_bytes, each.start});
+        kept.partitions.push_back(wire::wanted_partition::at(each.log, each.start, each.max_bytes));
     }
     drop(fetch);
     evicted_.emplace(fetch, std::move(kept));
@@ -130,22 +130,22 @@ void partition_fetches::start(std::uint64_t fetch, std::uint64_t now_ns) {
 read_request partition_fetches::request_for(const open_fetch& one) const {
   const auto& asked = one.asked.front();
   const auto& limits = one.limits_asked;
-  read_request what;
-  what.log = asked.log;
-  what.start = asked.start;
-  if (limits.max_bytes == 0) {
-    look_up_start(what);
-  } else {
-    what.kind = read_kind::batches;
-    what.formats = limits.formats;
-    what.by_record = limits.by_record;
-  }
-  what.max_bytes = std::min(asked.max_bytes, limits.max_bytes);
-  what.min_bytes = std::min(limits.min_bytes, std::max(what.max_bytes, 1U));
-  what.max_wait_ms = static_cast<std::uint32_t>(
+  read_request request;
+  request.log = asked.log;
+  request.max_wait_ms = static_cast<std::uint32_t>(
       (limits.until_ns - std::min(limits.until_ns, one.since_ns)) / ms_in_ns);
-  what.front_bytes = front_bytes_;
-  return what;
+  if (limits.max_bytes == 0) {
+    request.what = lookup_of(asked.start);
+    return request;
+  }
+  const auto most = std::min(asked.max_bytes, limits.max_bytes);
+  data_fetch data{.max_bytes = most,
+                  .min_bytes = std::min(limits.min_bytes, std::max(most, 1U)),
+                  .front_bytes = front_bytes_,
+                  .formats = limits.formats};
+  data.start_at(asked.start);
+  request.what = data;
+  return request;
 }
 
 // Its log waits until there is enough.
@@ -169,7 +169,9 @@ std::span<const asked_partition> partition_fetches::asked(std::uint64_t fetch) {
   restored_.clear();
   if (const auto kept = evicted_.find(fetch); kept != evicted_.end())
     for (const auto& each : kept->second.partitions)
-      restored_.push_back({.log = each.log, .start = each.start, .max_bytes = each.max_bytes});
+      restored_.push_back({.log = each.log,
+                           .start = each.position(kept->second.limits.by_record),
+                           .max_bytes = each.max_bytes});
   return restored_;
 }
 
@@ -258,7 +260,7 @@ void partition_fetches::watch(std::uint64_t fetch, open_fetch& one, std::size_t 
   if (!one.moved.empty())
     return host_.tell(of.shard, watch_on{to, one.since_ns, std::exchange(one.moved[source], {})});
   const auto& limits = one.limits_asked;
-  watch_logs what{to, one.since_ns, limits.max_bytes > 0, limits.stays, limits.by_record, {}};
+  watch_logs what{to, one.since_ns, limits.max_bytes > 0, limits.stays, {}};
   what.logs.reserve(of.parts.size());
   for (const auto number : of.parts)
     what.logs.push_back({one.asked[number].log, one.asked[number].start});
@@ -285,7 +287,7 @@ void partition_fetches::ask(std::uint64_t fetch, open_fetch& one, std::size_t so
   request.ends = limits.ends;
   for (const auto number : of.parts) {
     const auto& each = one.asked[number];
-    request.partitions.push_back({each.log, each.max_bytes, each.start});
+    request.partitions.push_back(wire::wanted_partition::at(each.log, each.start, each.max_bytes));
   }
   const reply_address from{network_, session, static_cast<std::uint32_t>(source), fetch};
   if (!host_.ask(*of.node, from, wire::encode(request)))

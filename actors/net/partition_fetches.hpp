@@ -93,7 +93,7 @@ class partition_fetches {
   struct move {
     std::uint32_t number = 0;
     std::uint32_t max_bytes = 0;
-    byte_offset start;
+    wire::read_position start;
   };
   void go_on(std::uint64_t fetch, const reply_address& client, std::span<const move> moved,
              const fetch_limits& limits, std::uint64_t now_ns);

@@ -114,8 +114,9 @@ void partitions_body::add_ends(const fetched_partitions& all) {
   for (std::uint32_t number = 0; number < all.ends.size(); ++number)
     if (const auto& records = all.ends[number]; records && !answered[number])
       put_in_front(number, partition_outcome::batches,
-                   wire::encode(wire::batches_head{all.asked[number].start, records->begin,
-                                                   byte_offset{records->end.value}, 0, 0}));
+                   wire::encode(wire::batches_head{
+                       byte_offset{wire::encoded_position(all.asked[number].start)}, records->begin,
+                       byte_offset{records->end.value}, 0, 0}));
 }
 
 void partitions_body::add_piece(byte_view piece) {

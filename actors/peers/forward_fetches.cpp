@@ -41,7 +41,7 @@ void forward_actor::fetch_partitions(const arrival& what, byte_view payload) {
   for (const auto& each : request->partitions) {
     auto& one = wanted.emplace_back();
     one.log = each.log;
-    one.start = each.start;
+    one.start = each.position(request->by_record);
     one.max_bytes = each.max_bytes;
     one.way = leaders_.where(each.log);
     const bool too_far = one.way.at == place::node && what.head.hops >= wire::forward_hops_max;

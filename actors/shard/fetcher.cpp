@@ -30,22 +30,22 @@ result<byte_offset> fetcher::offset_of(record_number record, storage::log& log,
   return found ? result<byte_offset>{found->entry.offset} : tl::unexpected(found.error());
 }
 
-result<> fetcher::find_start(read_request& request, storage::log& log,
-                             const visible_part& visible) {
-  if (!request.record)
-    request.record = record_number{request.start.value};
-  const auto found = offset_of(*request.record, log, visible);
-  request.start = found.value_or(byte_offset{~std::uint64_t{0}});
+result<> fetcher::find_start(data_fetch& wanted, storage::log& log, const visible_part& visible) {
+  if (!wanted.record)
+    return {};
+  const auto found = offset_of(*wanted.record, log, visible);
+  wanted.start = found.value_or(byte_offset{~std::uint64_t{0}});
   return found ? result<>{} : tl::unexpected(found.error());
 }
 
 bool fetcher::should_wait(const read_request& request, const storage::log& log,
                           const visible_part& visible) {
-  if (request.kind != read_kind::batches || request.max_wait_ms == 0)
+  const auto* data = request.fetch();
+  if (data == nullptr || !data->batches || request.max_wait_ms == 0)
     return false;
   const auto end = visible.end.value;
-  const auto start = visible.readable_from(log, request.start).value;
-  const auto wanted = std::max<std::uint64_t>(request.min_bytes, 1);
+  const auto start = visible.readable_from(log, data->start).value;
+  const auto wanted = std::max<std::uint64_t>(data->min_bytes, 1);
   return start <= end && end - start < wanted;
 }
 
@@ -65,9 +65,9 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
   most_ -= std::min(most_, held);
   answer.to = wanted.from;
   answer.log = wanted.log;
-  answer.kind = wanted.kind;
-  answer.start = wanted.start;
-  answer.next = wanted.start;
+  answer.kind = wanted.reply_kind();
+  const auto* data = wanted.fetch();
+  answer.start = answer.next = data != nullptr ? data->start : byte_offset{};
   answer.end = visible.end;
   answer.start_record = record_number{};
   answer.received_ns = wanted.received_ns;
@@ -80,17 +80,13 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
   begin_ = at_ = end_ = {};
   from_memory_ = true;
 
-  result<plan> planned{plan{}};
   request_ = wanted;
   reply_ = std::move(reply);
-  if (request_->kind == read_kind::bytes)
-    planned = plan_bytes();
-  else if (request_->kind == read_kind::batches)
-    planned = plan_batches();
-  else {
-    look_up();
+  if (data == nullptr) {
+    look_up(std::get<position_lookup>(wanted.what));
     return true;
   }
+  const auto planned = data->batches ? plan_batches() : plan_bytes();
   if (!planned) {
     end(false, planned.error().code);
     return true;
@@ -99,7 +95,7 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
     end(true);
     return true;
   }
-  const auto bytes = planned->bytes() + request_->front_bytes;
+  const auto bytes = planned->bytes() + fetch().front_bytes;
   if (bytes + reply_headroom > std::uint64_t{replies_.count()} * replies_.buffer_bytes()) {
     end(false, errc::too_large); // one batch, larger than all reply buffers together: never fits
     return true;
@@ -122,7 +118,7 @@ void fetcher::fill(const plan& planned) {
 // From where this read begins in the reply: the entries, and then what they speak of.
 void fetcher::begin_filling() {
   filling_ = first_;
-  filled_ = first_byte_ + request_->front_bytes;
+  filled_ = first_byte_ + fetch().front_bytes;
   begin_ = at_;
   auto* const data = reply_->buffers[first_].data() + (first_ == 0 ? reply_headroom : 0);
   for (const auto& entry : entries_) {
@@ -140,24 +136,24 @@ void fetcher::begin_filling() {
 // Retention has taken what was to be read before it was: what is there goes, or all begins anew at
 // the log's new start, in the buffers that are here.
 void fetcher::go_on_after_retention() {
-  if (request_->part || request_->record)
+  if (request_->part || fetch().record)
     return end(false, errc::throttled); // the client asks for it again, with all others
   auto& buffers = reply_->buffers;
   const auto keep = [&](std::size_t count) {
     buffers.erase(buffers.begin() + static_cast<std::ptrdiff_t>(count), buffers.end());
     reply_->sizes.resize(count);
   };
-  if (request_->kind == read_kind::bytes && (filling_ > 0 || filled_ > 0)) {
+  if (!fetch().batches && (filling_ > 0 || filled_ > 0)) {
     reply_->next = at_;
     keep(filling_ + (filled_ > 0 ? 1U : 0U));
     return end(true);
   }
   most_ = static_cast<std::uint32_t>(buffers.size()) * replies_.buffer_bytes() - reply_headroom;
   entries_.clear();
-  const auto planned = request_->kind == read_kind::bytes ? plan_bytes() : plan_batches();
+  const auto planned = fetch().batches ? plan_batches() : plan_bytes();
   if (!planned)
     return end(false, planned.error().code);
-  const auto bytes = request_->front_bytes + planned->bytes();
+  const auto bytes = fetch().front_bytes + planned->bytes();
   if (bytes > most_)
     return end(false, errc::throttled); // a large batch is next; asked again, it gets its buffers
   const auto each = replies_.buffer_bytes();
@@ -169,14 +165,10 @@ void fetcher::go_on_after_retention() {
   fill(*planned);
 }
 
-void fetcher::look_up() {
+void fetcher::look_up(const position_lookup& wanted) {
   auto& answer = *reply_;
   auto& log = *log_;
-  if (request_->kind == read_kind::end_only) {
-    answer.next = answer.end;
-    end(true);
-    return;
-  }
+  answer.lookup = wanted.kind;
   const auto to_end = [&] {
     answer.next = visible_.end;
     answer.start_record = visible_.records;
@@ -199,8 +191,8 @@ void fetcher::look_up() {
     answer.records.in_term = found->entry.in_term;
     end(true);
   };
-  const auto value = request_->lookup_value;
-  switch (request_->lookup) {
+  const auto value = wanted.value;
+  switch (wanted.kind) {
   case wire::lookup_kind::latest:
     return to_end();
   case wire::lookup_kind::earliest:
@@ -216,25 +208,24 @@ void fetcher::look_up() {
   }
   case wire::lookup_kind::time_ns:
   case wire::lookup_kind::record_time_ms: {
-    const auto found = request_->lookup == wire::lookup_kind::time_ns ? log.find_time(value)
-                                                                      : log.find_record_time(value);
+    const auto found = wanted.kind == wire::lookup_kind::time_ns ? log.find_time(value)
+                                                                 : log.find_record_time(value);
     if (!found && found.error().code == errc::offset_out_of_range)
       return to_end(); // nothing that young: the next batch will be
     return to_batch(found, visible_.first);
   }
   case wire::lookup_kind::term_end:
-    return look_up_term_end();
+    return look_up_term_end(wanted.term_end);
   case wire::lookup_kind::newest_record:
     return look_up_newest_record();
   }
 }
 
-void fetcher::look_up_term_end() {
+void fetcher::look_up_term_end(batch_number term_end) {
   auto& answer = *reply_;
   answer.next = visible_.end;
   answer.start_record = visible_.records;
-  answer.time_ns = answer.records.in_term.value;
-  if (const auto next = std::max(request_->term_end, log_->start_number()); next < visible_.next) {
+  if (const auto next = std::max(term_end, log_->start_number()); next < visible_.next) {
     const auto found = log_->find_number(next);
     if (!found)
       return end(false, found.error().code);
@@ -248,7 +239,7 @@ void fetcher::look_up_newest_record() {
   auto& answer = *reply_;
   answer.next = visible_.end;
   answer.start_record = visible_.records;
-  answer.time_ns = 0;
+  answer.range_end = {};
   const auto first_readable = visible_.readable_from(*log_, byte_offset{});
   if (first_readable >= visible_.end)
     return end(true);
@@ -260,29 +251,31 @@ void fetcher::look_up_newest_record() {
     return end(false, found.error().code);
   answer.next = found->first.entry.offset;
   answer.start_record = std::max(found->first.entry.first_record, visible_.first);
-  answer.time_ns = found->second.entry.end_offset().value;
+  answer.range_end = found->second.entry.end_offset();
   end(true);
 }
 
 result<fetcher::plan> fetcher::plan_bytes() {
+  const auto& wanted = fetch();
   const auto visible = visible_.end;
-  if (request_->start > visible) {
+  if (wanted.start > visible) {
     reply_->catching_up = true;
     return plan{};
   }
-  const auto begin = visible_.readable_from(*log_, request_->start);
-  const auto most = std::min<std::uint64_t>(request_->max_bytes, most_);
+  const auto begin = visible_.readable_from(*log_, wanted.start);
+  const auto most = std::min<std::uint64_t>(wanted.max_bytes, most_);
   const auto end = std::min({visible, log_->readable_to(begin), byte_offset{begin.value + most}});
   // Nothing at all asked for: the offset is repeated, also below the log's start.
-  reply_->next = most == 0 ? request_->start : end;
+  reply_->next = most == 0 ? wanted.start : end;
   return plan{begin, std::max(begin, end), 0};
 }
 
 result<fetcher::plan> fetcher::plan_batches() {
+  const auto& wanted = fetch();
   const auto visible = visible_.end;
-  if (request_->start > visible)
+  if (wanted.start > visible)
     return fail(errc::offset_out_of_range);
-  const auto from = visible_.readable_from(*log_, request_->start);
+  const auto from = visible_.readable_from(*log_, wanted.start);
   reply_->start_record = visible_.records;
   reply_->next = from;
   if (from >= visible)
@@ -297,7 +290,7 @@ result<fetcher::plan> fetcher::plan_batches() {
   const auto in_term = reply_->records.in_term = found->entry.in_term;
   while (entries_.size() < fetch_batches_max) {
     const auto& entry = found->entry;
-    if (entry.in_term != in_term && request_->formats) // a reply tells one term
+    if (entry.in_term != in_term && wanted.formats) // a reply tells one term
       break;
     if (entry.control) { // our own, not the client's
       found = log_->find_number(batch_number{found->number.value + 1});
@@ -306,13 +299,13 @@ result<fetcher::plan> fetcher::plan_batches() {
       continue;
     }
     const auto more = wire::batch_entry_bytes + entry.payload_length;
-    const bool whole = entries_.empty() && request_->whole_first;
-    if (!whole && bytes + more > std::min<std::uint64_t>(request_->max_bytes, most_))
+    const bool whole = entries_.empty() && wanted.whole_first;
+    if (!whole && bytes + more > std::min<std::uint64_t>(wanted.max_bytes, most_))
       break;
     bytes += more;
     entries_.push_back({entry.offset, entry.first_record, storage::told_ns(entry.appended(), now_),
                         entry.record_count, entry.payload_length,
-                        request_->formats && entry.record_batch});
+                        wanted.formats && entry.record_batch});
     end = byte_offset{entry.offset.value + entry.payload_length};
     if (end >= visible)
       break;
@@ -328,8 +321,8 @@ result<fetcher::plan> fetcher::plan_batches() {
 bool fetcher::reserve(const plan& planned, buffer_claim claim) {
   const auto each = replies_.buffer_bytes();
   auto& buffers = reply_->buffers;
-  const auto heads = std::uint64_t{request_->front_bytes} + planned.entry_bytes;
-  auto beyond = request_->front_bytes + planned.bytes(); // the buffers that are here
+  const auto heads = std::uint64_t{fetch().front_bytes} + planned.entry_bytes;
+  auto beyond = fetch().front_bytes + planned.bytes(); // the buffers that are here
   if (held_ == 0) {
     beyond += reply_headroom;
   } else if (const auto left = each - held_bytes_ - (held_ == 1 ? reply_headroom : 0);
@@ -377,7 +370,7 @@ void fetcher::finished(result<storage::read_outcome> outcome) {
     return end(false, outcome.error().code);
   if (outcome->bytes == 0)
     return end(false, errc::internal); // planned within what is durable: there must be something
-  if (request_->kind == read_kind::bytes)
+  if (!fetch().batches)
     if (const auto found =
             std::ranges::find_if(batches, [](const auto& each) { return each.entry.record_batch; });
         found != batches.end())
@@ -408,7 +401,7 @@ void fetcher::end_before_damage() {
   }
   if (at_ == begin_)
     return end(false, errc::corrupt);
-  if (request_->kind == read_kind::bytes) {
+  if (!fetch().batches) {
     answer.next = at_;
     return end(true);
   }
@@ -449,9 +442,11 @@ void fetcher::note_records() {
   auto& told = reply_->records;
   told.begin = std::min(visible_.first_of(*log_), visible_.records);
   told.end = visible_.records;
+  const auto* data = request_->fetch();
+  const auto asked = data != nullptr ? data->record : std::nullopt;
   told.next =
       entries_.empty()
-          ? std::max(reply_->start_record, request_->record.value_or(told.begin))
+          ? std::max(reply_->start_record, asked.value_or(told.begin))
           : record_number{entries_.back().first_record.value + entries_.back().record_count};
 }
 

@@ -8,40 +8,12 @@
 #include <optional>
 
 #include "actors/messages/messages.hpp"
+#include "actors/shard/visible_part.hpp"
 #include "storage/log/reader.hpp"
 
 namespace lance::actors {
 
 class fetcher;
-
-/// What readers may see of a log.
-struct visible_part {
-  // Where it ends: what is durable, and on a clustered node committed as well.
-  batch_number next{1};
-  byte_offset end;
-  record_number records;
-  // Where it begins at the earliest: records before that are deleted, though their segment may be
-  // there. The offset is that of the batch that has the record.
-  byte_offset begin{};
-  record_number first{};
-
-  [[nodiscard]] byte_offset start_of(const storage::log& log) const noexcept {
-    return std::max(begin, log.start_offset());
-  }
-  [[nodiscard]] record_number first_of(const storage::log& log) const noexcept {
-    return std::max(first, log.start_record());
-  }
-  /// As storage::log::readable_from().
-  [[nodiscard]] byte_offset readable_from(const storage::log& log, byte_offset from) const {
-    return log.readable_from(std::max(from, begin));
-  }
-  [[nodiscard]] record_number readable_from(const storage::log& log, record_number from) const {
-    return log.readable_from(std::max(from, first));
-  }
-};
-[[nodiscard]] inline visible_part durable_part_of(const storage::log& log) {
-  return {log.durable_next(), log.durable_end(), log.durable_records()};
-}
 
 /// Hears when a fetcher has its reply complete, or met damage on the way. On the actor's thread.
 class fetch_owner {
@@ -69,15 +41,15 @@ class fetcher final : public storage::read_operation {
   /// offset_out_of_range; those of storage::log::find_record().
   [[nodiscard]] static result<byte_offset> offset_of(record_number record, storage::log& log,
                                                      const visible_part& visible);
-  /// The same for a request by_record, whose `start` becomes that offset; after an error one that
+  /// The same for a fetch by record, whose `start` becomes that offset; after an error one that
   /// the log does not have.
-  [[nodiscard]] static result<> find_start(read_request& request, storage::log& log,
+  [[nodiscard]] static result<> find_start(data_fetch& wanted, storage::log& log,
                                            const visible_part& visible);
   /// Whether a reader who follows should wait for more.
   [[nodiscard]] static bool should_wait(const read_request& request, const storage::log& log,
                                         const visible_part& visible);
 
-  /// Starts, from an offset that find_start() has found where the request is by_record. `log` stays
+  /// Starts, from an offset that find_start() has found where the fetch is by record. `log` stays
   /// until fetched(). The reply fills at most `buffers`, more only for a single
   /// batch that is larger. What an earlier read has put into the reply stays in front. False: not
   /// enough reply buffers now; nothing was begun.
@@ -114,8 +86,10 @@ class fetcher final : public storage::read_operation {
   };
 
   void finished(result<storage::read_outcome> outcome) override;
-  void look_up();
-  void look_up_term_end();
+  /// Only a fetch may call this function.
+  [[nodiscard]] const data_fetch& fetch() const { return std::get<data_fetch>(request_->what); }
+  void look_up(const position_lookup& wanted);
+  void look_up_term_end(batch_number term_end);
   void look_up_newest_record();
   result<plan> plan_bytes();
   result<plan> plan_batches();

@@ -96,60 +96,73 @@ bool log_readers::serve(read_request& request, bool is_next) {
     return refuse(request, errc::topic_not_found);
   if (!log->is<shard_log::serving>())
     return refuse(request, errc::log_opening);
-  const auto seen = log->replica.visible();
-  const auto placed =
-      request.by_record ? fetcher::find_start(request, *log->files, seen) : result<>{};
-  if (request.from.network != reply_address::internal) {
-    const auto may = log->replica.may_read(request, !nobody_waits_, shard_.now_ns());
-    if (!may)
-      return refuse(request, may.error().code);
-    if (!*may) {
-      log->waiting.push_back(request);
-      shard_.changed(*log);
-      return true;
-    }
-  }
-  if (!nobody_waits_ && fetcher::should_wait(request, *log->files, seen)) {
-    const auto limit = request.received_ns + request.max_wait_ms * ms_in_ns;
-    if (limit > shard_.now_ns()) {
-      log->waiting.push_back(request);
-      shard_.due(*log, limit);
-      return true;
-    }
-  }
-  if (request.from.network != reply_address::internal && !nobody_waits_ &&
-      log->replica.tells_the_end(request) && !log->replica.led_at(request.received_ns)) {
-    if (fetch != nullptr && waits_in_vain(*fetch))
-      return part_is(request, read_part::outcome::nothing);
-    log->waiting.push_back(request);
-    shard_.changed(*log);
+  const auto& seen = log->replica.visible();
+  auto* const data = request.fetch();
+  const auto placed = data != nullptr ? fetcher::find_start(*data, *log->files, seen) : result<>{};
+  if (holds_back(*log, request, fetch))
     return true;
-  }
   if (!placed) // certainly: this node leads, and sees all that is committed
     return refuse(request, placed.error().code);
-  if (request.deletes)
+  if (std::holds_alternative<record_deletion>(request.what))
     return delete_records(*log, request);
   if (waits_for_turn(request, seen, fetch)) {
     log->waiting.push_back(request);
     shard_.due(*log, request.turn_ns);
     return true;
   }
+  return begin_read(*log, request, fetch, is_next);
+}
+
+bool log_readers::holds_back(shard_log& log, read_request& request, log_watches::watch* fetch) {
+  if (request.from.network != reply_address::internal) {
+    const auto may = log.replica.may_read(request, !nobody_waits_, shard_.now_ns());
+    if (!may)
+      return refuse(request, may.error().code);
+    if (!*may) {
+      log.waiting.push_back(request);
+      shard_.changed(log);
+      return true;
+    }
+  }
+  if (!nobody_waits_ && fetcher::should_wait(request, *log.files, log.replica.visible())) {
+    const auto limit = request.received_ns + request.max_wait_ms * ms_in_ns;
+    if (limit > shard_.now_ns()) {
+      log.waiting.push_back(request);
+      shard_.due(log, limit);
+      return true;
+    }
+  }
+  if (request.from.network != reply_address::internal && !nobody_waits_ &&
+      log.replica.tells_the_end(request) && !log.replica.led_at(request.received_ns)) {
+    if (fetch != nullptr && waits_in_vain(*fetch))
+      return part_is(request, read_part::outcome::nothing);
+    log.waiting.push_back(request);
+    shard_.changed(log);
+    return true;
+  }
+  return false;
+}
+
+bool log_readers::begin_read(shard_log& log, read_request& request, log_watches::watch* fetch,
+                             bool is_next) {
   auto reply = fetch != nullptr ? std::move(fetch->now.reply) : shard_.memory.reply_messages.take();
-  const auto& leads = log->replica.leads();
+  const auto& leads = log.replica.leads();
   reply->records.in_term = leads ? leads->in_term : term{};
-  if (request.lookup == wire::lookup_kind::term_end) {
-    const auto ended = log->replica.end_of(term{request.lookup_value});
-    request.term_end = ended.end;
+  if (auto* lookup = std::get_if<position_lookup>(&request.what);
+      lookup != nullptr && lookup->kind == wire::lookup_kind::term_end) {
+    const auto ended = log.replica.end_of(term{lookup->value});
+    lookup->term_end = ended.end;
     reply->records.in_term = ended.in_term;
   }
   auto& by = *idle_fetchers_.back();
   idle_fetchers_.pop_back();
-  ++log->reads;
+  ++log.reads;
   const auto claim =
       is_internal_read(request) ? buffer_claim{} : buffer_claim{is_next, internal_reply_buffers};
-  if (by.begin(request, reply, *log->files, seen, buffers_for(request, *reply), claim))
+  if (by.begin(request, reply, *log.files, log.replica.visible(), buffers_for(request, *reply),
+               claim))
     return true;
-  --log->reads;
+  --log.reads;
   idle_fetchers_.push_back(&by);
   if (fetch != nullptr)
     fetch->now.reply = std::move(reply);
@@ -171,12 +184,13 @@ bool log_readers::lacks_buffers(const read_request& request, log_watches::watch*
 // A fetch of many logs waits once. What it reads of the others delays the turns after it.
 bool log_readers::waits_for_turn(read_request& request, const visible_part& seen,
                                  log_watches::watch* fetch) {
-  const bool data = request.kind == read_kind::bytes || request.kind == read_kind::batches;
-  if (request.turn_ns == 0 && data && request.from.network != reply_address::internal &&
-      pace_.takes_turns(seen.end.value - std::min(seen.end, request.start).value) &&
+  const auto* data = request.fetch();
+  const auto last = seen.end_for(request.isolation).offset;
+  if (request.turn_ns == 0 && data != nullptr && !is_internal_read(request) &&
+      pace_.takes_turns(last.value - std::min(last, data->start).value) &&
       (fetch == nullptr || !std::exchange(fetch->now.had_turn, true)))
     request.turn_ns =
-        pace_.take_turn(shard_.now_ns(), std::min(request.max_bytes, fetched_bytes_max));
+        pace_.take_turn(shard_.now_ns(), std::min(data->max_bytes, fetched_bytes_max));
   return request.turn_ns != 0 && !nobody_waits_ && request.turn_ns > shard_.now_ns();
 }
 
@@ -186,13 +200,11 @@ bool log_readers::delete_records(shard_log& log, read_request request) {
   /// A healthy majority commits within milliseconds; a disk that is full may get space by what
   /// goes.
   constexpr std::uint64_t patience_ns = 10 * s_in_ns;
-  constexpr auto to_end = ~std::uint64_t{0};
   const auto& seen = log.replica.visible();
-  if (request.lookup_value == to_end)
-    request.lookup_value = seen.records.value;
-  if (request.lookup_value > seen.records.value)
+  const auto before = std::get<record_deletion>(request.what).before.value_or(seen.records);
+  if (before > seen.records)
     return refuse(request, errc::offset_out_of_range);
-  const record_number before{request.lookup_value};
+  request.what = record_deletion{before}; // Records that arrive while the request waits stay.
   const bool exact = shard_.home.formats().level() >= runtime::kafka_level;
   if (exact && before > seen.first_of(*log.files)) {
     const bool has_space = log.files->state() == storage::log_state::open;
@@ -209,9 +221,9 @@ bool log_readers::delete_records(shard_log& log, read_request request) {
     return true;
   }
   const auto start = shard_.upkeep->delete_segments(log, before);
-  request.deletes = false;
-  request.lookup = exact ? wire::lookup_kind::earliest : wire::lookup_kind::record;
-  request.lookup_value = start.value;
+  request.what =
+      position_lookup{.kind = exact ? wire::lookup_kind::earliest : wire::lookup_kind::record,
+                      .value = start.value};
   add(request);
   return true;
 }
@@ -229,7 +241,9 @@ std::uint32_t log_readers::buffers_for(const read_request& request,
   const auto left = pool.count() - std::min(pool.lent(), pool.count());
   const auto share = std::clamp(left / shares, 1U, most);
   const auto held = static_cast<std::uint32_t>(reply.buffers.size());
-  return request.by_record && share >= each_log ? std::max(share, held + each_log) : share;
+  const auto* data = request.fetch();
+  const bool by_record = data != nullptr && data->record;
+  return by_record && share >= each_log ? std::max(share, held + each_log) : share;
 }
 
 bool log_readers::buffers_are_scarce() const noexcept {
@@ -243,7 +257,7 @@ bool log_readers::refuse(const read_request& request, errc why) {
   auto reply = shard_.memory.reply_messages.take();
   reply->to = request.from;
   reply->log = request.log;
-  reply->kind = request.kind;
+  reply->kind = request.reply_kind();
   reply->done = false;
   reply->refusal = why;
   reply->received_ns = request.received_ns;
@@ -274,8 +288,7 @@ void log_readers::fetched(fetcher& by) {
     ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
   if (of_many) {
     part_fetched(by);
-  } else if (!reply.done && reply.refusal == errc::incomplete &&
-             by.request().kind == read_kind::lookup) {
+  } else if (!reply.done && reply.refusal == errc::incomplete && reply.kind == read_kind::lookup) {
     turn_reads_ = turn_reads_max; // a lookup by time has used up this turn, and goes on in the next
     reads_.push(by.request());
     by.reply().reset();

@@ -89,6 +89,12 @@ class log_readers final : private fetch_owner, private ahead_host {
   /// Answers the request, begins its read or parks it at its log. False: it has to wait for reply
   /// buffers. `is_next`: no read that waits for buffers comes before it.
   [[nodiscard]] bool serve(read_request& request, bool is_next);
+  /// Returns true if the request has been parked at its log or answered, because this replica
+  /// cannot serve it now.
+  [[nodiscard]] bool holds_back(shard_log& log, read_request& request, log_watches::watch* fetch);
+  /// Gives a fetch or a lookup to an idle fetcher. Returns the same as serve().
+  [[nodiscard]] bool begin_read(shard_log& log, read_request& request, log_watches::watch* fetch,
+                                bool is_next);
   [[nodiscard]] bool lacks_buffers(const read_request& request, log_watches::watch* fetch);
   void give_up(const reply_address& from);
   [[nodiscard]] bool buffers_are_scarce() const noexcept;

@@ -22,10 +22,6 @@ namespace {
 /// A healthy majority commits within milliseconds.
 constexpr std::uint64_t commit_wait_ns = 300 * ms_in_ns;
 
-bool reads_data(const read_request& asked) noexcept {
-  return asked.kind == read_kind::bytes || asked.kind == read_kind::batches;
-}
-
 } // namespace
 
 log_replica::~log_replica() = default;
@@ -265,21 +261,18 @@ result<bool> log_replica::may_read(read_request& asked, bool may_wait, std::uint
         log_.config.group.mode == ack_mode::l1 && visible_.end < log_.files->durable_end();
     asked.acknowledged = ahead ? std::max(committed, log_.files->durable_next()) : committed;
   }
-  const bool data = reads_data(asked);
-  const bool reaches = !data || asked.start >= visible_.end ||
-                       visible_.end.value - asked.start.value < asked.max_bytes;
-  if (visible_.next >= *asked.acknowledged || !reaches)
+  if (visible_.next >= *asked.acknowledged || !visible_.is_reached_by(asked))
     return true;
   if (may_wait && now_ns - asked.received_ns < commit_wait_ns)
     return false;
   // A consumer must not see the end of the log while this replica lacks committed batches.
-  if (visible_.next < committed && (!data || asked.start >= visible_.end))
+  if (visible_.next < committed && tells_the_end(asked))
     return fail(errc::log_opening);
   return true;
 }
 
 bool log_replica::tells_the_end(const read_request& asked) const noexcept {
-  return !reads_data(asked) || asked.start >= visible_.end;
+  return visible_.has_nothing_for(asked);
 }
 
 bool log_replica::led_at(std::uint64_t ns) {

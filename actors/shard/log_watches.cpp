@@ -32,7 +32,6 @@ log_watches::watch& log_watches::begin(const watch_logs& what) {
   made->fetches = 1;
   made->waits = what.waits;
   made->stays = what.stays;
-  made->by_record = what.by_record;
   made->rests = false;
   made->logs.resize(what.logs.size());
   for (std::size_t i = 0; i < what.logs.size(); ++i) {
@@ -48,11 +47,11 @@ log_watches::watch& log_watches::begin(const watch_logs& what) {
   return *at->second;
 }
 
-void log_watches::move(entry& one, byte_offset start) noexcept {
-  if (one.of->by_record)
-    one.record = record_number{start.value};
-  else
-    one.start = start;
+void log_watches::move(entry& one, const wire::read_position& start) noexcept {
+  if (const auto* record = std::get_if<record_number>(&start))
+    one.record = *record;
+  else if (const auto* offset = std::get_if<byte_offset>(&start))
+    one.start = *offset;
 }
 
 log_watches::watch* log_watches::find(const fetch_address& which) noexcept {
@@ -107,7 +106,7 @@ void log_watches::add(entry& one, list& to, byte_offset start, byte_offset end,
 }
 
 bool log_watches::note(entry& one, record_range records) noexcept {
-  return one.of->by_record && std::exchange(one.records, records) != records;
+  return one.record && std::exchange(one.records, records) != records;
 }
 
 void log_watches::changed(const list& of, byte_offset start, byte_offset end,

@@ -26,11 +26,11 @@ class log_watches {
   struct entry {
     log_id log;
     byte_offset start;
-    record_number record; ///< of a watch by_record: `start` is where this one lies
+    std::optional<record_number> record{};      ///< as in data_fetch
     std::optional<batch_number> acknowledged{}; ///< as in read_request, of the fetch ...
     std::uint64_t looked_in = 0;                ///< ... with this number
     std::uint64_t bytes = 0;                    ///< that can be read
-    std::optional<record_range> records{};      ///< of a watch by_record
+    std::optional<record_range> records{};      ///< of a reader by record
     bool wrong = false;
     bool untold = false; ///< the collector does not know this yet
     watch* of = nullptr;
@@ -57,7 +57,6 @@ class log_watches {
     std::uint64_t fetches = 1; ///< the watch has served, with this one
     bool waits = true;
     bool stays = false;
-    bool by_record = false;
     bool rests = false; ///< its news are kept until go_on()
     std::vector<entry> logs;
     std::vector<std::uint32_t> news; ///< entries that are untold
@@ -66,7 +65,7 @@ class log_watches {
   };
 
   /// Its reader wants the log from here on.
-  static void move(entry& one, byte_offset start) noexcept;
+  static void move(entry& one, const wire::read_position& start) noexcept;
   /// The entries are in no list yet. News of it are due, even if there are none.
   watch& begin(const watch_logs& what);
   /// Null: it has ended.

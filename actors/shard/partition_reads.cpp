@@ -55,15 +55,14 @@ void log_readers::watch(log_watches::entry& one) {
   auto* const log = shard_.find(one.log);
   if (log == nullptr || nobody_waits_ || !log->is<shard_log::serving>())
     return watches_.look(one);
-  if (one.of->by_record) {
-    const auto found = fetcher::offset_of(one.record, *log->files, log->replica.visible());
+  if (one.record) {
+    const auto found = fetcher::offset_of(*one.record, *log->files, log->replica.visible());
     if (!found)
       return watches_.look(one);
     one.start = *found;
   }
   read_request asked;
-  asked.kind = read_kind::batches;
-  asked.start = one.start;
+  asked.what = data_fetch{.start = one.start};
   asked.received_ns = one.of->since_ns;
   if (!log->replica.may_read(asked, true, shard_.now_ns()))
     return watches_.look(one);
@@ -124,23 +123,22 @@ void log_readers::read_on(log_watches::watch& fetch) {
   read_request request;
   request.from = {.network = fetch.to.network, .ticket = fetch.to.fetch};
   request.log = place.log;
-  request.start = fetch.by_record ? byte_offset{place.record.value} : place.start;
   request.received_ns = fetch.since_ns;
   if (place.looked_in == fetch.fetches)
     request.acknowledged = place.acknowledged;
   else // what has been acknowledged by now, which may take a moment to be committed
     request.received_ns = now.began_ns;
   request.part = log.at;
-  if (wanted.max_bytes == 0) {
-    look_up_start(request);
-  } else {
-    request.kind = read_kind::batches;
-    request.formats = wanted.formats;
-    request.by_record = fetch.by_record;
-    request.max_bytes = static_cast<std::uint32_t>(std::min<std::uint64_t>(log.max_bytes, left));
-    request.front_bytes = wanted.front_bytes;
-    request.whole_first = wanted.whole_first && now.bytes == 0;
-  }
+  if (wanted.max_bytes == 0)
+    request.what = place.record ? lookup_of(*place.record) : lookup_of(place.start);
+  else
+    request.what = data_fetch{
+        .start = place.start,
+        .record = place.record,
+        .max_bytes = static_cast<std::uint32_t>(std::min<std::uint64_t>(log.max_bytes, left)),
+        .front_bytes = wanted.front_bytes,
+        .whole_first = wanted.whole_first && now.bytes == 0,
+        .formats = wanted.formats};
   reads_.push(request);
 }
 

@@ -32,18 +32,10 @@ TEST_CASE("a record batch brings its own producer, or counts as one of the conne
 }
 
 TEST_CASE("a request for no data looks up the place that its start names") {
-  read_request request;
-  request.start = wire::partition_begin;
-  look_up_start(request);
-  CHECK(request.kind == read_kind::lookup);
-  CHECK(request.lookup == wire::lookup_kind::earliest);
-  request.start = wire::partition_end;
-  look_up_start(request);
-  CHECK(request.lookup == wire::lookup_kind::latest);
-  request.start = byte_offset{12};
-  look_up_start(request);
-  CHECK(request.lookup == wire::lookup_kind::record);
-  CHECK(request.lookup_value == 12);
+  CHECK(lookup_of(wire::partition_begin).kind == wire::lookup_kind::earliest);
+  CHECK(lookup_of(wire::partition_end).kind == wire::lookup_kind::latest);
+  CHECK(lookup_of(record_number{12}).kind == wire::lookup_kind::record);
+  CHECK(lookup_of(record_number{12}).value == 12);
 }
 
 } // namespace lance::actors

@@ -274,9 +274,9 @@ TEST_CASE("a single partition is one read, and its log waits") {
   CHECK(bench.wake_at == 0);
   CHECK(bench.alone.from.ticket == fetch);
   CHECK(bench.alone.log == log_id{5});
-  CHECK(bench.alone.kind == read_kind::batches);
+  CHECK(bench.alone.reply_kind() == read_kind::batches);
   CHECK(bench.alone.max_wait_ms == 9'999);
-  CHECK(bench.alone.front_bytes == wire::batches_head_bytes);
+  CHECK(bench.alone.fetch()->front_bytes == wire::batches_head_bytes);
   bench.all.end_wait(fetch, 2); // the client has said more
   CHECK(bench.hurried == 1);
   bench.reply(fetch, 1, {{0, "five"}});
@@ -285,8 +285,8 @@ TEST_CASE("a single partition is one read, and its log waits") {
 
   const std::vector<partition_fetches::move> moved{{0, 500, byte_offset{4}}};
   bench.all.go_on(fetch, {own_number, 7, 1, 100}, moved, {1000, 1, far_off_ns, 0, true}, 5);
-  CHECK(bench.alone.start == byte_offset{4});
-  CHECK(bench.alone.max_bytes == 500);
+  CHECK(bench.alone.fetch()->start == byte_offset{4});
+  CHECK(bench.alone.fetch()->max_bytes == 500);
   bench.all.drop(fetch);
   CHECK(bench.hurried == 2);
   bench.reply(fetch, 1, {{0, "late"}});
@@ -313,13 +313,12 @@ TEST_CASE("an older request is one read, and its reply is made of that alone") {
   } host;
   partition_fetches all{host, own_number, wire::batches_head_bytes};
   read_request wanted;
-  wanted.kind = read_kind::bytes;
   wanted.log = log_id{7};
-  wanted.max_bytes = 77;
+  wanted.what = data_fetch{.max_bytes = 77, .batches = false};
   all.start(all.open({own_number, 7, 1, 99}, wanted, 2), 5);
-  CHECK(host.asked.kind == read_kind::bytes);
-  CHECK(host.asked.max_bytes == 77);
-  CHECK(host.asked.front_bytes == 0);
+  CHECK(host.asked.reply_kind() == read_kind::bytes);
+  CHECK(host.asked.fetch()->max_bytes == 77);
+  CHECK(host.asked.fetch()->front_bytes == 0);
   CHECK(host.asked.received_ns == 5);
   auto reply = messages.take();
   reply->to = host.asked.from;
@@ -348,9 +347,9 @@ TEST_CASE("a further request tells shards what has moved, and answers its own cl
   CHECK(bench.watched_on[0].since_ns == 5);
   REQUIRE(bench.watched_on[0].logs.size() == 1);
   CHECK(bench.watched_on[0].logs[0].at == 1);
-  CHECK(bench.watched_on[0].logs[0].start == byte_offset{3});
+  CHECK(bench.watched_on[0].logs[0].start == wire::read_position{byte_offset{3}});
   CHECK(bench.watched_on[1].logs.empty());
-  CHECK(bench.all.asked(fetch)[2].start == byte_offset{3});
+  CHECK(bench.all.asked(fetch)[2].start == wire::read_position{byte_offset{3}});
   bench.all.take(logs_changed{fetch, 0, {}}, 5);
   bench.all.take(logs_changed{fetch, 1, {{0, 4, false}}}, 5);
   bench.reply(fetch, 1, {{0, "five"}});
@@ -365,6 +364,7 @@ TEST_CASE("a fetch by record says so to all it asks, also when it goes on, and i
   fetches_bench bench;
   const bool alone = GENERATE(true, false);
   std::vector<asked_partition> wanted{led_here(4)};
+  wanted[0].start = record_number{5};
   if (!alone)
     wanted.push_back(led_by(5, 2));
   bench.partitions = wanted.size();
@@ -377,12 +377,12 @@ TEST_CASE("a fetch by record says so to all it asks, also when it goes on, and i
   const auto fetch = bench.all.open({own_number, 7, 1, 99}, wanted, limits, 1);
   bench.all.start(fetch, 1);
   if (alone) {
-    CHECK(bench.alone.formats);
-    CHECK(bench.alone.by_record);
+    CHECK(bench.alone.fetch()->formats);
+    CHECK(bench.alone.fetch()->record == record_number{5});
   } else {
     CHECK(bench.asked[node_id{2}].second.formats);
     CHECK(bench.asked[node_id{2}].second.by_record);
-    CHECK(bench.watched[0].by_record);
+    CHECK(std::get<record_number>(bench.watched[0].logs[0].start) == record_number{5});
     bench.all.take(logs_changed{fetch, 0, {{0, 5, false}}}, 1);
     bench.all.end_wait(fetch, 1);
     bench.all.expired(far_off_ns);

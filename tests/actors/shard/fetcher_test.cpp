@@ -55,10 +55,10 @@ struct world final : fetch_owner {
     by->release();
     by->reply().reset();
     read_request request;
-    request.kind = kind;
-    request.max_bytes = max_bytes;
-    request.start = byte_offset{start};
-    request.formats = true;
+    request.what = data_fetch{.start = byte_offset{start},
+                              .max_bytes = max_bytes,
+                              .batches = kind == read_kind::batches,
+                              .formats = true};
     auto reply = reply_messages.take();
     REQUIRE(by->begin(request, reply, bench.log(), durable_part_of(bench.log()), 8));
   }
@@ -197,7 +197,6 @@ TEST_CASE("a reader of an emptied log is led to its end, and may wait there") {
   world here;
   here.drop_to(10);
   read_request follow;
-  follow.kind = read_kind::batches;
   follow.max_wait_ms = 1000;
   CHECK(fetcher::should_wait(follow, here.bench.log(), durable_part_of(here.bench.log())));
   here.ask(read_kind::bytes, 1000);
@@ -296,12 +295,11 @@ TEST_CASE("reads for one reply lie behind each other, each behind the room for i
   std::vector<std::tuple<std::size_t, std::uint32_t, std::uint64_t>> places;
   const auto read = [&](std::uint64_t start, std::uint32_t max_bytes, bool whole_first) {
     read_request request;
-    request.kind = read_kind::batches;
-    request.start = byte_offset{start};
-    request.max_bytes = max_bytes;
+    request.what = data_fetch{.start = byte_offset{start},
+                              .max_bytes = max_bytes,
+                              .front_bytes = head,
+                              .whole_first = whole_first};
     request.part = 0;
-    request.front_bytes = head;
-    request.whole_first = whole_first;
     here.done = false;
     REQUIRE(here.by->begin(request, reply, here.bench.log(), durable_part_of(here.bench.log()), 8));
     here.steps(1000);
@@ -403,18 +401,17 @@ TEST_CASE("a reader by record finds what the log has, waits at its end, and is r
   CHECK(place(15) == -1);
 
   read_request follow;
-  follow.kind = read_kind::batches;
-  follow.by_record = true;
-  follow.start = byte_offset{14};
+  auto& wanted = std::get<data_fetch>(follow.what);
+  wanted.start_at(record_number{14});
   follow.max_wait_ms = 1000;
-  REQUIRE(fetcher::find_start(follow, log, durable_part_of(log)));
+  REQUIRE(fetcher::find_start(wanted, log, durable_part_of(log)));
   CHECK(fetcher::should_wait(follow, log, durable_part_of(log)));
   here.bench.append_durably(1, 100);
-  REQUIRE(fetcher::find_start(follow, log, durable_part_of(log)));
-  CHECK(follow.start.value == static_cast<std::uint64_t>(last) + 300);
+  REQUIRE(fetcher::find_start(wanted, log, durable_part_of(log)));
+  CHECK(wanted.start.value == static_cast<std::uint64_t>(last) + 300);
   CHECK_FALSE(fetcher::should_wait(follow, log, durable_part_of(log)));
-  follow.record = record_number{16};
-  CHECK(fetcher::find_start(follow, log, durable_part_of(log)).error().code ==
+  wanted.record = record_number{16};
+  CHECK(fetcher::find_start(wanted, log, durable_part_of(log)).error().code ==
         errc::offset_out_of_range);
   CHECK_FALSE(fetcher::should_wait(follow, log, durable_part_of(log)));
 
@@ -431,7 +428,7 @@ TEST_CASE("a read leaves spare buffers, and takes none while others wait for the
   auto reply = here.reply_messages.take();
   const auto begins = [&](std::uint32_t max_bytes, buffer_claim claim) {
     read_request request;
-    request.max_bytes = max_bytes;
+    request.what = data_fetch{.max_bytes = max_bytes, .batches = false};
     here.done = false;
     if (!here.by->begin(request, reply, here.bench.log(), durable_part_of(here.bench.log()), 8,
                         claim))

@@ -9,7 +9,7 @@ constexpr fetch_address reader_a{0, 1};
 constexpr fetch_address reader_b{3, 1};
 
 watch_logs watching(const fetch_address& who, std::initializer_list<std::uint64_t> starts) {
-  watch_logs what{who, 0, true, true, false, {}};
+  watch_logs what{who, 0, true, true, {}};
   std::uint32_t log = 0;
   for (const auto start : starts)
     what.logs.push_back({log_id{++log}, byte_offset{start}});
@@ -125,11 +125,11 @@ TEST_CASE("a watch that rests keeps its news for the next fetch") {
 TEST_CASE("a watch by record keeps the number, and the place that it is told") {
   log_watches all;
   auto by_record = watching(reader_a, {7});
-  by_record.by_record = true;
+  by_record.logs[0].start = record_number{7};
   auto& fetch = all.begin(by_record);
   CHECK(fetch.logs[0].record == record_number{7});
   CHECK(fetch.logs[0].start == byte_offset{0});
-  log_watches::move(fetch.logs[0], byte_offset{9});
+  log_watches::move(fetch.logs[0], record_number{9});
   CHECK(fetch.logs[0].record == record_number{9});
   all.end(reader_a);
   auto& next = all.begin(watching(reader_b, {7})); // in the same memory
@@ -153,7 +153,7 @@ TEST_CASE("a watch by record hears where a log begins and ends, also if it has n
   log_watches all;
   log_watches::list log;
   auto wanted = watching(reader_a, {0});
-  wanted.by_record = true;
+  wanted.logs[0].start = record_number{0};
   const record_range before{record_number{0}, record_number{9}};
   const record_range after{record_number{4}, record_number{9}};
   fetch_address to;

@@ -233,10 +233,8 @@ class world final : fetch_host {
       return;
     if (std::exchange(client.may_read_onward, false) && !client.backlog.empty()) {
       read_request onward;
-      onward.kind = read_kind::batches;
       onward.log = log_id{client.backlog.begin()->first};
-      onward.start = client.backlog.begin()->second;
-      onward.max_bytes = 1 * MiB;
+      onward.what = data_fetch{.start = client.backlog.begin()->second, .max_bytes = 1 * MiB};
       onward.waits_for_buffers = false;
       client.fetch = fetches_.open(address, onward, shard_count);
     } else if (!client.unsent.empty() || client.backlog.empty()) {

@@ -1,0 +1,64 @@
+// Says where a log begins and ends for its readers. These are plain values, which the log's replica
+// keeps up to date.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+
+#include "actors/messages/messages.hpp"
+#include "storage/log/log.hpp"
+
+namespace lance::actors {
+
+/// What readers may see of a log.
+struct visible_part {
+  // Where it ends: what is durable, and on a clustered node committed as well.
+  batch_number next{1};
+  byte_offset end;
+  record_number records;
+  // Where it begins at the earliest: records before that are deleted, though their segment may be
+  // there. The offset is that of the batch that has the record.
+  byte_offset begin{};
+  record_number first{};
+  /// The oldest transaction whose marker is not visible begins with this batch. The batch itself
+  /// may be deleted, or not be visible yet.
+  std::optional<storage::log_place> unstable{};
+
+  /// Returns where the log ends for a reader: at the committed end, or at the stable end.
+  [[nodiscard]] storage::log_place end_for(wire::isolation level) const noexcept {
+    if (unstable && level == wire::isolation::committed && unstable->record < records)
+      return *unstable;
+    return {next, end, records};
+  }
+  /// Returns true if the answer to the request has no data, and so tells where the log ends.
+  [[nodiscard]] bool has_nothing_for(const read_request& request) const noexcept {
+    const auto* fetch = request.fetch();
+    return fetch == nullptr || fetch->start >= end_for(request.isolation).offset;
+  }
+  /// Returns true if the answer to the request might differ if the log were longer.
+  [[nodiscard]] bool is_reached_by(const read_request& request) const noexcept {
+    const auto* fetch = request.fetch();
+    const auto last = end_for(request.isolation).offset;
+    return fetch == nullptr || fetch->start >= last ||
+           last.value - fetch->start.value < fetch->max_bytes;
+  }
+
+  [[nodiscard]] byte_offset start_of(const storage::log& log) const noexcept {
+    return std::max(begin, log.start_offset());
+  }
+  [[nodiscard]] record_number first_of(const storage::log& log) const noexcept {
+    return std::max(first, log.start_record());
+  }
+  /// As storage::log::readable_from().
+  [[nodiscard]] byte_offset readable_from(const storage::log& log, byte_offset from) const {
+    return log.readable_from(std::max(from, begin));
+  }
+  [[nodiscard]] record_number readable_from(const storage::log& log, record_number from) const {
+    return log.readable_from(std::max(from, first));
+  }
+};
+[[nodiscard]] inline visible_part durable_part_of(const storage::log& log) {
+  return {log.durable_next(), log.durable_end(), log.durable_records()};
+}
+
+} // namespace lance::actors
