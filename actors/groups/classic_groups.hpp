@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "actors/groups/classic_requests.hpp"
-#include "actors/metadata/journal_writer.hpp"
+#include "actors/journal/internal_log.hpp"
 #include "cluster/groups/classic_group.hpp"
 #include "cluster/groups/group_table.hpp"
 
@@ -31,7 +31,7 @@ class classic_groups {
 
   /// `table`, `journal` and `now_ns` outlive it; the latter is the time of the owner's call that is
   /// under way. `rebalanced` hears of each new generation.
-  classic_groups(const cluster::group_table& table, journal_writer& journal,
+  classic_groups(const cluster::group_table& table, internal_log& journal,
                  const std::uint64_t& now_ns, observer rebalanced)
       : table_(table), journal_(journal), now_ns_(now_ns), rebalanced_(std::move(rebalanced)) {}
 
@@ -74,7 +74,7 @@ class classic_groups {
   void begin_anew(const std::string& group, cluster::error_code why);
 
   const cluster::group_table& table_;
-  journal_writer& journal_;
+  internal_log& journal_;
   const std::uint64_t& now_ns_;
   const observer rebalanced_;
   std::map<std::string, led_group, std::less<>> led_;

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "actors/auth/gate.hpp"
+#include "actors/journal/committed_reads.hpp"
 #include "actors/messages/replies.hpp"
 #include "runtime/log.hpp"
-#include "wire/batch_commands.hpp"
 #include "wire/control_json.hpp"
 #include "wire/error_reply.hpp"
 
@@ -18,10 +18,6 @@ using wire::command;
 
 namespace {
 
-constexpr std::uint32_t read_bytes = 1 * MiB;
-constexpr std::uint32_t read_wait_ms = 10'000;
-/// The log was not to be read, or nobody may wait for it any more.
-constexpr auto read_again = std::chrono::milliseconds{20};
 /// Sessions end at most so much later than they should.
 constexpr auto look_every = std::chrono::milliseconds{100};
 /// It takes its room in small steps, as the journal does.
@@ -60,25 +56,25 @@ caf::behavior group_actor::make_behavior() {
       [this](const control_request& request) { handle(request); },
       [this](const appended& what) {
         if (auto* one = find(what.log))
-          one->core.settled(what.cookie, what.batch, what.done, what.refusal);
+          one->log.appended(what.cookie, what.batch, what.done, what.refusal);
       },
       [this](const log_described& what) {
         if (auto* one = find(what.log))
-          one->core.segments(what.done ? what.facts.segments : 0);
+          one->log.segments_counted(what.done ? what.facts.segments : 0);
       },
       [this](runtime::message_ref<read_reply>& reply) { read(*reply); },
       [this](const read_groups_on& what) { read_on(what.log); },
       [this](const log_led& what) {
         auto* one = find(what.log);
-        if (one == nullptr || what.in_term < one->led_in)
+        if (one == nullptr)
           return;
-        one->led_in = what.in_term;
-        one->here = what.here;
+        one->log.led(what.in_term,
+                     what.here ? std::optional{options_.settings.node} : std::nullopt);
         look(what.log);
       },
       [this](const journal_settled& what) {
         if (auto* one = find(what.log)) {
-          one->settled = what;
+          one->log.term_began(what.in_term, what.end);
           look(what.log);
         }
       },
@@ -86,8 +82,7 @@ caf::behavior group_actor::make_behavior() {
         delayed_send(this, look_every, coordinator_tick{});
         look_at_topics();
         for (const auto& one : logs_)
-          if (one->core.in_charge())
-            one->core.tick(clock_.steady_ns());
+          one->log.tick(clock_.steady_ns());
         look_at_early();
         look_at_lags();
       },
@@ -114,11 +109,10 @@ void group_actor::place(const groups_placed& what) {
     const auto log = group_log_at(number);
     const bool fresh = number == logs_.size();
     if (fresh) {
-      group_log_host& host = *this; // nobody else may see it as one
       auto settings = options_.settings;
       settings.formats = &home_.formats();
       settings.access = options_.access;
-      logs_.push_back(std::make_unique<open_group_log>(log, settings, host, topics_));
+      logs_.push_back(std::make_unique<open_group_log>(log, settings, *this));
       send(routes_.ingestion[shard_of(log)], log_absent{log});
     }
     open(number, what);
@@ -154,19 +148,14 @@ void group_actor::open(std::uint32_t number, const groups_placed& what) {
 
 void group_actor::read_on(log_id log) {
   auto* one = find(log);
-  if (one == nullptr || one->stopped)
+  if (one == nullptr || one->log.progress().state() == cluster::tables_state::blocked)
     return;
   auto request = options_.reads->take();
   if (!request) {
-    delayed_send(this, read_again, read_groups_on{log});
+    delayed_send(this, internal_read_pause, read_groups_on{log});
     return;
   }
-  request->from = {.network = reply_address::internal};
-  request->log = log;
-  request->what =
-      data_fetch{.start = one->core.position(), .max_bytes = read_bytes, .min_bytes = 1};
-  request->max_wait_ms = read_wait_ms;
-  request->received_ns = clock_.steady_ns();
+  request_entries(one->log, *request, clock_.steady_ns());
   options_.reads->send(routes_.storage[shard_of(log)], std::move(request), context());
 }
 
@@ -174,48 +163,32 @@ void group_actor::read(read_reply& reply) {
   auto* one = find(reply.log);
   if (one == nullptr)
     return;
-  bool any = false;
-  if (reply.done) {
-    const auto frame = frame_of(reply, wire::checksum_kind::iso_hdlc);
-    auto batches = wire::batches_view::decode(byte_view{frame}.subspan(wire::frame_header_bytes));
-    while (const auto batch = batches ? batches->next() : std::nullopt) {
-      any = true;
-      if (const auto taken =
-              one->core.read(batch->entry.offset, batch->payload, clock_.steady_ns());
-          !taken) {
-        one->stopped = true;
-        one->core.give_up_charge();
-        runtime::log(
-            log_level::error, "group_entry_unsupported",
-            {{"log", reply.log.value},
-             {"offset", batch->entry.offset.value},
-             {"error", lance::describe(taken.error().code)},
-             {"remedy", "__groups contains an entry of a newer version: upgrade this node"}});
-        return;
-      }
-    }
-  }
+  const auto any = apply_entries(one->log, reply, clock_.steady_ns());
   look(reply.log);
-  if (any)
+  if (!any)
+    runtime::log(log_level::error, "group_entry_unsupported",
+                 {{"log", reply.log.value},
+                  {"offset", one->log.progress().position().value},
+                  {"error", lance::describe(any.error().code)},
+                  {"remedy", "__groups contains an entry of a newer version: upgrade this node"}});
+  else if (*any)
     read_on(reply.log);
   else
-    delayed_send(this, read_again, read_groups_on{reply.log});
+    delayed_send(this, internal_read_pause, read_groups_on{reply.log});
 }
 
 // Whether this node coordinates the log's groups now.
 void group_actor::look(log_id log) {
   auto& one = *find(log);
-  auto& core = one.core;
-  const bool settled =
-      one.settled && one.settled->in_term == one.led_in && core.position() >= one.settled->end;
-  const bool now = !one.stopped && one.here && settled;
-  if (now == core.in_charge())
+  one.log.complete(); // Only the leader serves from these tables, once it has read its whole log.
+  if (!one.log.check_leadership(clock_.steady_ns()))
     return;
   runtime::log(log_level::info, "group_coordination_changed",
-               {{"coordinator", now}, {"log", log.value}, {"term", one.led_in.value}});
-  if (now)
-    return core.take_charge(clock_.steady_ns());
-  core.give_up_charge();
+               {{"coordinator", one.log.leads()},
+                {"log", log.value},
+                {"term", one.log.progress().current_term().value}});
+  if (one.log.leads())
+    return;
   for (const auto& each : one.reads.abandon())
     refuse_unconfirmed(each);
 }
@@ -228,7 +201,7 @@ void group_actor::count_segments(log_id log) {
   send(routes_.storage[shard_of(log)], describe_log{log, caf::actor_cast<caf::actor>(this), 0});
 }
 
-void group_actor::summed_up(log_id log, batch_number first) {
+void group_actor::snapshot_written(log_id log, batch_number first) {
   send(routes_.storage[shard_of(log)], drop_before{log, first, true});
 }
 
@@ -252,8 +225,8 @@ void group_actor::look_at_lags() {
     return;
   lag_slice slice;
   for (; lag_log_ < logs_.size(); ++lag_log_, lag_group_.clear()) {
-    const auto& core = logs_[lag_log_]->core;
-    if (core.in_charge() && !core.fill(slice, lag_group_, clock_.steady_ns()))
+    const auto& one = *logs_[lag_log_];
+    if (one.log.leads() && !one.core.fill(slice, lag_group_, clock_.steady_ns()))
       break;
   }
   slice.last = lag_log_ == logs_.size();
@@ -288,7 +261,7 @@ void group_actor::handle(const control_request& request) {
   }
   const auto log = log_of_group(*group, static_cast<std::uint32_t>(logs_.size()));
   auto& one = *find(log);
-  if (!one.core.in_charge())
+  if (!one.log.leads())
     return refuse_or_hold(
         request, "the group's coordinator is not ready yet, or has just changed; try again");
   if (!confirmed_reads::reads_table(request) || one.reads.is_confirmed(request))
@@ -307,7 +280,7 @@ void group_actor::confirmed(const leadership_confirmed& what) {
   if (one == nullptr)
     return;
   for (const auto& each : one->reads.answered(what.cookie, what.leads))
-    if (!what.leads || !one->core.in_charge())
+    if (!what.leads || !one->log.leads())
       refuse_unconfirmed(each);
     else if (each.code == command::list_groups)
       list_groups_of(one->core, each);
@@ -339,9 +312,9 @@ void group_actor::look_at_early() {
     const auto count = static_cast<std::uint32_t>(logs_.size());
     const auto* one =
         count == 0 ? nullptr : find(log_of_group(*wire::group_of(each.request.payload), count));
-    const bool elsewhere =
-        one != nullptr && !one->here && now_ns - first_placed_ns_ >= first_election_ns;
-    if (one != nullptr && one->core.in_charge())
+    const bool elsewhere = one != nullptr && !one->log.progress().leader() &&
+                           now_ns - first_placed_ns_ >= first_election_ns;
+    if (one != nullptr && one->log.leads())
       handle(each.request);
     else if (elsewhere || now_ns - each.since_ns >= early_wait_ns)
       refuse(each.request.from, errc::log_opening,
@@ -359,7 +332,7 @@ void group_actor::list(const control_request& request) {
   if (logs_.empty())
     return reply(request.from, command::topic_response,
                  as_bytes(encode(wire::group_list{.logs = 0})));
-  if (!logs_[*number]->core.in_charge())
+  if (!logs_[*number]->log.leads())
     return refuse(request.from, errc::forward_failed,
                   "the coordinator of these groups is not ready yet; try again");
   logs_[*number]->reads.add(request);

@@ -36,7 +36,9 @@ struct group_actor_options {
   runtime::metric_set* metrics = nullptr; ///< of its own
 };
 
-class group_actor final : public caf::event_based_actor, private group_log_host {
+class group_actor final : public caf::event_based_actor,
+                          private journal_host,
+                          private group_log_host {
  public:
   /// `home` outlives the actor.
   group_actor(caf::actor_config& config, const group_actor_options& options,
@@ -48,17 +50,12 @@ class group_actor final : public caf::event_based_actor, private group_log_host 
 
  private:
   struct open_group_log {
-    open_group_log(log_id log, const group_settings& settings, group_log_host& host,
-                   const topic_directory& topics)
-        : core(log, settings, host, topics) {}
+    open_group_log(log_id id, const group_settings& settings, group_actor& actor)
+        : log(id, settings.node, actor), core(log, settings, actor, actor.topics_) {}
+    internal_log log;
     group_log core;
     std::vector<node_id> wanted; ///< replicas, as told last
     std::vector<node_id> mute;   ///< those of them without a vote
-    bool stopped = false;        ///< it holds an entry of a newer build
-    // who leads it
-    term led_in;
-    bool here = false;
-    std::optional<journal_settled> settled; ///< of the newest term
     confirmed_reads reads;
   };
 
@@ -68,10 +65,12 @@ class group_actor final : public caf::event_based_actor, private group_log_host 
     std::uint64_t since_ns = 0;
   };
 
-  // -- group_log_host
+  // -- journal_host
   void write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) override;
   void count_segments(log_id log) override;
-  void summed_up(log_id log, batch_number first) override;
+  void snapshot_written(log_id log, batch_number first) override;
+
+  // -- group_log_host
   void reply(const reply_address& to, wire::command code, byte_view payload) override;
   void refuse(const reply_address& to, errc code, const std::string& sentence) override;
   void rebalanced(const std::string& group, const cluster::rebalance_event& what) override;

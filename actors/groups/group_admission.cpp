@@ -90,7 +90,7 @@ void group_log::write_counted(cluster::group_entry entry, journal_writer::contin
 void group_log::count_memory() {
   constexpr std::size_t set_node_bytes = 48;
   auto bytes = table_.memory_bytes();
-  if (in_charge_)
+  if (journal_.leads())
     bytes += writing_bytes_ + classic_.uncommitted_bytes();
   for (const auto& [name, one] : led_) {
     bytes += sizeof one + one.joining_bytes + one.topics.size() * set_node_bytes;

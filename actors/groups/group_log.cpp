@@ -4,7 +4,6 @@
 
 #include "actors/groups/consumer_protocol.hpp"
 #include "actors/groups/group_answers.hpp"
-#include "cluster/entries/entry.hpp"
 #include "cluster/groups/group_sizes.hpp"
 #include "runtime/log.hpp"
 
@@ -63,67 +62,26 @@ bool asked_for_kafka(command code) noexcept {
 
 } // namespace
 
-group_log::group_log(log_id log, const group_settings& settings, group_log_host& host,
+group_log::group_log(internal_log& log, const group_settings& settings, group_log_host& host,
                      const topic_directory& topics)
-    : log_(log), settings_(settings), host_(host), topics_(topics),
-      journal_({[this](byte_view entry) { return apply(entry); }, [this] { return snapshot(); }},
-               *this),
+    : settings_(settings), host_(host), topics_(topics), journal_(log),
       classic_(table_, journal_, now_ns_,
                [this](const auto& group, const auto& what) { host_.rebalanced(group, what); }),
       memory_(settings.memory) {
-  journal_.refuse_all(errc::forward_failed);
+  journal_.attach(*this);
 }
 
 // -- the log ---------------------------------------------------------------------------------
 
-void group_log::write_entry(std::uint64_t cookie, std::vector<std::byte> entry) {
-  host_.write_entry(log_, cookie, std::move(entry));
-}
-
-void group_log::count_segments() {
-  host_.count_segments(log_);
-}
-
-void group_log::summed_up(batch_number first) {
-  host_.summed_up(log_, first);
-}
-
-void group_log::settled(std::uint64_t cookie, batch_number batch, bool made, errc refusal) {
-  journal_.settled(cookie, batch, made, refusal);
-}
-
-result<> group_log::read(byte_offset at, byte_view entry, std::uint64_t now_ns) {
+result<errc> group_log::apply(byte_view entry, std::uint64_t now_ns) {
   now_ns_ = now_ns;
-  if (at > position_) {
-    // What lies before was summed up behind it, and this node had not read it yet.
-    table_ = cluster::group_table{};
-    whole_ = summing_ = false;
-  }
-  if (const auto taken = journal_.read(entry); !taken)
-    return taken;
-  position_ = byte_offset{at.value + entry.size()};
-  if (!in_charge_)
-    count_memory();
-  return {};
-}
-
-// A summary, as in `__meta`: a table that lacks the beginning of the log is made anew from it.
-result<applied_entry> group_log::apply(byte_view entry) {
-  const bool begins = std::ranges::equal(entry, cluster::encode_summary_begins());
-  if (begins || std::ranges::equal(entry, cluster::encode_summary_ends())) {
-    if (!whole_ && begins)
-      table_ = cluster::group_table{};
-    whole_ = whole_ || (!begins && summing_);
-    summing_ = begins;
-    return applied_entry{};
-  }
   const auto decoded = cluster::decode_group(entry);
   if (!decoded)
     return tl::unexpected{decoded.error()};
-  applied_entry done;
-  if (const auto taken = table_.apply(*decoded); !taken)
-    done.refusal = taken.error().code;
-  return done;
+  const auto taken = table_.apply(*decoded);
+  if (!journal_.leads())
+    count_memory();
+  return taken ? errc{} : taken.error().code;
 }
 
 std::vector<std::byte> group_log::bytes_of(group_entry entry) const {
@@ -136,20 +94,15 @@ bool group_log::has_extensions() const noexcept {
 }
 
 std::vector<std::vector<std::byte>> group_log::snapshot() const {
-  auto entries = table_.snapshot(runtime::level_of(settings_.formats) < 2);
-  entries.insert(entries.begin(), cluster::encode_summary_begins());
-  entries.push_back(cluster::encode_summary_ends());
-  return entries;
+  return table_.snapshot(runtime::level_of(settings_.formats) < 2);
 }
 
 // -- coordinating ----------------------------------------------------------------------------
 
-void group_log::take_charge(std::uint64_t now_ns) {
+void group_log::became_leader(std::uint64_t now_ns) {
   now_ns_ = now_ns;
-  in_charge_ = true;
   ++charge_;
   writing_bytes_ = 0;
-  journal_.open();
   for (const auto& [name, group] : table_.groups())
     if (!group.row.members.empty())
       (void)lead(name, now_ns);
@@ -159,8 +112,7 @@ void group_log::take_charge(std::uint64_t now_ns) {
   look_at_topics(now_ns); // hands over what the last coordinator left to be
 }
 
-void group_log::give_up_charge() {
-  in_charge_ = false;
+void group_log::lost_leadership() {
   decltype(led_) before;
   before.swap(led_);
   for (const auto& [name, one] : before)
@@ -171,7 +123,6 @@ void group_log::give_up_charge() {
   forgetting_.clear();
   unused_since_ns_.clear();
   committed_by_kafka_.clear();
-  journal_.refuse_all(errc::forward_failed);
   count_memory();
 }
 
@@ -211,7 +162,7 @@ void group_log::pump(const std::string& group, std::uint64_t now_ns) {
       std::holds_alternative<cluster::group_changed>(*entry) ? known->second.joining_bytes : 0;
   journal_.append(
       bytes_of(*entry), [this, group, joined_bytes, charge = charge_](const auto& what) {
-        if (charge != charge_ || !in_charge_)
+        if (charge != charge_ || !journal_.leads())
           return;
         if (const auto led = led_.find(group); led != led_.end())
           led->second.joining_bytes -= std::min(led->second.joining_bytes, joined_bytes);
@@ -291,7 +242,7 @@ void group_log::answer_left(const std::string& group, led_group& one) {
 void group_log::look_at_topics(std::uint64_t now_ns) {
   now_ns_ = now_ns;
   ++topics_version_;
-  if (!in_charge_)
+  if (!journal_.leads())
     return;
   std::vector<std::string> names;
   for (auto& [name, one] : led_) {
@@ -590,7 +541,7 @@ void group_log::send_away(const reply_address& to, byte_view payload, std::uint6
 // that assigns itself. `then` also hears when another one has made it meanwhile.
 void group_log::make_group(const std::string& group, journal_writer::continuation then) {
   if (table_.groups().size() >= cluster::groups_max)
-    return then({false, errc::throttled, {}});
+    return then({false, errc::throttled});
   cluster::group_row row;
   row.name = group;
   row.revision = 1;

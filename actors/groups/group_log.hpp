@@ -1,4 +1,4 @@
-// One of the logs of consumer groups on this node: its table, read as far as it is committed, and,
+// The state machine of consumer groups on one `__groups` log: its table, and,
 // while this node leads the log, the coordinators of its groups: those whose partitions LANCE
 // assigns, and in classic_groups those of Kafka's classic protocol, whose members do that. A group
 // has members of one kind at a time, and may change it while it has none. Requests come in as
@@ -22,9 +22,9 @@
 #include "actors/groups/group_answers.hpp"
 #include "actors/groups/group_memory.hpp"
 #include "actors/groups/lag_slice.hpp"
+#include "actors/journal/internal_log.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/messages/topic_directory.hpp"
-#include "actors/metadata/journal_writer.hpp"
 #include "cluster/groups/group_coordinator.hpp"
 #include "runtime/formats_in_use.hpp"
 #include "wire/group_commands.hpp"
@@ -43,11 +43,6 @@ struct group_settings {
 /// Carries out what a log of groups wants.
 class group_log_host {
  public:
-  /// Appended to the log; settled() answers.
-  virtual void write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) = 0;
-  /// segments() answers.
-  virtual void count_segments(log_id log) = 0;
-  virtual void summed_up(log_id log, batch_number first) = 0;
   virtual void reply(const reply_address& to, wire::command code, byte_view payload) = 0;
   virtual void refuse(const reply_address& to, errc code, const std::string& sentence) = 0;
   /// A group's partitions were shared out anew.
@@ -57,30 +52,26 @@ class group_log_host {
   ~group_log_host() = default;
 };
 
-class group_log final : private journal_host {
+class group_log final : public state_machine {
  public:
-  /// All but `log` and `settings` outlive it.
-  group_log(log_id log, const group_settings& settings, group_log_host& host,
+  /// Attaches itself to the log. All but `settings` outlive it.
+  group_log(internal_log& log, const group_settings& settings, group_log_host& host,
             const topic_directory& topics);
   group_log(const group_log&) = delete;
   group_log& operator=(const group_log&) = delete;
 
-  /// The next committed entry; `at` is its offset. Errors: as of apply_entry().
-  result<> read(byte_offset at, byte_view entry, std::uint64_t now_ns);
-  [[nodiscard]] byte_offset position() const noexcept { return position_; }
-  void settled(std::uint64_t cookie, batch_number batch, bool made, errc refusal);
-  void segments(std::uint64_t count) { journal_.segments(count); }
-
-  /// This node leads the log, and has read all that may be committed: its groups are coordinated
-  /// here from now on. Or not any more.
-  void take_charge(std::uint64_t now_ns);
-  void give_up_charge();
-  [[nodiscard]] bool in_charge() const noexcept { return in_charge_; }
+  [[nodiscard]] bool owns(std::uint8_t kind) const noexcept override {
+    return cluster::is_group_entry(kind);
+  }
+  [[nodiscard]] result<errc> apply(byte_view entry, std::uint64_t now_ns) override;
+  void clear() override { table_ = cluster::group_table{}; }
+  [[nodiscard]] std::vector<std::vector<std::byte>> snapshot() const override;
+  void became_leader(std::uint64_t now_ns) override;
+  void lost_leadership() override;
+  void tick(std::uint64_t now_ns) override;
 
   /// Topics have changed.
   void look_at_topics(std::uint64_t now_ns);
-  /// Whenever some time has passed.
-  void tick(std::uint64_t now_ns);
   void handle(const control_request& request, std::uint64_t now_ns);
   /// Not of one group.
   [[nodiscard]] std::vector<wire::group_summary> list() const;
@@ -112,15 +103,6 @@ class group_log final : private journal_host {
     std::uint64_t batch_until_ns = 0;
     bool batch_due = false;
   };
-
-  // -- journal_host
-  void write_entry(std::uint64_t cookie, std::vector<std::byte> entry) override;
-  void changed(const applied_entry&) override {}
-  void count_segments() override;
-  void summed_up(batch_number first) override;
-
-  result<applied_entry> apply(byte_view entry);
-  [[nodiscard]] std::vector<std::vector<std::byte>> snapshot() const;
 
   led_group& lead(const std::string& group, std::uint64_t now_ns);
   void tell_topics(led_group& one, std::span<const topic_id> more);
@@ -216,16 +198,11 @@ class group_log final : private journal_host {
   void reply_status(const reply_address& to, const std::string& group, member_number member,
                     const cluster::heartbeat_reply& status);
 
-  const log_id log_;
   const group_settings settings_;
   group_log_host& host_;
   const topic_directory& topics_;
   cluster::group_table table_;
-  journal_writer journal_;
-  byte_offset position_;
-  bool whole_ = true;    ///< nothing is missing in front of what was applied
-  bool summing_ = false; ///< since a summary began
-  bool in_charge_ = false;
+  internal_log& journal_;
   std::uint64_t now_ns_ = 0; ///< of the call that is under way
   std::uint64_t charge_ = 0; ///< counts the times this node took charge
   classic_groups classic_;

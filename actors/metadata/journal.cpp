@@ -157,8 +157,14 @@ result<applied_entry> apply_entry(journal_contents& to, byte_view entry) {
 }
 
 std::vector<std::vector<std::byte>> snapshot_of(const journal_contents& tables) {
-  auto entries = tables.topics.snapshot();
+  auto entries = table_entries_of(tables);
   entries.insert(entries.begin(), cluster::encode_summary_begins());
+  entries.push_back(cluster::encode_summary_ends());
+  return entries;
+}
+
+std::vector<std::vector<std::byte>> table_entries_of(const journal_contents& tables) {
+  auto entries = tables.topics.snapshot();
   const auto add = [&](std::vector<std::vector<std::byte>> part) {
     entries.insert(entries.end(), std::make_move_iterator(part.begin()),
                    std::make_move_iterator(part.end()));
@@ -168,7 +174,6 @@ std::vector<std::vector<std::byte>> snapshot_of(const journal_contents& tables) 
   add(tables.offsets.snapshot());
   add(tables.rights.snapshot());
   add(tables.tees.snapshot());
-  entries.push_back(cluster::encode_summary_ends());
   return entries;
 }
 

@@ -32,7 +32,7 @@ struct journal_contents {
   cluster::security rights{}; ///< beside those in the node's own files
   cluster::tees tees{};
   /// No entry is missing before those that were applied. After a compaction some are, until a
-  /// snapshot was applied as a whole.
+  /// snapshot was applied as a whole. On a running node the internal_log keeps track of this.
   bool whole = true;
   bool summing = false; ///< its beginning was
   std::uint64_t entries = 0;
@@ -41,14 +41,6 @@ struct journal_contents {
   /// Of a node that was never used: it can join a cluster.
   [[nodiscard]] bool empty() const;
 };
-
-/// Whether tables that were read up to `position` have all that was committed before `end`. After a
-/// compaction the journal begins behind both, and the tables are nearly empty until the snapshot
-/// was read as a whole: a node that took them for complete would delete all its logs.
-[[nodiscard]] inline bool has_all(const journal_contents& tables, byte_offset position,
-                                  byte_offset end) noexcept {
-  return tables.whole && position >= end;
-}
 
 /// What an entry did to the tables.
 struct applied_entry {
@@ -67,6 +59,8 @@ result<applied_entry> apply_entry(journal_contents& to, byte_view entry);
 /// A snapshot: entries that make tables equal to these, whether they have applied nothing, all, or
 /// any latter part of the journal before.
 [[nodiscard]] std::vector<std::vector<std::byte>> snapshot_of(const journal_contents& tables);
+/// Returns the same entries without the two that begin and end a snapshot.
+[[nodiscard]] std::vector<std::vector<std::byte>> table_entries_of(const journal_contents& tables);
 
 struct read_tables {
   journal_contents contents;

@@ -39,9 +39,14 @@ cluster::topic journal_row() {
 metadata_actor::metadata_actor(caf::actor_config& config, const metadata_options& options,
                                journal_contents contents, storage::data_dir& home)
     : caf::event_based_actor(config), options_(options), contents_(std::move(contents)),
-      directory_(home), journal_(contents_, *this), news_(contents_),
+      directory_(home),
+      machine_(contents_, {[this](const applied_entry& what) { changed(what); },
+                           [this](bool leads) { cluster_->leadership_changed(leads); }}),
+      journal_(meta_log, options.member.self.id, *this), news_(contents_),
       leaders_(options.member.self.id), cluster_(std::make_unique<cluster_part>(*this)),
-      tees_(std::make_unique<tee_part>(*this)) {}
+      tees_(std::make_unique<tee_part>(*this)) {
+  journal_.attach(machine_);
+}
 
 metadata_actor::~metadata_actor() = default;
 
@@ -58,7 +63,7 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const appended& what) {
         if (!what.done && what.refusal == errc::read_only)
           send(routes_.upkeep, journal_refused{});
-        journal_.settled(what.cookie, what.batch, what.done, what.refusal);
+        journal_.appended(what.cookie, what.batch, what.done, what.refusal);
       },
       [this](const log_opened& what) { resume(what.cookie, what.done, what.refusal); },
       [this](const log_deleted& what) {
@@ -105,7 +110,7 @@ void metadata_actor::on_exit() {
   vanishing_.clear();
   unplaced_.clear();
   made_soon_.clear();
-  journal_.forget();
+  journal_.abandon();
 }
 
 storage::log_policy metadata_actor::policy_of(const cluster::topic& row,
@@ -211,17 +216,17 @@ bool metadata_actor::takes_records(const cluster::topic& row) {
 
 // -- the journal -----------------------------------------------------------------------------
 
-void metadata_actor::write_entry(std::uint64_t cookie, std::vector<std::byte> entry) {
-  send(routes_.ingestion[shard_of(meta_log)], append_entry{meta_log, cookie, std::move(entry)});
+void metadata_actor::write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) {
+  send(routes_.ingestion[shard_of(log)], append_entry{log, cookie, std::move(entry)});
 }
 
-void metadata_actor::count_segments() {
-  ask_for(meta_log, [this](const log_described& what) {
-    journal_.segments(what.done ? what.facts.segments : 0);
+void metadata_actor::count_segments(log_id log) {
+  ask_for(log, [this](const log_described& what) {
+    journal_.segments_counted(what.done ? what.facts.segments : 0);
   });
 }
 
-void metadata_actor::summed_up(batch_number first) {
+void metadata_actor::snapshot_written(log_id, batch_number first) {
   cluster_->compacted(first);
 }
 
@@ -520,8 +525,8 @@ void metadata_actor::change(const reply_address& to, const cluster::metadata_ent
                    return refuse(to, what.refusal,
                                  "conflict: the topic was changed by another request; try again");
                  if (!nodes.empty() && !options_.member.alone)
-                   cluster_->place_assigned(what.did.topic->row, nodes);
-                 then(what.did);
+                   cluster_->place_assigned(machine_.last_topic_change().topic->row, nodes);
+                 then(machine_.last_topic_change());
                });
 }
 

@@ -17,12 +17,13 @@
 
 #include "actors/auth/access_book.hpp"
 #include "actors/auth/quota_book.hpp"
+#include "actors/journal/internal_log.hpp"
 #include "actors/messages/cluster_messages.hpp"
 #include "actors/messages/group_messages.hpp"
 #include "actors/messages/leader_map.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/metadata/journal.hpp"
-#include "actors/metadata/journal_writer.hpp"
+#include "actors/metadata/metadata_machine.hpp"
 #include "actors/metadata/plan_turns.hpp"
 #include "actors/metadata/table_news.hpp"
 #include "actors/tees/tee_reach.hpp"
@@ -121,11 +122,11 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   class tee_part;
 
   // -- journal_host
-  void write_entry(std::uint64_t cookie, std::vector<std::byte> entry) override;
-  void changed(const applied_entry& what) override;
-  void count_segments() override;
-  void summed_up(batch_number first) override;
+  void write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) override;
+  void count_segments(log_id log) override;
+  void snapshot_written(log_id log, batch_number first) override;
 
+  void changed(const applied_entry& what);
   void being_made(const cluster::topic& row);
   void made(topic_id id);
   [[nodiscard]] bool takes_records(const cluster::topic& row);
@@ -239,7 +240,8 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   storage::data_dir& directory_;
   runtime::real_clock clock_;
   metadata_routes routes_;
-  journal_writer journal_;
+  metadata_machine machine_;
+  internal_log journal_;
   table_news news_;
   leader_map leaders_;
   std::unique_ptr<cluster_part> cluster_;

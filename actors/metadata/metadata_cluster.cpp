@@ -4,12 +4,12 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/journal/committed_reads.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "runtime/log.hpp"
-#include "wire/batch_commands.hpp"
 
 namespace lance::actors {
 
@@ -19,10 +19,6 @@ using wire::command;
 
 namespace {
 
-constexpr std::uint32_t journal_read_bytes = 1 * MiB;
-constexpr std::uint32_t journal_read_wait_ms = 10'000;
-/// After a read that failed, or found no new entry.
-constexpr auto read_journal_again = std::chrono::milliseconds{20};
 constexpr auto tick_every = std::chrono::seconds{1};
 /// For so long a request waits until the tables are complete. Clients give up after 30 s.
 constexpr std::uint64_t waiting_max_ns = 10 * s_in_ns;
@@ -47,21 +43,19 @@ bool only_reads_tables(command code) noexcept {
 } // namespace
 
 metadata_actor::cluster_part::cluster_part(metadata_actor& actor)
-    : actor_(actor), options_(actor.options_.member), empty_{actor.contents_.topics.emptied(),
-                                                             cluster::consumer_offsets{}},
-      journal_(options_.self.id), nodes_(actor, journal_), state_(actor, journal_, nodes_),
-      replicas_(actor), leader_(actor, journal_, nodes_, replicas_),
+    : actor_(actor), options_(actor.options_.member), journal_(actor.journal_.progress()),
+      nodes_(actor, journal_), state_(actor, journal_, nodes_), replicas_(actor),
+      leader_(actor, journal_, nodes_, replicas_),
       health_(actor, journal_, nodes_, leader_, replicas_),
       admin_(actor, journal_, nodes_, leader_, health_) {}
 
 // -- 1. the cluster --------------------------------------------------------------------------
 
 void metadata_actor::cluster_part::begin() {
-  actor_.journal_.refuse_all(errc::forward_failed); // until this node leads `__meta`
   if (options_.alone)
-    (void)journal_.led({}, options_.self.id);
+    (void)actor_.journal_.led({}, options_.self.id);
   if (options_.read_to) { // the tables were read before the actors were made
-    journal_.read_to(*options_.read_to);
+    actor_.journal_.resume_at(*options_.read_to);
     join(*options_.notes);
     complete_tables(); // so that networks know all logs before clients may come
     state_.judge_tables();
@@ -120,49 +114,29 @@ void metadata_actor::cluster_part::read_on() {
     return;
   auto request = options_.reads->take();
   if (!request) {
-    actor_.delayed_send(&actor_, read_journal_again, read_journal_on{});
+    actor_.delayed_send(&actor_, internal_read_pause, read_journal_on{});
     return;
   }
-  request->from = {.network = reply_address::internal};
-  request->log = meta_log;
-  request->what =
-      data_fetch{.start = journal_.position(), .max_bytes = journal_read_bytes, .min_bytes = 1};
-  request->max_wait_ms = journal_read_wait_ms;
-  request->received_ns = actor_.clock_.steady_ns();
+  request_entries(actor_.journal_, *request, actor_.clock_.steady_ns());
   options_.reads->send(actor_.routes_.storage[actor_.shard_of(meta_log)], std::move(request),
                        actor_.context());
 }
 
 void metadata_actor::cluster_part::read(read_reply& reply) {
-  bool any = false;
-  if (reply.done) {
-    const auto frame = frame_of(reply, wire::checksum_kind::iso_hdlc);
-    auto batches = wire::batches_view::decode(byte_view{frame}.subspan(wire::frame_header_bytes));
-    while (const auto batch = batches ? batches->next() : std::nullopt) {
-      if (!any && batch->entry.offset > journal_.position()) {
-        // Entries that this node had not read were compacted: it begins with their snapshot.
-        actor_.contents_ = empty_;
-        actor_.contents_.whole = false;
-        journal_.skipped();
-      }
-      any = true;
-      if (const auto taken = actor_.journal_.read(batch->payload); !taken)
-        return refuse_entry(taken.error().code);
-      journal_.read_to(byte_offset{batch->entry.offset.value + batch->entry.payload_length});
-    }
-  }
-  if (any)
+  const auto any = apply_entries(actor_.journal_, reply, actor_.clock_.steady_ns());
+  if (!any)
+    return refuse_entry(any.error().code);
+  if (*any)
     leader_.check_soon();
   follow_up();
-  if (any)
+  if (*any)
     read_on();
   else
-    actor_.delayed_send(&actor_, read_journal_again, read_journal_on{});
+    actor_.delayed_send(&actor_, internal_read_pause, read_journal_on{});
 }
 
 // An entry that this version does not understand must not be skipped: other nodes do what it says.
 void metadata_actor::cluster_part::refuse_entry(errc why) {
-  journal_.blocked();
   state_.judge_tables();
   runtime::log(log_level::error, "journal_entry_unsupported",
                {{"offset", journal_.position().value},
@@ -181,22 +155,20 @@ void metadata_actor::cluster_part::led(const log_led& what) {
     actor_.arrived(what.log, true, {});
   if (what.log != meta_log)
     return;
-  if (journal_.led(what.in_term, what.here ? std::optional{options_.self.id} : what.leader))
+  if (actor_.journal_.led(what.in_term, what.here ? std::optional{options_.self.id} : what.leader))
     for (const auto& shard : actor_.routes_.storage)
       actor_.send(shard, reports_wanted{});
   follow_up();
 }
 
 void metadata_actor::cluster_part::settled(const journal_settled& what) {
-  journal_.settled(what.in_term, what.end);
+  actor_.journal_.term_began(what.in_term, what.end);
   follow_up();
 }
 
 // Something has changed: what follows from it.
 void metadata_actor::cluster_part::follow_up() {
-  const auto end = journal_.settled_end();
-  if (journal_.state() == cluster::tables_state::incomplete && end &&
-      has_all(actor_.contents_, journal_.position(), *end)) {
+  if (journal_.state() == cluster::tables_state::incomplete && actor_.journal_.has_caught_up()) {
     // Logs that were deleted or moved away while this node was down. Later all that is here is
     // open.
     if (replicas_.count() == 0)
@@ -208,7 +180,7 @@ void metadata_actor::cluster_part::follow_up() {
     complete_tables();
   }
   state_.judge_tables();
-  leader_.check_leadership();
+  actor_.journal_.check_leadership(actor_.clock_.steady_ns());
   leader_.work();
   publish();
   serve_waiting();
@@ -218,7 +190,7 @@ void metadata_actor::cluster_part::follow_up() {
 
 // Everything that the entries would have caused, had this node applied them one by one.
 void metadata_actor::cluster_part::complete_tables() {
-  journal_.completed();
+  actor_.journal_.complete();
   actor_.tell_rights();
   nodes_.take_table();
   state_.tell_nodes();

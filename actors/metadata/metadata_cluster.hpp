@@ -3,7 +3,7 @@
 //   1. It finds its cluster: in the data directory, or through the nodes of its configuration.
 //      cluster/metadata/cluster_search.hpp decides, metadata_nodes.hpp carries it out.
 //   2. It reads `__meta` as far as that is committed, and applies the entries to its tables.
-//      cluster/metadata/journal_progress.hpp knows when they are complete.
+//      actors/journal/internal_log.hpp knows when they are complete.
 //   3. It opens the replicas that the tables place on it: metadata_replicas.hpp.
 //   4. It serves when all are open, and is ready when they have caught up with their leaders:
 //      cluster/metadata/node_start.hpp. metadata_health.hpp tells clients and probes.
@@ -50,6 +50,7 @@ class metadata_actor::cluster_part {
   void reported(leaders_reported what) { state_.reported(std::move(what.logs)); }
   void tick();
 
+  void leadership_changed(bool leads) { leader_.leadership_changed(leads); }
   /// An entry of `__meta` was applied.
   void applied(const applied_entry& what);
   /// Puts the topic's last partitions on these nodes, before the leader's duties choose others.
@@ -100,8 +101,7 @@ class metadata_actor::cluster_part {
 
   metadata_actor& actor_;
   const member_options& options_;
-  const journal_contents empty_; ///< the tables before the first entry
-  cluster::journal_progress journal_;
+  const cluster::journal_progress& journal_;
   node_part nodes_;
   state_part state_;
   replica_part replicas_;

@@ -17,11 +17,7 @@ metadata_actor::leader_part::leader_part(metadata_actor& actor,
 
 // -- gained and lost -------------------------------------------------------------------------
 
-void metadata_actor::leader_part::check_leadership() {
-  const bool leads = journal_.leads();
-  if (leads == leads_)
-    return;
-  leads_ = leads;
+void metadata_actor::leader_part::leadership_changed(bool leads) {
   runtime::log(runtime::log_level::info, "cluster_leadership_changed",
                {{"leader", leads}, {"term", journal_.current_term().value}});
   for (const auto& network : actor_.routes_.networks)
@@ -34,7 +30,6 @@ void metadata_actor::leader_part::check_leadership() {
 }
 
 void metadata_actor::leader_part::begin() {
-  actor_.journal_.open();
   for (const auto& each : std::exchange(unwritten_, {})) // else the next start has them again
     if (!is_implied(each))
       write(each, [](const journal_writer::outcome&) {});
@@ -43,7 +38,6 @@ void metadata_actor::leader_part::begin() {
 
 void metadata_actor::leader_part::end() {
   duties_.end();
-  actor_.journal_.refuse_all(errc::forward_failed);
   actor_.arrive_all(); // reports go to another node now
   for (const auto& [log, row] : actor_.contents_.places.logs())
     if (!row.open_on(options_.self.id)) // no node tells this one any more which leads it
@@ -84,7 +78,8 @@ std::vector<cluster::topology_entry> metadata_actor::leader_part::next() {
 
 // Returns whether the tables have the entry now, without the journal.
 bool metadata_actor::leader_part::apply_implied(const cluster::topology_entry& entry) {
-  return is_implied(entry) && actor_.journal_.read(cluster::encode(entry)) &&
+  return is_implied(entry) &&
+         actor_.machine_.apply(cluster::encode(entry), actor_.clock_.steady_ns()) &&
          actor_.contents_.places.find(std::get<cluster::log_placed>(entry).row.log) != nullptr;
 }
 
@@ -94,7 +89,7 @@ bool metadata_actor::leader_part::is_implied(const cluster::topology_entry& entr
 }
 
 void metadata_actor::leader_part::place(topic_id topic) {
-  if (leads_) // else begin() looks at all topics
+  if (leads()) // else begin() looks at all topics
     duties_.place(topic);
 }
 

@@ -22,10 +22,8 @@ class metadata_actor::leader_part {
   leader_part(metadata_actor& actor, const cluster::journal_progress& journal, node_part& nodes,
               const replica_part& replicas);
 
-  /// Whether this node leads may have changed; what follows from that.
-  void check_leadership();
-  /// What check_leadership() found last.
-  [[nodiscard]] bool leads() const noexcept { return leads_; }
+  void leadership_changed(bool leads);
+  [[nodiscard]] bool leads() const noexcept { return actor_.journal_.leads(); }
 
   /// Plans and writes what is due, until there is nothing left to do.
   void work();
@@ -68,7 +66,6 @@ class metadata_actor::leader_part {
   cluster::leader_duties duties_;
   std::vector<cluster::topology_entry> unwritten_; ///< of the tables, and not in the journal yet
   plan_turns turns_;
-  bool leads_ = false;
 };
 
 } // namespace lance::actors

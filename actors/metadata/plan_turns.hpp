@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/metadata/journal_writer.hpp"
+#include "actors/journal/internal_log.hpp"
 
 namespace lance::actors {
 
@@ -31,7 +31,7 @@ class plan_turns {
     run_waiting();
   }
 
-  void write(journal_writer& journal, std::vector<std::byte> entry,
+  void write(internal_log& journal, std::vector<std::byte> entry,
              journal_writer::continuation then) {
     journal.append(std::move(entry),
                    [this, round = began(), then = std::move(then)](const auto& what) {

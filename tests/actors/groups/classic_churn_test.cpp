@@ -127,10 +127,10 @@ class churn_world {
     node_ = std::make_unique<group_node>(disk_, runtime::kafka_level);
     node_->now = now_ms_ * ms_in_ns;
     node_->settle();
-    node_->core.take_charge(node_->now);
+    node_->take_charge();
   }
   void retire() {
-    old_->core.give_up_charge();
+    old_->give_up_charge();
     collect(*old_);
     old_.reset();
   }
@@ -165,7 +165,7 @@ class churn_world {
       act(each);
     if (old_) {
       for (const auto& [cookie, entry] : std::exchange(old_->written, {}))
-        old_->core.settled(cookie, {}, false, errc::not_leader);
+        old_->log.appended(cookie, {}, false, errc::not_leader);
       collect(*old_);
       if (now_ms_ >= old_until_ms_)
         retire();

@@ -38,7 +38,7 @@ struct kafka_clients {
   explicit kafka_clients(replicated_log& disk, std::uint32_t level = runtime::kafka_level)
       : node(disk, level) {
     node.settle();
-    node.core.take_charge(node.now);
+    node.take_charge();
   }
   group_node node;
 
@@ -221,7 +221,7 @@ TEST_CASE("a coordinator that changes in the middle of a join sends its clients 
   const auto waiting = first.join(other);
   CHECK(first.beat(member) == static_cast<int>(error_code::rebalance_in_progress));
   REQUIRE(first.find(waiting) == nullptr);
-  first.node.core.give_up_charge();
+  first.node.give_up_charge();
   REQUIRE(first.find(waiting) != nullptr);
   CHECK(response_from<join_group_response>(*first.find(waiting), 5).error_code ==
         static_cast<std::int16_t>(error_code::not_coordinator));

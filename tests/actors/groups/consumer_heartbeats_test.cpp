@@ -127,7 +127,7 @@ const partitions both{first_partition, second_partition};
 
 void lead(group_node& node) {
   node.settle();
-  node.core.take_charge(node.now);
+  node.take_charge();
   node.settle();
 }
 
@@ -256,7 +256,7 @@ TEST_CASE("consumer protocol: another coordinator continues with the members") {
     (void)joined.join();
     (void)joined.beat();
     epoch = joined.epoch;
-    first.core.give_up_charge();
+    first.give_up_charge();
   }
   group_node next{disk};
   lead(next);
@@ -283,7 +283,7 @@ TEST_CASE_METHOD(led_group, "consumer protocol: another coordinator asks for a m
   (void)a.beat();
   REQUIRE(a.reads.size() == 1);
   a.said = true; // The previous coordinator heard of the release, but did not store it.
-  node.core.give_up_charge();
+  node.give_up_charge();
   lead(node);
   for (auto* each : {&a, &b})
     for (int i = 0; i < 2; ++i) // Two demands for a full heartbeat get lost.
@@ -495,7 +495,7 @@ TEST_CASE_METHOD(led_group, "consumer protocol: another coordinator asks for the
   a.topics = {};
   a.pattern = "ord.*";
   REQUIRE(a.join().assigned == both);
-  node.core.give_up_charge();
+  node.give_up_charge();
   group_node next{disk};
   lead(next);
   consumer again{next, "a", {}, {}, a.epoch, both, true, a.pattern};
@@ -630,7 +630,7 @@ TEST_CASE_METHOD(led_group, "consumer protocol: a subscription that is repeated 
   consumer_group_heartbeat_request change;
   change.subscribed_topic_names = std::vector<std::string_view>{"orders", "other"};
   SECTION("the coordinator has changed") {
-    node.core.give_up_charge();
+    node.give_up_charge();
     lead(node);
     REQUIRE(a.send(change).error == error_code::coordinator_load_in_progress);
   }
@@ -705,17 +705,15 @@ TEST_CASE_METHOD(led_group, "a coordinator whose tables lag does not say that th
     book.rules = *cluster::access_rules::parse(rules, line, why);
     access.replace(std::move(book));
   };
-  group_node next{disk};
-  group_log core{group_log_at(0), {.node = node_id{2}, .access = &access}, next, next.topics};
-  for (const auto& entry : disk.entries)
-    REQUIRE(core.read(core.position(), entry, next.now));
-  core.take_charge(next.now);
+  group_node next{disk, runtime::newest_formats, 64 * MiB, &access};
+  next.settle();
+  next.take_charge();
   const auto offsets = [&](std::vector<wire::group_partition> named) -> std::optional<std::size_t> {
-    core.handle({{},
-                 command::get_group_positions,
-                 encode(wire::get_group_positions_request{"readers", std::move(named)}),
-                 std::make_shared<const caller>(caller{{"token:a"}})},
-                next.now);
+    next.core.handle({{},
+                      command::get_group_positions,
+                      encode(wire::get_group_positions_request{"readers", std::move(named)}),
+                      std::make_shared<const caller>(caller{{"token:a"}})},
+                     next.now);
     if (group_node::code(next.answers.back()) == errc::forward_failed)
       return std::nullopt;
     REQUIRE(next.answers.back().code == command::group_reply);

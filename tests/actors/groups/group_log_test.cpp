@@ -29,7 +29,7 @@ std::vector<wire::group_partition> partitions_of(const wire::group_status& statu
 TEST_CASE("a partition goes to another member when the first has let go of it") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   auto first = here.join("a");
   CHECK(first.assigned.size() == 2);
   CHECK(first.assigned[1].log == log_id{0x8000'0000});
@@ -56,7 +56,7 @@ TEST_CASE("a partition goes to another member when the first has let go of it") 
 TEST_CASE("a member that joins on a full disk may try again, and is told why") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   here.disk_full = true;
   const auto refused = here.ask(command::join_group, encode(node::request_of("a", 1)));
   CHECK(node::code(refused) == errc::forward_failed);
@@ -68,7 +68,7 @@ TEST_CASE("a member that joins on a full disk may try again, and is told why") {
 TEST_CASE("who is silent for its session loses its partitions, and cannot commit") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   const auto first = here.join("a");
   auto other = here.join("b", 2);
   here.now += 9 * second;
@@ -84,7 +84,7 @@ TEST_CASE("who is silent for its session loses its partitions, and cannot commit
 TEST_CASE("who leaves is answered when the others may have its partitions") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   const auto member = here.join("a");
   const auto answered = here.answers.size();
   control_request request;
@@ -99,21 +99,21 @@ TEST_CASE("who leaves is answered when the others may have its partitions") {
   const auto again = here.join("a");
   request.payload = encode(wire::leave_group_request{"readers", again.member});
   here.core.handle(request, here.now);
-  here.core.give_up_charge(); // whether it has left another one knows
+  here.give_up_charge(); // whether it has left another one knows
   CHECK(node::code(here.answers.back()) == errc::forward_failed);
 }
 
 TEST_CASE("another coordinator goes on where the first one stopped") {
   replicated_log disk;
   node first{disk};
-  first.core.take_charge(first.now);
+  first.take_charge();
   auto member = first.join("a");
   CHECK(first.commit(member, 77) == errc{});
-  first.core.give_up_charge();
+  first.give_up_charge();
 
   node next{disk};
   next.settle();
-  next.core.take_charge(next.now);
+  next.take_charge();
   next.settle();
   member = next.beat(member, partitions_of(member));
   REQUIRE(member.assigned.size() == 2);
@@ -123,7 +123,7 @@ TEST_CASE("another coordinator goes on where the first one stopped") {
 TEST_CASE("a topic that is not known yet is waited for, for a second") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   control_request request;
   request.code = command::join_group;
   auto wanted = node::request_of("a", 1);
@@ -151,7 +151,7 @@ TEST_CASE("a topic that is not known yet is waited for, for a second") {
 TEST_CASE("operators see a group, move it while it rests, and delete it") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   const auto member = here.join("a");
   const wire::set_group_offsets_request moved{"readers", {{{topic_id{1}, 1}, byte_offset{9}}}};
   CHECK(node::code(here.ask(command::set_group_offsets, encode(moved))) == errc::invalid_request);
@@ -181,7 +181,7 @@ TEST_CASE("operators see a group, move it while it rests, and delete it") {
 TEST_CASE("the offsets of a deleted topic are forgotten") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   const auto member = here.join("a");
   CHECK(here.commit(member, 100) == errc{});
   here.topics.remove(topic_id{1});
@@ -196,7 +196,7 @@ TEST_CASE("the offsets of a deleted topic are forgotten") {
 TEST_CASE("a topic that is created anew under its name goes to the members that stayed") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   auto member = here.join("a");
   CHECK(here.commit(member, 100) == errc{});
   here.topics.remove(topic_id{1});
@@ -217,7 +217,7 @@ TEST_CASE("a topic that is created anew under its name goes to the members that 
 TEST_CASE("groups that nobody reads for and that have no offsets are forgotten after a while") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   const auto leave = [&](const wire::group_status& member) {
     CHECK(node::code(here.ask(command::leave_group, encode(wire::leave_group_request{
                                                         "readers", member.member}))) == errc{});
@@ -250,7 +250,7 @@ TEST_CASE("record numbers are written when all nodes read them, and byte offsets
   for (const std::uint32_t level : {1U, 2U}) {
     replicated_log disk;
     node here{disk, level};
-    here.core.take_charge(here.now);
+    here.take_charge();
     const auto member = here.join("a");
     const wire::commit_group_request commit{
         "readers",
@@ -272,7 +272,7 @@ TEST_CASE("record numbers are written when all nodes read them, and byte offsets
 TEST_CASE("an operator says where a group is to begin before it has a member") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   const wire::set_group_offsets_request moved{
       "readers", {{{topic_id{1}, 1}, byte_offset{9}, record_number{1}, {}, {}}}};
   CHECK(node::code(here.ask(command::set_group_offsets, encode(moved))) == errc::unknown_member);
@@ -284,7 +284,7 @@ TEST_CASE("an operator says where a group is to begin before it has a member") {
 TEST_CASE("a member that an operator removed is told why it may not come back") {
   replicated_log disk;
   node here{disk};
-  here.core.take_charge(here.now);
+  here.take_charge();
   auto member = here.join("a");
   CHECK(node::code(here.ask(command::remove_group_member,
                             encode(wire::remove_group_member_request{"readers", "a"}))) == errc{});

@@ -20,10 +20,10 @@ struct replicated_log {
   std::vector<std::vector<std::byte>> entries;
 };
 
-struct group_node final : group_log_host {
+struct group_node final : journal_host, group_log_host {
   explicit group_node(replicated_log& shared, std::uint32_t level = runtime::newest_formats,
-                      std::uint64_t memory_bytes = 64 * MiB)
-      : disk(shared), formats(level), memory(memory_bytes) {
+                      std::uint64_t memory_bytes = 64 * MiB, const access_source* rules = nullptr)
+      : disk(shared), formats(level), memory(memory_bytes), access(rules) {
     topics.put(topic_id{1}, {"orders", {log_id{1}, log_id{0x8000'0000}}});
     topics.set_next(topic_id{2});
   }
@@ -32,8 +32,9 @@ struct group_node final : group_log_host {
   runtime::formats_in_use formats;
   runtime::memory_share memory;
   topic_directory topics;
-  group_log core{
-      group_log_at(0), {node_id{1}, 10'000, 3'000, &formats, nullptr, &memory}, *this, topics};
+  const access_source* access;
+  internal_log log{group_log_at(0), node_id{1}, *this};
+  group_log core{log, {node_id{1}, 10'000, 3'000, &formats, access, &memory}, *this, topics};
   std::vector<std::pair<std::uint64_t, std::vector<std::byte>>> written;
   struct answer {
     std::uint64_t ticket;
@@ -49,7 +50,7 @@ struct group_node final : group_log_host {
     written.emplace_back(cookie, std::move(entry));
   }
   void count_segments(log_id) override {}
-  void summed_up(log_id, batch_number) override {}
+  void snapshot_written(log_id, batch_number) override {}
   void reply(const reply_address& to, command code, byte_view payload) override {
     answers.push_back({to.ticket, code, {payload.begin(), payload.end()}});
   }
@@ -62,19 +63,31 @@ struct group_node final : group_log_host {
   }
   std::vector<cluster::rebalance_cause> causes;
 
+  void take_charge() {
+    const term next{log.progress().current_term().value + 1};
+    log.led(next, node_id{1});
+    log.term_began(next, log.progress().position());
+    log.complete();
+    REQUIRE(log.check_leadership(now));
+  }
+  void give_up_charge() {
+    log.led(log.progress().current_term(), std::nullopt);
+    log.check_leadership(now);
+  }
+
   /// What was written is committed, and read back until nothing more follows from it.
   void settle() {
     while (!written.empty() || read < disk.entries.size()) {
       for (auto& [cookie, entry] : std::exchange(written, {})) {
         if (disk_full) {
-          core.settled(cookie, {}, false, errc::read_only);
+          log.appended(cookie, {}, false, errc::read_only);
           continue;
         }
         disk.entries.push_back(std::move(entry));
-        core.settled(cookie, batch_number{disk.entries.size()}, true, {});
+        log.appended(cookie, batch_number{disk.entries.size()}, true, {});
       }
       for (; read < disk.entries.size(); ++read)
-        REQUIRE(core.read(core.position(), disk.entries[read], now));
+        REQUIRE(log.read(log.progress().position(), disk.entries[read], now));
     }
   }
   answer ask(command code, std::vector<std::byte> payload) {

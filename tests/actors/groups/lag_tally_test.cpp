@@ -19,7 +19,7 @@ struct idle_groups {
     for (std::uint32_t i = 0; i < wide_partitions; ++i)
       wide.logs.emplace_back(100 + i);
     node.topics.put(topic_id{2}, wide);
-    node.core.take_charge(node.now);
+    node.take_charge();
     for (std::size_t i = 0; i < idle_group_count; ++i) {
       wire::set_group_offsets_request request{"g" + std::to_string(i), {}};
       for (std::uint32_t partition = 0; partition < offsets; ++partition)

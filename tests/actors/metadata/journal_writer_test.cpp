@@ -1,8 +1,9 @@
 // Entries of the journal reach the tables once, in order, and whoever planned them hears of it.
-#include "actors/metadata/journal_writer.hpp"
+#include "actors/journal/journal_writer.hpp"
 
 #include <catch2/catch.hpp>
 
+#include "actors/metadata/metadata_machine.hpp"
 #include "tests/cluster/nodes.hpp"
 
 using namespace lance;
@@ -20,15 +21,27 @@ struct recorder final : journal_host {
   std::size_t counted = 0;
   std::optional<batch_number> summed;
 
-  void write_entry(std::uint64_t cookie, std::vector<std::byte> entry) override {
+  void write_entry(log_id, std::uint64_t cookie, std::vector<std::byte> entry) override {
     entries.push_back({cookie, std::move(entry)});
   }
-  void changed(const applied_entry& what) override {
+  void changed(const applied_entry& what) {
     if (what.topic && what.topic->kind == cluster::change_kind::created)
       created.push_back(what.topic->row.name);
   }
-  void count_segments() override { ++counted; }
-  void summed_up(batch_number first) override { summed = first; }
+  void count_segments(log_id) override { ++counted; }
+  void snapshot_written(log_id, batch_number first) override { summed = first; }
+};
+
+/// The writer's entries reach the tables when the test reads them.
+struct table_writer : journal_writer {
+  table_writer(journal_contents& tables, recorder& host)
+      : journal_writer(
+            meta_log, [&tables] { return snapshot_of(tables); }, host),
+        machine(tables, {[&host](const auto& what) { host.changed(what); }, {}}) {}
+  result<> read(byte_view entry) {
+    return machine.apply(entry, 0).map([&](errc refusal) { applied(entry, refusal); });
+  }
+  metadata_machine machine;
 };
 
 std::vector<std::byte> creation(const journal_contents& tables, const char* name) {
@@ -44,13 +57,13 @@ std::vector<std::byte> commit(std::uint64_t offset) {
 TEST_CASE("an entry counts when it is read back, whoever wrote it") {
   journal_contents tables;
   recorder log;
-  journal_writer writer{tables, log};
+  table_writer writer{tables, log};
   int heard = 0;
   errc lost{};
   const auto entry = creation(tables, "mine");
   writer.append(entry, [&](const journal_writer::outcome& what) {
     CHECK(what.made);
-    CHECK(what.did.topic->row.name == "mine");
+    CHECK(writer.machine.last_topic_change().topic->row.name == "mine");
     ++heard;
   });
   writer.append(commit(5), [&](const journal_writer::outcome& what) { lost = what.refusal; });
@@ -73,7 +86,7 @@ TEST_CASE("an entry counts when it is read back, whoever wrote it") {
 TEST_CASE("who planned an entry hears of the log's refusal, and of the tables'") {
   journal_contents tables;
   recorder log;
-  journal_writer writer{tables, log};
+  table_writer writer{tables, log};
   std::vector<std::string> heard;
   const auto note = [&](const char* name) {
     return [&heard, name](const journal_writer::outcome& what) {
@@ -97,7 +110,7 @@ TEST_CASE("who planned an entry hears of the log's refusal, and of the tables'")
 TEST_CASE("nothing is taken while the journal is closed") {
   journal_contents tables;
   recorder log;
-  journal_writer writer{tables, log};
+  table_writer writer{tables, log};
   writer.refuse_all(errc::forward_failed);
   errc why{};
   writer.append(commit(1), [&](const journal_writer::outcome& what) { why = what.refusal; });
@@ -111,7 +124,7 @@ TEST_CASE("nothing is taken while the journal is closed") {
 TEST_CASE("a long journal is summed up, and what comes meanwhile comes after") {
   journal_contents tables;
   recorder log;
-  journal_writer writer{tables, log};
+  table_writer writer{tables, log};
   std::uint64_t number = 0;
   std::size_t done = 0;
   const auto settle_all = [&] {
@@ -149,7 +162,7 @@ TEST_CASE("a long journal is summed up, and what comes meanwhile comes after") {
 TEST_CASE("a journal is not summed up while an entry of its own may still come") {
   journal_contents tables;
   recorder log;
-  journal_writer writer{tables, log};
+  table_writer writer{tables, log};
   const auto nothing = [](const journal_writer::outcome&) {};
   const auto settle = [&](std::size_t at) {
     REQUIRE(writer.read(log.entries[at].entry));
@@ -208,12 +221,10 @@ TEST_CASE("a summary is all there is to tables that lack the journal's beginning
       REQUIRE(apply_entry(to, summary[at]));
   };
   SECTION("whole") {
-    CHECK_FALSE(has_all(latter, byte_offset{900}, byte_offset{100}));
+    CHECK_FALSE(latter.whole);
     pass(latter, 0, summary.size() - 1);
-    CHECK_FALSE(has_all(latter, byte_offset{900}, byte_offset{100}));
+    CHECK_FALSE(latter.whole);
     pass(latter, summary.size() - 1, summary.size());
-    CHECK(has_all(latter, byte_offset{900}, byte_offset{100}));
-    CHECK_FALSE(has_all(latter, byte_offset{900}, byte_offset{901}));
     CHECK(latter.whole);
     CHECK(latter.topics == all.topics);
   }

@@ -1,4 +1,4 @@
-#include "actors/metadata/journal_writer.hpp"
+#include "actors/journal/journal_writer.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -20,7 +20,7 @@ constexpr std::uint64_t journal_segments_max = 3;
 
 void journal_writer::append(std::vector<std::byte> entry, continuation then) {
   if (closed_)
-    return then({false, *closed_, {}});
+    return then({false, *closed_});
   if (holding_) // it is being summed up: what comes now comes after it
     held_.push_back({0, std::move(entry), std::move(then)});
   else
@@ -31,7 +31,7 @@ void journal_writer::write(std::vector<std::byte> entry, continuation then) {
   bytes_since_look_ += entry.size();
   const auto cookie = next_cookie_++;
   under_way_.push_back({cookie, entry, std::move(then)});
-  host_.write_entry(cookie, std::move(entry));
+  host_.write_entry(log_, cookie, std::move(entry));
 }
 
 void journal_writer::settled(std::uint64_t cookie, batch_number batch, bool made, errc refusal) {
@@ -41,29 +41,24 @@ void journal_writer::settled(std::uint64_t cookie, batch_number batch, bool made
   if (at != under_way_.end() && !made) {
     const auto what = std::move(*at);
     under_way_.erase(at);
-    what.then({false, refusal, {}});
+    what.then({false, refusal});
     if (refusal == errc::outcome_unknown)
       doubt_ = next_cookie_;
   }
   see_to_sum();
 }
 
-result<> journal_writer::read(byte_view entry) {
-  auto did = tables_.apply(entry);
-  if (!did)
-    return tl::unexpected{did.error()};
-  host_.changed(*did);
+void journal_writer::applied(byte_view entry, errc refusal) {
   // Another leader may have appended the very same before: then it did what was wanted.
   if (under_way_.empty() || !std::ranges::equal(under_way_.front().entry, entry))
-    return {};
+    return;
   const auto what = std::move(under_way_.front());
   under_way_.pop_front();
-  what.then({true, did->refusal, std::move(*did)});
+  what.then({true, refusal});
   if (doubt_ && what.cookie >= *doubt_)
     doubt_.reset();
   see_to_sum();
   look_at_size();
-  return {};
 }
 
 void journal_writer::look_at_size() {
@@ -71,7 +66,7 @@ void journal_writer::look_at_size() {
     return;
   bytes_since_look_ = 0;
   looking_ = true;
-  host_.count_segments();
+  host_.count_segments(log_);
 }
 
 void journal_writer::segments(std::uint64_t count) {
@@ -94,7 +89,7 @@ void journal_writer::see_to_sum() {
 }
 
 void journal_writer::sum_up() {
-  auto entries = tables_.snapshot();
+  auto entries = snapshot_();
   runtime::log(runtime::log_level::info, "journal_compacted", {{"entries", entries.size()}});
   summing_ = true;
   sum_whole_ = true;
@@ -119,7 +114,7 @@ void journal_writer::end_sum() {
   summing_ = false;
   bytes_since_look_ = 0;
   if (sum_whole_)
-    host_.summed_up(*sum_first_);
+    host_.snapshot_written(log_, *sum_first_);
   take_held();
 }
 
@@ -133,7 +128,7 @@ void journal_writer::take_held() {
 void journal_writer::refuse_all(errc why) {
   closed_ = why;
   for (auto& each : std::exchange(held_, {}))
-    each.then({false, why, {}});
+    each.then({false, why});
 }
 
 void journal_writer::forget() {

@@ -16,32 +16,24 @@
 #include <utility>
 #include <vector>
 
-#include "actors/metadata/journal.hpp"
+#include "runtime/bytes.hpp"
+#include "runtime/result.hpp"
+#include "runtime/types.hpp"
 
 namespace lance::actors {
 
 /// Carries out what the writer wants.
 class journal_host {
  public:
-  /// Appended to the log; settled() answers.
-  virtual void write_entry(std::uint64_t cookie, std::vector<std::byte> entry) = 0;
-  /// The tables have taken an entry; called before whoever planned it hears of it.
-  virtual void changed(const applied_entry& what) = 0;
-  /// How many segments has the log? segments() answers.
-  virtual void count_segments() = 0;
-  /// What lies before this batch is said again behind it.
-  virtual void summed_up(batch_number first) = 0;
+  /// Appends the entry to the log. The host reports the result with the cookie.
+  virtual void write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) = 0;
+  /// Asks for the number of the log's segments, which the host reports later.
+  virtual void count_segments(log_id log) = 0;
+  /// A committed snapshot begins at this batch, so all earlier batches may be deleted.
+  virtual void snapshot_written(log_id log, batch_number first) = 0;
 
  protected:
   ~journal_host() = default;
-};
-
-/// What the entries change.
-struct journal_tables {
-  /// Errors: as of apply_entry().
-  std::function<result<applied_entry>(byte_view entry)> apply;
-  /// As snapshot_of().
-  std::function<std::vector<std::vector<std::byte>>()> snapshot;
 };
 
 class journal_writer {
@@ -50,25 +42,23 @@ class journal_writer {
   struct outcome {
     bool made = false; ///< it is in the log
     errc refusal{};    ///< where made: of the tables
-    applied_entry did;
   };
   using continuation = std::function<void(const outcome&)>;
+  using snapshot_source = std::function<std::vector<std::vector<std::byte>>()>;
 
-  /// `tables` and `host` outlive the writer.
-  journal_writer(journal_contents& tables, journal_host& host)
-      : journal_writer({[&tables](byte_view entry) { return apply_entry(tables, entry); },
-                        [&tables] { return snapshot_of(tables); }},
-                       host) {}
-  journal_writer(journal_tables tables, journal_host& host)
-      : tables_(std::move(tables)), host_(host) {}
+  /// `host` outlives the writer.
+  journal_writer(log_id log, snapshot_source snapshot, journal_host& host)
+      : log_(log), snapshot_(std::move(snapshot)), host_(host) {}
 
   void append(std::vector<std::byte> entry, continuation then);
   /// The log's answer to write_entry().
   void settled(std::uint64_t cookie, batch_number batch, bool made, errc refusal);
-  /// The next committed entry. Errors: as of apply_entry().
-  result<> read(byte_view entry);
+  /// The tables have applied the next committed entry, or have rejected it.
+  void applied(byte_view entry, errc refusal);
   void segments(std::uint64_t count);
 
+  /// Further appends fail with this code.
+  void close(errc why) noexcept { closed_ = why; }
   /// Nothing is appended any more, and what is under way is settled by itself.
   void refuse_all(errc why);
   /// Appends are taken again.
@@ -93,7 +83,8 @@ class journal_writer {
   void end_sum();
   void take_held();
 
-  const journal_tables tables_;
+  const log_id log_;
+  const snapshot_source snapshot_;
   journal_host& host_;
   std::optional<errc> closed_;
   std::uint64_t next_cookie_ = 1;
