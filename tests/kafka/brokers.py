@@ -37,6 +37,14 @@ def credentials(made, password):
     return {"KAFKA_USER": USER, "KAFKA_PASSWORD": password, "KAFKA_CA": made.path("ca.crt")}
 
 
+def wait_for_formats(cluster):
+    """A new cluster raises its format level when all founders are connected, which may be after they
+    are ready. A client that connects earlier is offered no transactions."""
+    if not harness.wait_until(lambda: all("event=formats_raised" in node.log() for node in cluster),
+                              clusters.FORM_SECONDS):
+        raise AssertionError("the new cluster does not raise its format level")
+
+
 class Broker:
     """What all have in common; `with` starts and ends them."""
 
@@ -52,10 +60,10 @@ class Broker:
 class Lance(Broker):
     """secure: SASL PLAIN over TLS; session_ms: of groups whose partitions the broker assigns; way:
     a function from a node's address to the one that clients are given instead; patient: a node that
-    stands still for some seconds causes no election."""
+    stands still for some seconds causes no election; each: as for clusters.Cluster."""
 
     def __init__(self, nodes=1, secure=False, way=lambda address: address, session_ms=30_000,
-                 more="", patient=False):
+                 more="", patient=False, each=lambda number: {}):
         self.replicas = nodes
         self.environment = {"KAFKA_REPLICAS": str(nodes)}
         self._for_lnc = {}
@@ -72,17 +80,19 @@ class Lance(Broker):
                 file.write(token)
             self._for_lnc = {"LANCE_TLS_CA": made.path("ca.crt"),
                              "LANCE_TOKEN_FILE": made.path("token")}
-        self.cluster = clusters.Cluster(nodes, more=config)
+        self.cluster = clusters.Cluster(nodes, more=config, each=each)
         if nodes == 1:
             self.cluster[1].configure(alone=True)
         shown = {node.number: way(node.server) for node in self.cluster}
         for number, address in shown.items():
-            self.cluster[number].env = {"LANCE_NETWORK_ADVERTISED": address}
+            self.cluster[number].env = self.cluster[number].env | {"LANCE_NETWORK_ADVERTISED": address}
         self.servers = ",".join(shown.values())
         self.numbers = list(self.cluster.nodes)
 
     def start(self, numbers=None):
         self.cluster.start(numbers)
+        if len(self.cluster.running()) == len(self.numbers) > 1:
+            wait_for_formats(self.cluster)
         return self
 
     def kill(self, numbers=None):
