@@ -98,6 +98,19 @@ enum class plant : std::uint8_t {
   commit_unfenced,           ///< anybody may commit
   commit_of_old_generation,  ///< also for a partition that was somebody else's meanwhile
   owners_forgotten,          ///< partitions are dealt out anew each time
+  // The simulator of transactions finds these bugs.
+  marker_needs_open,            ///< A partition appends no marker where nothing is open.
+  repeated_marker_ends_next,    ///< A repeated marker ends the producer's next transaction.
+  completed_before_markers,     ///< A transaction is complete when its markers are only sent.
+  join_answered_early,          ///< A batch is appended before its join is committed.
+  transaction_acked_durable,    ///< A batch or marker is acknowledged at the durable end.
+  late_end_accepted,            ///< A late EndTxn of the older protocol ends the next transaction.
+  unknown_outcome_as_error,     ///< A coordinator that leads no longer answers a final error.
+  generation_judged_early,      ///< A group checks the generation before the join is answered.
+  replaced_coordinator_answers, ///< A coordinator answers without a confirmed leadership.
+  open_transaction_forgotten,   ///< A partition forgets a producer with an open transaction.
+  missing_aborts_as_empty,      ///< A deleted `.abt` file counts as an empty one.
+  old_instance_not_fenced,      ///< InitProducerId gives a new instance the old epoch.
   count
 };
 
@@ -107,6 +120,8 @@ inline constexpr plant first_cluster_plant = plant::vote_not_persisted;
 inline constexpr plant first_replica_plant = plant::vote_not_awaited;
 /// And the first of consumer groups.
 inline constexpr plant first_group_plant = plant::handed_over_at_once;
+/// The bugs of transactions begin here.
+inline constexpr plant first_transaction_plant = plant::marker_needs_open;
 
 #ifdef LANCE_PLANTS
 #ifndef LANCE_PLANT

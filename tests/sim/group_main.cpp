@@ -69,8 +69,9 @@ bool run_many(std::uint64_t seeds) {
 
 bool run_planted() {
   constexpr auto first = static_cast<std::size_t>(lance::runtime::first_group_plant);
+  constexpr auto end = static_cast<std::size_t>(lance::runtime::first_transaction_plant);
   std::size_t found = 0;
-  for (auto i = first; i < plant_kinds; ++i) {
+  for (auto i = first; i < end; ++i) {
     lance::runtime::planted_now = static_cast<plant>(i);
     std::uint64_t seed = 0;
     std::string how;
@@ -81,8 +82,8 @@ bool run_planted() {
     found += how.empty() ? 0 : 1;
   }
   lance::runtime::planted_now = plant::none;
-  std::printf("%zu of %zu planted bugs found\n", found, plant_kinds - first);
-  return found == plant_kinds - first;
+  std::printf("%zu of %zu planted bugs found\n", found, end - first);
+  return found == end - first;
 }
 
 int usage() {

@@ -99,6 +99,18 @@ inline constexpr std::array<std::string_view, plant_kinds> plant_names{
     "commit_unfenced",
     "commit_of_old_generation",
     "owners_forgotten",
+    "marker_needs_open",
+    "repeated_marker_ends_next",
+    "completed_before_markers",
+    "join_answered_early",
+    "transaction_acked_durable",
+    "late_end_accepted",
+    "unknown_outcome_as_error",
+    "generation_judged_early",
+    "replaced_coordinator_answers",
+    "open_transaction_forgotten",
+    "missing_aborts_as_empty",
+    "old_instance_not_fenced",
 };
 
 static_assert(!plant_names.back().empty(), "every plant has a name");

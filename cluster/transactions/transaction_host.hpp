@@ -1,0 +1,58 @@
+// The owner of a transaction coordinator gives it these settings, and carries out its effects.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "runtime/types.hpp"
+#include "wire/transaction_commands.hpp"
+
+namespace lance::cluster {
+
+struct transaction_options {
+  std::uint8_t log = 0; ///< The number of the `__groups` log is the low byte of each producer id.
+  /// All nodes of a cluster have the same number, which only `lance new-cluster` changes. The
+  /// coordinator fences the producers of rows that have another one.
+  std::uint64_t cluster = 0;
+  std::int32_t timeout_max_ms = 3'600'000;
+  std::int64_t id_expiry_ms = std::int64_t{7} * 24 * 3'600'000;
+  /// Near a bound, ids are removed that have been idle for this time. It is longer than clients
+  /// retry an EndTxn, whose outcome would be lost with the row.
+  std::int64_t id_eviction_ms = 300'000;
+  std::size_t ids_max = 1'000'000;
+  /// New ids may fill three quarters of this. The rest is for the transactions of known ids.
+  std::size_t memory_bytes_max = 768 * MiB;
+  std::size_t waiting_requests_max = 100'000;
+};
+
+/// The host may report a result from within the call that asks for it. Cookies are below 2^56, and
+/// one coordinator never uses a cookie for two things of a kind, also not in another term.
+class transaction_host {
+ public:
+  virtual ~transaction_host() = default;
+
+  /// Appends an entry to the log. The host calls entry_settled() once.
+  virtual void append(std::uint64_t cookie, std::vector<std::byte> entry) = 0;
+  /// Asks a majority whether this node still leads. The host calls leadership_confirmed() once.
+  virtual void confirm_leadership(std::uint64_t cookie) = 0;
+  /// Both send a decision, and the host calls marker_answered() if an answer comes. The coordinator
+  /// repeats the call with the same cookie after a failure, and after a second without an answer.
+  virtual void send_marker(std::uint64_t cookie, log_id partition,
+                           const wire::transaction_marker& marker) = 0;
+  virtual void settle_offsets(std::uint64_t cookie, const std::string& group,
+                              const wire::transaction_marker& marker) = 0;
+
+  /// Each ticket gets exactly one answer.
+  virtual void answer(std::uint64_t ticket, const wire::transaction_reply& reply) = 0;
+  virtual void answer(std::uint64_t ticket, const wire::join_transaction_reply& reply) = 0;
+
+  enum class end_cause : std::uint8_t { client, timeout, fenced, by_operator, new_cluster };
+  /// Reports a decision that the log has committed, for metrics and the server's log.
+  virtual void decided(const std::string& id, bool commit, end_cause cause) = 0;
+
+  /// Returns 64 random bits for a producer id.
+  virtual std::uint64_t random() = 0;
+};
+
+} // namespace lance::cluster
