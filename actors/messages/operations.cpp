@@ -30,6 +30,9 @@ constexpr demand see_group{.right = rights::describe_group};
 constexpr demand take_part{.right = rights::read_group};
 constexpr demand manage_group{.audited = true, .right = rights::manage_group};
 constexpr demand remove_group{.audited = true, .right = rights::delete_group};
+constexpr demand transact{.right = rights::write_transaction};
+constexpr demand see_transaction{.right = rights::describe_transaction};
+constexpr demand end_transaction{.audited = true, .right = rights::write_transaction};
 constexpr demand see_access{.audited = true, .right = rights::describe_access};
 constexpr demand administer_all{.audited = true, .right = rights::alter_cluster};
 
@@ -104,6 +107,23 @@ constexpr std::array operation_table{
     operation_row{command::delete_group_positions, takes::remove_group, served_by::group_leader,
                   served_at::groups},
 
+    operation_row{command::transaction_request, takes::transact, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::join_transaction, takes::of_nodes, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::commit_in_transaction, takes::take_part, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::settle_offsets, takes::of_nodes, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::list_transactions, takes::known, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::describe_transaction, takes::see_transaction, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::abort_transaction, takes::end_transaction, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::describe_producers, takes::consume, served_by::log_leader,
+                  served_at::ingestion},
+
     operation_row{command::describe_cluster, takes::known, served_by::meta_leader,
                   served_at::metadata},
     operation_row{command::transfer_leadership, takes::administer_all, served_by::meta_leader,
@@ -163,9 +183,10 @@ const operation_row* find_operation(command code) noexcept {
 }
 
 std::size_t request_bytes_max(command code) noexcept {
-  const bool classic = code == command::classic_group || code == command::commit_classic_group ||
-                       code == command::get_group_positions ||
-                       code == command::delete_group_positions;
+  const bool classic =
+      code == command::classic_group || code == command::commit_classic_group ||
+      code == command::get_group_positions || code == command::delete_group_positions ||
+      code == command::transaction_request || code == command::commit_in_transaction;
   return classic ? wire::classic_request_bytes_max : wire::json_request_bytes_max;
 }
 

@@ -236,8 +236,7 @@ void node_actors::spawn_upkeep(const config::config& values) {
 // Where answers to clients go: the forwarder stands behind the network actors.
 std::vector<caf::actor> node_actors::answered() const {
   auto all = networks_;
-  if (with_.cluster.forwarder())
-    all.push_back(with_.cluster.forwarder());
+  all.push_back(with_.cluster.forwarder());
   return all;
 }
 
@@ -270,7 +269,9 @@ bool node_actors::hear(std::chrono::milliseconds limit) {
       [&](const opening_begun&) {
         for (const auto& network : networks_)
           self->send(network, network_routes{ingestion_, storage_, metadata_,
-                                             with_.cluster.forwarder(), groups_});
+                                             with_.cluster.alone() ? caf::actor{}
+                                                                   : with_.cluster.forwarder(),
+                                             groups_});
         runtime::log(runtime::log_level::info, "listening",
                      {{"lwp", with_.addresses.lwp},
                       {"kafka", with_.addresses.kafka},

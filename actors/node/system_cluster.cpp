@@ -186,6 +186,12 @@ result<> cluster_parts::start(const places& where, runtime::metrics_registry& me
   const auto& advertised = values_.network.advertised;
   self_.id = identity.id;
   self_.uuid = identity_;
+  forwarder_ = runtime::lane_scheduler::of(*where.system)
+                   .spawn_on<forward_actor>(where.lane,
+                                            forward_options{where.networks, identity.id,
+                                                            where.max_frame_bytes, &home_.formats(),
+                                                            alone()},
+                                            std::ref(forward_memory_));
   if (alone())
     return {};
   peer_options options;
@@ -220,12 +226,6 @@ result<> cluster_parts::start(const places& where, runtime::metrics_registry& me
       self_.peer = each.address; // as the others reach it
   vote_keeper_ = where.system->spawn<vote_actor, caf::detached>(std::move(*votes_),
                                                                 std::ref(metrics.make_set()));
-  forwarder_ =
-      runtime::lane_scheduler::of(*where.system)
-          .spawn_on<forward_actor>(
-              where.lane,
-              forward_options{where.networks, identity.id, where.max_frame_bytes, &home_.formats()},
-              std::ref(forward_memory_));
   return {};
 }
 
@@ -263,11 +263,11 @@ void cluster_parts::tell_routes(const std::vector<caf::actor>& ingestion,
                                 const std::vector<caf::actor>& storage,
                                 const std::vector<caf::actor>& networks, const caf::actor& metadata,
                                 const caf::actor& groups) {
+  caf::anon_send(forwarder_, forward_routes{ingestion, storage, networks, metadata, groups});
   if (alone())
     return;
   for (const auto& shard : storage)
     caf::anon_send(shard, replica_routes{vote_keeper_, forwarder_});
-  caf::anon_send(forwarder_, forward_routes{ingestion, storage, networks, metadata, groups});
   caf::anon_send(peers_.directory, peer_routes{storage, metadata, forwarder_});
 }
 

@@ -60,8 +60,8 @@ class cluster_parts {
     std::uint32_t max_frame_bytes = 0;
     std::span<const runtime::shard_plan> shards;
   };
-  /// Opens the port for nodes and spawns votes, forwarder and the directory of peers, if other
-  /// nodes can join. Errors: as of listen_on().
+  /// Spawns the forwarder. If other nodes can join, opens their port and spawns votes and the
+  /// directory of peers. Errors: as of listen_on().
   result<> start(const places& where, runtime::metrics_registry& metrics, std::string& explanation);
   [[nodiscard]] member_options member();
   /// Says hello to nobody yet: the metadata actor says when.

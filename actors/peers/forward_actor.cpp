@@ -13,6 +13,7 @@
 #include "runtime/log.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/fetch_partitions.hpp"
+#include "wire/kafka/marker_batch.hpp"
 
 namespace lance::actors {
 
@@ -92,9 +93,11 @@ caf::behavior forward_actor::make_behavior() {
         routes_ = std::move(routes);
         batches_.begin(home_lane(), routes_.ingestion);
         replies_.resize(routes_.networks.size());
-        home_lane().arm(*this, home_lane().time().steady_ns() + look_every_ns);
+        if (!options_.alone)
+          home_lane().arm(*this, home_lane().time().steady_ns() + look_every_ns);
       },
       [this](forward_requests& requests) { take(requests); },
+      [this](node_calls& calls) { take(calls); },
       [this](peer_link& what) { take(what); },
       [this](const peer_wrote& what) { take(what); },
       [this](peer_forward& frame) { take(frame); },
@@ -116,6 +119,7 @@ caf::behavior forward_actor::make_behavior() {
 void forward_actor::on_exit() {
   routes_ = {};
   peers_.clear();
+  callers_.clear();
   home_lane().forget(*this);
   home_lane().forget(fetch_timer_);
 }
@@ -151,6 +155,9 @@ void forward_actor::send_all() {
   for (std::size_t network = 0; network < replies_.size(); ++network)
     if (!replies_[network].list.empty())
       send(routes_.networks[network], std::exchange(replies_[network], {}));
+  for (auto& [asking, answered] : callers_)
+    if (!answered.list.empty())
+      send(asking, std::exchange(answered, {}));
   for (auto& [node, peer] : peers_)
     if (!peer.gathered.empty())
       send(peer.broker,
@@ -178,6 +185,23 @@ void forward_actor::take(forward_requests& requests) {
     if (each.judged && each.who != nullptr &&
         runtime::level_of(options_.formats) >= runtime::acl_level)
       what.head.address = each.who->address;
+    what.frame = std::move(each.frame);
+    route(what);
+  }
+}
+
+void forward_actor::take(node_calls& calls) {
+  std::uint32_t number = 0;
+  while (number < callers_.size() && callers_[number].first != calls.requester)
+    ++number;
+  if (number == callers_.size())
+    callers_.emplace_back(calls.requester, node_answers{});
+  for (auto& each : calls.list) {
+    arrival what;
+    what.what.by.to = {.network = reply_address::actor, .session = number, .ticket = each.cookie};
+    what.what.kind = what.head.kind = node_call_sums;
+    what.head.hops = 0;
+    what.head.judged = false;
     what.frame = std::move(each.frame);
     route(what);
   }
@@ -227,7 +251,7 @@ void forward_actor::route(arrival& what) {
     return;
   }
   asked.log = *log;
-  auto way = leaders_.where(*log);
+  auto way = options_.alone ? whereabouts{place::here, options_.node} : leaders_.where(*log);
   if (asked.by.link != 0 && asked.read &&
       wire::command_of(*header) == wire::command::fetch_partitions)
     way.at = place::here; // this node may lead some of its partitions, though not the first one
@@ -515,13 +539,20 @@ bool forward_actor::serve_batch(arrival& what, const wire::frame_header& header)
   const auto payload = payload_of(what.frame);
   const bool compressed = (header.flags & wire::flag::compressed) != 0;
   if (header.format != wire::payload_format::plain) {
+    const auto commits = header.format == wire::payload_format::marker
+                             ? wire::kafka::marker_commits(payload)
+                             : std::nullopt;
     if (compressed || payload.size() < wire::kafka::batch_head_bytes ||
-        header.format > wire::payload_format::produced_batch) {
+        (header.format > wire::payload_format::joining_batch && !commits)) {
       (void)served(batch.from.ticket);
       refuse(what.what, errc::invalid_request);
       return true;
     }
-    take_record_batch(batch, header.format, wire::kafka::read_batch_head(payload.data()));
+    const auto head = wire::kafka::read_batch_head(payload.data());
+    if (commits)
+      take_marker(batch, head, *commits);
+    else
+      take_record_batch(batch, header.format, head);
   }
   bool taken = true;
   result<> opened;
@@ -545,6 +576,13 @@ bool forward_actor::serve_batch(arrival& what, const wire::frame_header& header)
 void forward_actor::serve_read(const arrival& what, wire::command code, byte_view payload) {
   if (code == wire::command::fetch_partitions)
     return fetch_partitions(what, payload);
+  if (code == wire::command::describe_producers) {
+    if (what.what.log.value > client_log_max)
+      return refuse(what.what, errc::topic_not_found);
+    return send(
+        routes_.ingestion[shard_of(what.what.log)],
+        control_request{own_address(what.what), code, {payload.begin(), payload.end()}, nullptr});
+  }
   read_request wanted;
   if (const auto read = read_of(code, payload, wanted); !read)
     return refuse(what.what, read.error().code);
@@ -617,6 +655,8 @@ void forward_actor::answer(const asked_frame& what, std::vector<std::byte> frame
 void forward_actor::answer_client(const asked_frame& what, std::vector<std::byte> frame) {
   if (what.by.to.network == reply_address::nobody)
     return; // a node's own word
+  if (const auto& to = what.by.to; to.network == reply_address::actor)
+    return callers_[to.session].second.list.push_back(node_answer_of(to.ticket, frame));
   forward_reply reply;
   reply.to = what.by.to;
   reply.towards = what.by.towards;

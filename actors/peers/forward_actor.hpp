@@ -1,5 +1,6 @@
 // Hands clients' frames to the nodes that lead their logs, and serves what other nodes hand to this
-// one. One per node of a cluster, on a network lane.
+// one. One per node, on a network lane. The calls of this node's actors (node_calls.hpp) take the
+// same ways, and are the only work on a node that no other can join.
 //
 // As the node a client talks to: frames that network actors bring leave over the bulk connection to
 // the leader, in their order; each answer goes back to its place in the connection's order of
@@ -22,6 +23,7 @@
 #include "actors/messages/event_limit.hpp"
 #include "actors/messages/group_messages.hpp"
 #include "actors/messages/leader_map.hpp"
+#include "actors/messages/node_call_messages.hpp"
 #include "actors/net/batch_post.hpp"
 #include "actors/net/partition_fetches.hpp"
 #include "actors/peers/forward_ledger.hpp"
@@ -36,6 +38,7 @@ struct forward_options {
   node_id node;
   std::uint32_t max_frame_bytes = 16 * MiB;
   const runtime::formats_in_use* formats = nullptr; ///< It outlives the actor.
+  bool alone = false; ///< No other node can join, so every log is served here.
 };
 
 /// Made before the actor system and destroyed after it.
@@ -85,6 +88,7 @@ class forward_actor final : public runtime::resident_actor<>,
   };
 
   void take(forward_requests& requests);
+  void take(node_calls& calls);
   void take(peer_link& what);
   void take(const peer_wrote& what);
   void take(peer_forward& frame);
@@ -156,6 +160,8 @@ class forward_actor final : public runtime::resident_actor<>,
   // as the client's node
   forward_ledger ledger_;
   std::vector<forward_replies> replies_; // this turn's, by network actor
+  /// Each actor that has called gets this turn's answers in one message.
+  std::vector<std::pair<caf::actor, node_answers>> callers_;
   std::unordered_map<std::uint16_t, peer_state> peers_;
   /// Where the questions of fetches here went, by network actor, source and fetch.
   struct forwarded_fetch {
