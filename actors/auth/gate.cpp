@@ -11,6 +11,7 @@
 #include "wire/kafka/messages.hpp"
 #include "wire/kafka/requests.hpp"
 #include "wire/tee_commands.hpp"
+#include "wire/transaction_commands.hpp"
 
 namespace lance::actors {
 
@@ -84,6 +85,8 @@ class command_check {
            "*");
     else if (right.resource == wire::acl_resource::group)
       check_group(code, payload, only_describes(code, payload) ? rights::describe_group : right);
+    else if (right.resource == wire::acl_resource::transactional_id)
+      check_transaction(code, payload, right);
     else
       check_topic(code, payload, right);
     return verdict_;
@@ -159,6 +162,9 @@ class command_check {
           need(rights::describe_topic, topic);
     if (code == command::classic_group)
       check_subscription(payload);
+    if (code == command::commit_in_transaction)
+      if (const auto request = wire::decode_commit_in_transaction(payload))
+        need(rights::write_transaction, request->transactional_id);
     if (book_.acls.empty()) // Rules ask for nothing but the right on the group.
       return;
     for (const auto id : topics_with_offsets(code, payload))
@@ -167,6 +173,27 @@ class command_check {
              topic);
       else if (names_.may_be_new(id.value))
         note(permission::not_yet, rights::read_topic, {});
+  }
+
+  void check_transaction(command code, byte_view payload, const needed_right& right) {
+    if (const auto named = wire::from_front<wire::transaction_name>(payload))
+      need(right, named->id);
+    if (code != command::transaction_request || verdict_ != permission::allowed)
+      return;
+    const auto request = wire::from_bytes<wire::transaction_request>(payload);
+    if (!request)
+      return;
+    for (const auto& group : request->groups)
+      need(rights::read_group, group);
+    // Each added partition gets a marker. A topic that has been deleted needs no right.
+    std::set<std::string_view> topics;
+    for (const auto log : request->partitions)
+      if (const auto topic = names_.find(log.value); !topic.empty())
+        topics.insert(topic);
+      else if (names_.may_be_new(log.value))
+        note(permission::not_yet, rights::write_topic, {});
+    for (const auto topic : topics)
+      need(rights::write_topic, topic);
   }
 
   // A client of LWP may wrap a ConsumerGroupHeartbeat itself, which Kafka's guard then never sees.
@@ -196,6 +223,8 @@ class command_check {
       take(wire::decode_commit_group_positions(payload));
     else if (code == command::commit_classic_group)
       take(wire::decode_commit_classic_group(payload));
+    else if (code == command::commit_in_transaction) // Its payload begins with a plain commit.
+      take(wire::from_front<wire::commit_classic_group_request>(payload));
     else if (code == command::set_group_offsets)
       take(wire::decode_set_group_offsets(payload));
     else if (code == command::set_group_positions)
@@ -330,6 +359,11 @@ bool visible_names::has(std::string_view topic) const noexcept {
 bool visible_names::has_group(std::string_view group) const noexcept {
   return book_ == nullptr || all_names_ ||
          authorizer{*book_, *who_}.has(rights::describe_group, group);
+}
+
+// As in Kafka, no right on the cluster shows transactional ids.
+bool visible_names::has_transaction(std::string_view id) const noexcept {
+  return book_ == nullptr || authorizer{*book_, *who_}.has(rights::describe_transaction, id);
 }
 
 bool visible_names::has_all_topics() const noexcept {

@@ -50,7 +50,7 @@ class topic_names {
 /// The audit log names the right that was checked last, which is the missing one after a refusal.
 struct checked_right {
   std::optional<cluster::needed_right> right{};
-  std::string name{}; ///< This is a topic or group, or `*` for the cluster.
+  std::string name{}; ///< This is a topic, group or transactional id, or `*` for the cluster.
 };
 
 /// May it ask this? A payload that cannot be read is allowed: its handler refuses it unread.
@@ -66,7 +66,7 @@ struct checked_right {
 [[nodiscard]] bool loses_administration(const access_book& before, const access_book& after,
                                         const caller& who, std::uint64_t now_s);
 
-/// Says which names of topics and groups an answer may hold.
+/// Says which topics, groups and transactional ids an answer may hold.
 class visible_names {
  public:
   /// Without `who` every name is visible.
@@ -78,6 +78,7 @@ class visible_names {
 
   [[nodiscard]] bool has(std::string_view topic) const noexcept;
   [[nodiscard]] bool has_group(std::string_view group) const noexcept;
+  [[nodiscard]] bool has_transaction(std::string_view id) const noexcept;
   [[nodiscard]] bool has_all_topics() const noexcept;
   /// Tells whether the caller has a right on the cluster that shows a part of an answer.
   [[nodiscard]] bool has_right(const cluster::needed_right& right) const noexcept;

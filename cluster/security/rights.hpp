@@ -80,10 +80,10 @@ inline constexpr needed_right delete_any_topic{op::remove, on::cluster, by_rule:
 inline constexpr needed_right list_all_names{op::describe, on::cluster, by_rule::never, true};
 inline constexpr needed_right cluster_action{op::cluster_action, on::cluster, by_rule::never, true};
 
-// The broker has no transactions, so these two decide only which error a producer gets.
+// Rules treat a transactional id as the name of a group.
 inline constexpr needed_right describe_transaction{op::describe, on::transactional_id,
-                                                   by_rule::any_name};
-inline constexpr needed_right write_transaction{op::write, on::transactional_id, by_rule::any_name,
+                                                   by_rule::describe};
+inline constexpr needed_right write_transaction{op::write, on::transactional_id, by_rule::group,
                                                 true};
 
 } // namespace rights

@@ -8,6 +8,7 @@
 
 #include "wire/control_json.hpp"
 #include "wire/group_commands.hpp"
+#include "wire/transaction_commands.hpp"
 
 namespace lance::actors {
 namespace {
@@ -64,6 +65,10 @@ std::vector<std::byte> payload_of(command code) {
   case command::delete_group_positions:
   case command::classic_group:
   case command::commit_classic_group:
+  case command::transaction_request:
+  case command::commit_in_transaction:
+  case command::describe_transaction:
+  case command::abort_transaction:
   case command::set_group_positions: // of a group that is called like the topic
     return wire::encode_group_name("orders");
   default:
@@ -140,6 +145,14 @@ const std::map<command, needs> table{
     {command::commit_classic_group, needs::group},
     {command::delete_group_positions, needs::admin},
     {command::describe_storage, needs::knowing},
+    {command::transaction_request, needs::group},
+    {command::join_transaction, needs::being_a_node},
+    {command::commit_in_transaction, needs::group},
+    {command::settle_offsets, needs::being_a_node},
+    {command::list_transactions, needs::knowing},
+    {command::abort_transaction, needs::group},
+    {command::describe_transaction, needs::any},
+    {command::describe_producers, needs::consume},
 };
 // Those that only servers send.
 const std::array replies{command::authenticate_response,
@@ -155,7 +168,8 @@ const std::array replies{command::authenticate_response,
                          command::cluster_status_response,
                          command::error_response,
                          command::group_status,
-                         command::group_reply};
+                         command::group_reply,
+                         command::transaction_reply};
 
 access_book book_of(std::string_view rules) {
   access_book book;
@@ -375,6 +389,8 @@ TEST_CASE("answers name what the caller has a right to") {
   CHECK(visible_names{&source, &who}.has("orders"));
   CHECK_FALSE(visible_names{&source, &who}.has("secret"));
   CHECK_FALSE(visible_names{&source, &who}.has(""));
+  CHECK(visible_names{&source, &who}.has_transaction("orders"));
+  CHECK_FALSE(visible_names{&source, &who}.has_transaction("secret"));
   CHECK(visible_names{&source, nullptr}.has("secret"));
   auto off = book_of("token:a consume orders\n");
   off.enabled = false;
@@ -442,9 +458,40 @@ TEST_CASE_METHOD(fixture, "what nodes tell each other is taken from no client") 
   writers.write_only = true;
   for (const auto& book : {access_book{}, open, writers, book_of("token:a all *\n")})
     for (const auto& who : {stranger, known})
-      for (const auto code : {command::report_logs, command::report_tee, command::end_fetch})
+      for (const auto code : {command::report_logs, command::report_tee, command::end_fetch,
+                              command::join_transaction, command::settle_offsets})
         CHECK(ask(book, who, code) == (book.enabled && !who.known() ? permission::not_authenticated
                                                                     : permission::not_authorized));
+}
+
+TEST_CASE_METHOD(fixture, "a transaction needs rights on its id and on all that it adds") {
+  const auto book = book_of("token:a group shop,readers\ntoken:a produce orders\n");
+  names.add(topic_id{8}, "secret");
+  checked_right checked;
+  const auto adds = [&](const char* id, std::uint32_t log, const char* group) {
+    const wire::transaction_request request{.id = id,
+                                            .step = wire::transaction_step::add,
+                                            .partitions = {log_id{log}},
+                                            .groups = {group}};
+    return judge_request(book, known, command::transaction_request, wire::to_bytes(request), names,
+                         checked);
+  };
+  CHECK(adds("shop", 7, "readers") == permission::allowed);
+  CHECK(adds("bank", 7, "readers") == permission::not_authorized);
+  CHECK(adds("shop", 8, "readers") == permission::not_authorized);
+  CHECK(adds("shop", 9, "readers") == permission::not_yet);
+  CHECK(adds("shop", 7, "auditors") == permission::not_authorized);
+
+  const auto commits = [&](const char* id, const char* group) {
+    const wire::commit_in_transaction_request request{
+        {.group = group, .offsets = {{.at = {topic_id{7}, 0}}}}, id, 512, 0};
+    return judge_request(book, known, command::commit_in_transaction, encode(request), names,
+                         checked);
+  };
+  CHECK(commits("shop", "readers") == permission::allowed);
+  CHECK(commits("shop", "auditors") == permission::not_authorized);
+  CHECK(commits("bank", "readers") == permission::not_authorized);
+  CHECK(checked.right == cluster::rights::write_transaction);
 }
 
 TEST_CASE_METHOD(fixture, "a tee to another topic takes the right to write there") {
