@@ -17,7 +17,7 @@ constexpr std::uint64_t acls_wait_ns = 10 * s_in_ns;
 task<std::optional<std::vector<std::byte>>> session::respond() {
   const auto& row = *find_request(head_.key);
   const auto& needed = row.rights;
-  const bool guarded = needed.cluster || needed.group || needed.topic;
+  const bool guarded = needed.cluster || needed.group || needed.topic || needed.transaction;
   while (guarded && !rights().can_decide()) {
     if (connection_.now_ns() >= connection_.request_ns() + acls_wait_ns)
       co_await end("the cluster's ACLs and access rules are being loaded");

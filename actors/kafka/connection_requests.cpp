@@ -1,4 +1,4 @@
-// Handlers of the requests that concern the client itself and need no other actor.
+// Handlers of the requests that concern the client itself.
 #include <limits>
 
 #include "actors/kafka/handlers.hpp"
@@ -19,12 +19,12 @@ handle_sasl_authenticate(request_context& node, const sasl_authenticate_request&
 
 // A producer that sends its id gets the next epoch; a new producer gets an unused id.
 task<init_producer_id_response> handle_init_producer_id(request_context& node,
-                                                        const init_producer_id_request& request) {
+                                                        const init_producer_id_request& request,
+                                                        std::int16_t version) {
   constexpr auto last_epoch = std::numeric_limits<std::int16_t>::max() - 1;
   init_producer_id_response answer;
   if (request.transactional_id) {
-    answer.error_code = number_of(error_code::invalid_request); // Transactions are not supported.
-    answer.producer_epoch = -1;
+    answer = co_await init_transactional_producer(node, request, version);
   } else if (request.producer_id > 0 && request.producer_epoch >= 0 &&
              request.producer_epoch < last_epoch) {
     answer.producer_id = request.producer_id;

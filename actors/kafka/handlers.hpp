@@ -15,8 +15,36 @@ handle_sasl_handshake(request_context& node, const wire::kafka::sasl_handshake_r
 handle_sasl_authenticate(request_context& node,
                          const wire::kafka::sasl_authenticate_request& request);
 [[nodiscard]] task<wire::kafka::init_producer_id_response>
-handle_init_producer_id(request_context& node,
-                        const wire::kafka::init_producer_id_request& request);
+handle_init_producer_id(request_context& node, const wire::kafka::init_producer_id_request& request,
+                        std::int16_t version);
+
+// transactions.cpp
+[[nodiscard]] task<wire::kafka::init_producer_id_response>
+init_transactional_producer(request_context& node,
+                            const wire::kafka::init_producer_id_request& request,
+                            std::int16_t version);
+[[nodiscard]] task<wire::kafka::add_partitions_to_txn_response>
+handle_add_partitions_to_txn(request_context& node,
+                             const wire::kafka::add_partitions_to_txn_request& request,
+                             std::int16_t version);
+[[nodiscard]] task<wire::kafka::add_offsets_to_txn_response>
+handle_add_offsets_to_txn(request_context& node,
+                          const wire::kafka::add_offsets_to_txn_request& request,
+                          std::int16_t version);
+[[nodiscard]] task<wire::kafka::end_txn_response>
+handle_end_txn(request_context& node, const wire::kafka::end_txn_request& request,
+               std::int16_t version);
+
+// transaction_reports.cpp
+[[nodiscard]] task<wire::kafka::describe_producers_response>
+handle_describe_producers(request_context& node,
+                          const wire::kafka::describe_producers_request& request);
+[[nodiscard]] task<wire::kafka::describe_transactions_response>
+handle_describe_transactions(request_context& node,
+                             const wire::kafka::describe_transactions_request& request);
+[[nodiscard]] task<wire::kafka::list_transactions_response>
+handle_list_transactions(request_context& node,
+                         const wire::kafka::list_transactions_request& request);
 
 // topics.cpp
 [[nodiscard]] task<wire::kafka::create_topics_response>
@@ -90,7 +118,12 @@ handle_list_offsets(request_context& node, const wire::kafka::list_offsets_reque
 handle_offset_for_leader_epoch(request_context& node,
                                const wire::kafka::offset_for_leader_epoch_request& request);
 [[nodiscard]] task<wire::kafka::offset_commit_response>
-handle_offset_commit(request_context& node, const wire::kafka::offset_commit_request& request);
+handle_offset_commit(request_context& node, const wire::kafka::offset_commit_request& request,
+                     std::int16_t version);
+[[nodiscard]] task<wire::kafka::txn_offset_commit_response>
+handle_txn_offset_commit(request_context& node,
+                         const wire::kafka::txn_offset_commit_request& request,
+                         std::int16_t version);
 [[nodiscard]] task<wire::kafka::offset_fetch_response>
 handle_offset_fetch(request_context& node, const wire::kafka::offset_fetch_request& request);
 

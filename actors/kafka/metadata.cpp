@@ -320,6 +320,7 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
 task<find_coordinator_response> handle_find_coordinator(request_context& host,
                                                         const find_coordinator_request& request) {
   constexpr std::int8_t of_group = 0;
+  constexpr std::int8_t of_transaction = 1;
   struct found {
     std::int32_t node = -1;
     request_context::endpoint at{};
@@ -337,9 +338,19 @@ task<find_coordinator_response> handle_find_coordinator(request_context& host,
     return known->second;
   };
   const auto find = [&](std::string_view key) -> found {
-    if (request.key_type != of_group)
-      return {.error = error_code::invalid_request, .why = "transactions are not supported yet"};
     const auto node = host.view();
+    if (request.key_type != of_group && request.key_type != of_transaction)
+      return {.error = error_code::invalid_request,
+              .why = "only consumer groups and transactions have coordinators"};
+    if (request.key_type == of_transaction && !host.has_transactions())
+      return {.error = code_of_missing(node.tables, error_code::coordinator_not_available,
+                                       error_code::invalid_request),
+              .why = "transactions need the new formats: finish the upgrade first (lnc cluster "
+                     "upgrade --finish)"};
+    // The response to InitProducerId has no place for this sentence.
+    if (request.key_type == of_transaction && !key.empty() && !wire::valid_group_name(key))
+      return {.error = error_code::invalid_request,
+              .why = "a transactional.id has 1 to 255 bytes of UTF-8 without control characters"};
     // Without logs of groups any node has them made when the first member comes.
     const auto leader = node.group_logs == 0 ? std::optional{node.self}
                                              : leader_of(host, log_of_group(key, node.group_logs));

@@ -1,4 +1,4 @@
-// Positions in partitions: where they begin and end, what was written when, and how far groups are.
+// Commits, fetches and deletes the offsets of consumer groups.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -7,9 +7,9 @@
 #include "actors/kafka/cluster_state.hpp"
 #include "actors/kafka/epochs.hpp"
 #include "actors/kafka/handlers.hpp"
+#include "actors/kafka/locate.hpp"
 #include "actors/kafka/lwp_records.hpp"
 #include "actors/kafka/stale_tables.hpp"
-#include "actors/kafka/time_lookup.hpp"
 #include "actors/kafka/topic_commands.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/error_reply.hpp"
@@ -23,53 +23,6 @@ using wire::command;
 
 namespace {
 
-constexpr std::int64_t of_end = -1;
-constexpr std::int64_t of_begin = -2;
-constexpr std::int64_t of_newest_record = -3;
-
-/// Of one partition: a batch's begin, or an end.
-struct position {
-  error_code error = error_code::none;
-  byte_offset offset{};
-  record_number record{};
-  std::int32_t epoch = no_epoch; ///< of the batch; at the end, of the leader
-};
-
-/// Where each of these records lies; partition_begin and partition_end are the ends.
-task<std::vector<position>> locate(request_context& host,
-                                   std::vector<wire::wanted_partition> partitions) {
-  std::vector<position> found(partitions.size(), {.error = error_code::not_leader_or_follower});
-  for (std::size_t from = 0; from < partitions.size(); from += wire::fetch_partitions_max) {
-    const auto count = std::min<std::size_t>(partitions.size() - from, wire::fetch_partitions_max);
-    wire::fetch_partitions_request wanted;
-    wanted.by_record = true;
-    const auto begin = partitions.begin() + static_cast<std::ptrdiff_t>(from);
-    wanted.partitions.assign(begin, begin + static_cast<std::ptrdiff_t>(count));
-    const auto reply = co_await host.ask(command::fetch_partitions, encode(wanted));
-    if (!reply) {
-      for (std::size_t i = 0; i < count; ++i)
-        found[from + i].error = wire::kafka::code_of(reply.error().code);
-      continue;
-    }
-    const auto view = wire::partitions_view::decode(*reply);
-    for (std::uint32_t at = 0; view && at < view->size(); ++at) {
-      const auto answer = (*view)[at];
-      if (answer.partition >= count)
-        break;
-      auto& to = found[from + answer.partition];
-      const auto batches = answer.outcome == wire::partition_outcome::batches
-                               ? wire::batches_view::decode(answer.payload)
-                               : fail(errc::invalid_request);
-      if (batches)
-        to = {error_code::none, batches->head().next, batches->head().start_record,
-              epoch_of(term{batches->head().leader_epoch})};
-      else
-        to.error = wire::kafka::code_of(wire::parse_error(as_text(answer.payload)).code);
-    }
-  }
-  co_return found;
-}
-
 /// A batch with the facts and the bytes that it has in the log.
 struct stored_batch {
   wire::batch_entry entry{};
@@ -79,8 +32,12 @@ struct stored_batch {
 /// The batch that holds this offset; nothing: it is not written yet.
 task<tl::expected<std::optional<stored_batch>, refused_command>>
 read_batch(request_context& host, log_id log, byte_offset at) {
-  const auto bytes = wire::encode(
-      wire::fetch_batches_request{.log = log, .start = at, .max_bytes = 1, .formats = true});
+  const auto bytes =
+      wire::encode(wire::fetch_batches_request{.log = log,
+                                               .start = at,
+                                               .max_bytes = 1,
+                                               .formats = true,
+                                               .uncommitted = host.has_transactions()});
   const auto reply = co_await host.ask(command::fetch_batches, {bytes.begin(), bytes.end()});
   if (!reply)
     co_return tl::unexpected{reply.error()};
@@ -101,137 +58,6 @@ std::optional<log_id> log_of(request_context& host, std::string_view topic,
                               : std::nullopt;
 }
 
-task<list_offsets_response> handle_list_offsets(request_context& host,
-                                                const list_offsets_request& request,
-                                                std::int16_t version) {
-  constexpr std::int16_t has_newest_record = 7;
-  list_offsets_response answer;
-  std::vector<wire::wanted_partition> ends;
-  struct place {
-    std::size_t topic = 0;
-    std::size_t partition = 0;
-  };
-  std::vector<place> places; // of the ends, and of records whose epoch is wanted
-  for (const auto& each : request.topics) {
-    co_await host.share_lane();
-    auto& topic = answer.topics.emplace_back();
-    topic.name = each.name;
-    for (const auto& one : each.partitions) {
-      co_await host.share_lane();
-      const auto log = log_of(host, each.name, one.partition_index);
-      timed_record found;
-      if (!log)
-        found.error = code_of_missing(host.view().tables);
-      else if (is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log)))
-        found.error = error_code::fenced_leader_epoch;
-      else if (one.timestamp < (version >= has_newest_record ? of_newest_record : of_begin))
-        found.error = error_code::unsupported_version; // later versions have more such numbers
-      else if (one.timestamp >= 0)
-        found = co_await find_record_since(host, *log, one.timestamp);
-      else if (one.timestamp == of_newest_record)
-        found = co_await find_newest_record(host, *log);
-      const bool of_an_end = one.timestamp == of_end || one.timestamp == of_begin;
-      if (found.error == error_code::none && (of_an_end || found.offset >= 0)) {
-        places.push_back({answer.topics.size() - 1, topic.partitions.size()});
-        ends.push_back({.log = *log,
-                        .start = one.timestamp == of_end ? wire::partition_end
-                                 : one.timestamp == of_begin
-                                     ? wire::partition_begin
-                                     : byte_offset{static_cast<std::uint64_t>(found.offset)}});
-      }
-      topic.partitions.push_back({.partition_index = one.partition_index,
-                                  .error_code = number_of(found.error),
-                                  .timestamp = found.time,
-                                  .offset = found.offset});
-    }
-  }
-  if (!ends.empty()) {
-    const auto found = co_await locate(host, std::move(ends));
-    for (std::size_t i = 0; i < places.size(); ++i) {
-      auto& to = answer.topics[places[i].topic].partitions[places[i].partition];
-      to.error_code = number_of(found[i].error);
-      to.leader_epoch = found[i].epoch;
-      if (found[i].error != error_code::none)
-        to.offset = to.timestamp = -1;
-      else if (to.offset < 0)
-        to.offset = static_cast<std::int64_t>(found[i].record.value);
-    }
-  }
-  co_return answer;
-}
-
-namespace {
-
-/// An entry of the response waits for the answer to this lookup.
-struct epoch_lookup {
-  wire::offset_lookup_request wanted;
-  offset_for_leader_epoch_response::offset_for_leader_topic_result::epoch_end_offset* to = nullptr;
-};
-
-task<> look_up_epoch_ends(request_context& host, std::span<const epoch_lookup> round) {
-  std::vector<std::vector<std::byte>> payloads;
-  payloads.reserve(round.size());
-  for (const auto& each : round) {
-    const auto payload = wire::encode(each.wanted);
-    payloads.emplace_back(payload.begin(), payload.end());
-  }
-  const auto replies = co_await host.ask_all(command::offset_lookup, std::move(payloads));
-  for (std::size_t at = 0; at < round.size(); ++at) {
-    const auto& reply = replies[at];
-    auto& to = *round[at].to;
-    const auto end = reply ? wire::decode_offset_reply(*reply) : fail(reply.error().code);
-    if (!end) {
-      to.error_code = number_of(wire::kafka::code_of_fetch(end.error().code));
-      continue;
-    }
-    to.leader_epoch = epoch_of(term{end->time_ns});
-    to.end_offset = static_cast<std::int64_t>(end->first_record.value);
-  }
-}
-
-} // namespace
-
-// Kafka answers an epoch above its leader's with "undefined", at which consumers give up their
-// position. Here such an epoch ends with the log, so a consumer keeps a position that exists.
-task<offset_for_leader_epoch_response>
-handle_offset_for_leader_epoch(request_context& host,
-                               const offset_for_leader_epoch_request& request) {
-  offset_for_leader_epoch_response answer;
-  std::vector<epoch_lookup> round; // Lookups point into the response, whose lists must not move.
-  answer.topics.reserve(request.topics.size());
-  for (const auto& each : request.topics) {
-    co_await host.share_lane();
-    auto& topic = answer.topics.emplace_back();
-    topic.topic = each.topic;
-    topic.partitions.reserve(each.partitions.size());
-    for (const auto& one : each.partitions) {
-      co_await host.share_lane();
-      auto& to = topic.partitions.emplace_back();
-      to.partition = one.partition;
-      const auto log = log_of(host, each.topic, one.partition);
-      const auto why = !log ? code_of_missing(host.view().tables)
-                       : is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log))
-                           ? error_code::fenced_leader_epoch
-                           : error_code::none;
-      to.error_code = number_of(why);
-      if (why != error_code::none || one.leader_epoch < 0)
-        continue;
-      round.push_back({{.log = *log,
-                        .kind = wire::lookup_kind::term_end,
-                        .value = static_cast<std::uint64_t>(one.leader_epoch)},
-                       &to});
-      if (round.size() == overlapping_commands_max) {
-        co_await look_up_epoch_ends(host, round);
-        round.clear();
-      }
-    }
-  }
-  co_await look_up_epoch_ends(host, round);
-  co_return answer;
-}
-
-// -- of groups -------------------------------------------------------------------------------
-
 namespace {
 
 /// What a group has committed, by topic and partition.
@@ -239,6 +65,8 @@ struct group_state {
   error_code error = error_code::none;
   std::map<wire::group_partition, wire::group_offset> offsets;
   bool partial = false; ///< An offset is left out, because its partition cannot be read now.
+  std::vector<wire::group_partition>
+      unstable{}; ///< Open transactions have offsets here; ascending.
 };
 
 // Older members of LWP committed a place in bytes alone. Returns false if its record cannot be
@@ -266,8 +94,10 @@ task<bool> count_records(request_context& host, wire::group_offset& offset) {
 
 // Without `partitions`, the command asks for all offsets of the group.
 std::vector<std::byte> positions_command(std::string_view group,
-                                         std::vector<wire::group_partition> partitions) {
+                                         std::vector<wire::group_partition> partitions,
+                                         bool require_stable = false) {
   wire::get_group_positions_request wanted;
+  wanted.require_stable = require_stable;
   wanted.group = group;
   wanted.partitions = std::move(partitions);
   return encode(wanted);
@@ -283,6 +113,7 @@ task<group_state> offsets_in(request_context& host, const command_answer& reply)
   auto positions = wire::decode_group_positions(*reply);
   if (!positions)
     co_return group_state{error_code::unknown_server_error, {}};
+  found.unstable = std::move(positions->unstable);
   for (auto& each : positions->offsets) {
     co_await host.share_lane();
     if (!each.record) {
@@ -326,7 +157,7 @@ task<> take_former_places(request_context& host, std::string_view group,
 // between those of the records before and at the position; a position needs none.
 task<> drop_foreign_epochs(request_context& host, std::vector<wire::group_offset>& offsets,
                            const std::vector<wire::wanted_partition>& records,
-                           const std::vector<position>& places) {
+                           const std::vector<located_record>& places) {
   std::vector<wire::wanted_partition> previous;
   std::vector<wire::group_offset*> of_previous;
   for (std::size_t i = 0; i < offsets.size(); ++i) {
@@ -337,7 +168,8 @@ task<> drop_foreign_epochs(request_context& host, std::vector<wire::group_offset
       epoch.reset();
       continue;
     }
-    previous.push_back({.log = records[i].log, .start = byte_offset{records[i].start.value - 1}});
+    previous.push_back(
+        wire::wanted_partition::at(records[i].log, record_number{offsets[i].record->value - 1}));
     of_previous.push_back(&offsets[i]);
   }
   const auto before = co_await locate(host, std::move(previous));
@@ -384,7 +216,7 @@ task<> place_offsets(request_context& host, std::string_view group,
   for (const auto& each : offsets) {
     co_await host.share_lane();
     if (const auto log = host.view().topics.log_of(each.at))
-      records.push_back({.log = *log, .start = byte_offset{each.record->value}});
+      records.push_back(wire::wanted_partition::at(*log, *each.record));
     else // The topic was deleted while other connections ran.
       codes[each.at] =
           number_of(code_of_missing(host.view().tables, error_code::coordinator_load_in_progress));
@@ -406,8 +238,9 @@ task<> place_offsets(request_context& host, std::string_view group,
   std::erase_if(offsets, is_refused);
 }
 
-task<> send_commit(request_context& host, const offset_commit_request& request,
-                   std::span<wire::group_offset> offsets, commit_codes& codes) {
+template <class Request>
+wire::commit_classic_group_request commit_of(const Request& request,
+                                             std::span<wire::group_offset> offsets) {
   wire::commit_classic_group_request commit;
   commit.group = request.group_id;
   commit.member = request.member_id;
@@ -415,6 +248,13 @@ task<> send_commit(request_context& host, const offset_commit_request& request,
   commit.generation = static_cast<std::uint32_t>(request.generation_id_or_member_epoch);
   commit.offsets.assign(std::make_move_iterator(offsets.begin()),
                         std::make_move_iterator(offsets.end()));
+  return commit;
+}
+
+task<> send_commit(request_context& host, const offset_commit_request& request,
+                   std::int16_t /*version*/, std::span<wire::group_offset> offsets,
+                   commit_codes& codes) {
+  const auto commit = commit_of(request, offsets);
   const auto reply = co_await host.ask(command::commit_classic_group, encode(commit));
   constexpr auto code_bytes = sizeof(std::int16_t);
   for (std::size_t i = 0; i < commit.offsets.size(); ++i) {
@@ -429,15 +269,56 @@ task<> send_commit(request_context& host, const offset_commit_request& request,
   }
 }
 
-} // namespace
+task<> send_commit(request_context& host, const txn_offset_commit_request& request,
+                   std::int16_t version, std::span<wire::group_offset> offsets,
+                   commit_codes& codes) {
+  constexpr std::int16_t first_that_joins = 5;
+  const wire::commit_in_transaction_request pending{.commit = commit_of(request, offsets),
+                                                    .transactional_id =
+                                                        std::string{request.transactional_id},
+                                                    .producer = request.producer_id,
+                                                    .epoch = request.producer_epoch,
+                                                    .joins = version >= first_that_joins};
+  const auto reply = co_await host.ask(command::commit_in_transaction, encode(pending));
+  const auto code = reply ? wire::decode_kafka_code(*reply).value_or(
+                                number_of(error_code::coordinator_not_available))
+                          : number_of(code_of(reply.error().code, subject::transaction));
+  for (const auto& each : pending.commit.offsets)
+    codes[each.at] = code;
+}
 
-task<offset_commit_response> handle_offset_commit(request_context& host,
-                                                  const offset_commit_request& request) {
-  offset_commit_response answer;
-  const auto misnamed = !fits(request.group_id) ? error_code::invalid_group_id
-                        : !fits(request.member_id) || !fits(request.group_instance_id.value_or(""))
-                            ? error_code::unknown_member_id
-                            : error_code::none;
+/// Returns the code that Kafka sends in this version of TxnOffsetCommit for the same cause.
+error_code code_of_txn_commit(error_code code, std::int16_t version) noexcept {
+  constexpr std::int16_t first_with_loading = 2;
+  constexpr std::int16_t first_with_abortable = 4;
+  switch (code) {
+  case error_code::producer_fenced:
+    return error_code::invalid_producer_epoch;
+  case error_code::transaction_abortable:
+    return version >= first_with_abortable ? code : error_code::invalid_txn_state;
+  case error_code::concurrent_transactions:
+  case error_code::coordinator_load_in_progress:
+    return version >= first_with_loading ? error_code::coordinator_load_in_progress
+                                         : error_code::coordinator_not_available;
+  default:
+    return code;
+  }
+}
+
+template <class Request>
+error_code judge_member_names(const Request& request) noexcept {
+  if (!fits(request.group_id))
+    return error_code::invalid_group_id;
+  return fits(request.member_id) && fits(request.group_instance_id.value_or(""))
+             ? error_code::none
+             : error_code::unknown_member_id;
+}
+
+// OffsetCommit and TxnOffsetCommit have the same shape. With a `fault`, all partitions get it.
+template <class Response, class Request>
+task<Response> commit_offsets(request_context& host, const Request& request, std::int16_t version,
+                              error_code fault) {
+  Response answer;
   const bool takes_negative =
       runtime::level_of(host.chosen().formats) >= runtime::group_extensions_level;
   // Of the entries that name one partition the last one counts, as in Kafka.
@@ -454,8 +335,8 @@ task<offset_commit_response> handle_offset_commit(request_context& host,
       auto& to = topic.partitions.emplace_back();
       to.partition_index = one.partition_index;
       const auto metadata = one.committed_metadata.value_or(std::string_view{});
-      if (misnamed != error_code::none)
-        to.error_code = number_of(misnamed);
+      if (fault != error_code::none)
+        to.error_code = number_of(fault);
       else if (!log_of(host, each.name, one.partition_index))
         to.error_code = number_of(
             code_of_missing(host.view().tables, error_code::coordinator_load_in_progress));
@@ -486,13 +367,40 @@ task<offset_commit_response> handle_offset_commit(request_context& host,
   offsets.insert(offsets.end(), negative.begin(), negative.end());
   for (std::span left{offsets}; !left.empty();) {
     const auto some = left.first(std::min(left.size(), wire::group_offsets_max));
-    co_await send_commit(host, request, some, codes);
+    co_await send_commit(host, request, version, some, codes);
     left = left.subspan(some.size());
   }
   for (const auto& [at, code] : results) {
     co_await host.share_lane();
     *code = codes.at(at);
   }
+  co_return answer;
+}
+
+} // namespace
+
+task<offset_commit_response> handle_offset_commit(request_context& host,
+                                                  const offset_commit_request& request,
+                                                  std::int16_t version) {
+  return commit_offsets<offset_commit_response>(host, request, version,
+                                                judge_member_names(request));
+}
+
+task<txn_offset_commit_response> handle_txn_offset_commit(request_context& host,
+                                                          const txn_offset_commit_request& request,
+                                                          std::int16_t version) {
+  auto fault = judge_member_names(request);
+  if (!host.has_transactions())
+    fault = code_of_missing(host.view().tables, error_code::coordinator_not_available,
+                            error_code::invalid_request);
+  else if (!wire::valid_group_name(request.group_id))
+    fault = error_code::invalid_group_id;
+  else if (!wire::valid_group_name(request.transactional_id))
+    fault = error_code::invalid_request;
+  auto answer = co_await commit_offsets<txn_offset_commit_response>(host, request, version, fault);
+  for (auto& topic : answer.topics)
+    for (auto& each : topic.partitions)
+      each.error_code = number_of(code_of_txn_commit(error_code{each.error_code}, version));
   co_return answer;
 }
 
@@ -504,6 +412,7 @@ constexpr std::size_t offset_fetch_bytes_max = 16 * MiB;
 
 /// What the groups of one OffsetFetch request share.
 struct offset_fetch_progress {
+  bool require_stable = false;
   std::size_t bytes = 0;
   std::set<std::string_view> missing_topics; ///< These topics certainly do not exist.
 };
@@ -535,8 +444,13 @@ struct wanted_topic {
 std::optional<std::vector<wanted_topic>> topics_with_offsets(request_context& host,
                                                              const group_state& state) {
   const auto& known = host.view().topics;
+  auto partitions = state.unstable;
+  for (const auto& [at, offset] : state.offsets)
+    partitions.push_back(at);
+  std::inplace_merge(partitions.begin(), partitions.begin() + std::ssize(state.unstable),
+                     partitions.end());
   std::vector<wanted_topic> topics;
-  for (const auto& [at, offset] : state.offsets) {
+  for (const auto at : partitions) {
     if (known.deleted(at.topic))
       continue; // The coordinator is about to forget its offsets.
     if (known.find(at.topic) == nullptr)
@@ -591,11 +505,21 @@ task<offsets_query> prepare_query(request_context& host, std::string_view group,
     co_return query;
   if (fits(group)) {
     query.place = payloads.size();
-    payloads.push_back(positions_command(group, std::move(partitions)));
+    payloads.push_back(positions_command(group, std::move(partitions), progress.require_stable));
   } else {
     query.error = error_code::invalid_group_id;
   }
   co_return query;
+}
+
+// A consumer retries while an open transaction may still change the partition's offset.
+error_code code_without_offset(const group_state& state, const wanted_topic& topic,
+                               std::int32_t index) {
+  if (!topic.id || index < 0)
+    return error_code::none;
+  const wire::group_partition at{*topic.id, static_cast<std::uint32_t>(index)};
+  return std::ranges::binary_search(state.unstable, at) ? error_code::unstable_offset_commit
+                                                        : error_code::none;
 }
 
 // Kafka answers a partition as often as it is named. So does this node, until the response is full:
@@ -616,7 +540,10 @@ task<> add_offsets(request_context& host, const std::vector<wanted_topic>& topic
                              : state.offsets.end();
       progress.bytes += sizeof topic.partitions.front();
       if (known == state.offsets.end()) {
-        topic.partitions.push_back({.partition_index = index, .committed_offset = -1});
+        topic.partitions.push_back(
+            {.partition_index = index,
+             .committed_offset = -1,
+             .error_code = number_of(code_without_offset(state, each, index))});
         continue;
       }
       const auto& [at, offset] = *known;
@@ -670,6 +597,7 @@ task<offset_fetch_response> handle_offset_fetch(request_context& host,
   using wanted_group = offset_fetch_request::offset_fetch_request_group;
   offset_fetch_response answer;
   offset_fetch_progress progress;
+  progress.require_stable = request.require_stable && host.has_transactions();
   for (std::span<const wanted_group> left{request.groups}; !left.empty();) {
     const auto round = take_round(left, &wanted_group::group_id);
     std::vector<offsets_query> queries(round.size());

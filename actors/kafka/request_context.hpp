@@ -16,6 +16,7 @@
 
 #include "actors/kafka/protocols.hpp"
 #include "actors/kafka/task.hpp"
+#include "actors/kafka/transaction_numbers.hpp"
 #include "actors/messages/limits.hpp"
 #include "actors/net/protocol.hpp"
 #include "runtime/result.hpp"
@@ -69,7 +70,8 @@ class request_context {
   [[nodiscard]] virtual task<command_answer> ask(wire::command code,
                                                  std::vector<std::byte> payload) = 0;
   /// Sends up to overlapping_commands_max commands at once, and returns the answers in the order of
-  /// the payloads. The command is offset_lookup, or one that the coordinators of groups answer.
+  /// the payloads. The command is offset_lookup, describe_producers, or one that coordinators
+  /// answer.
   [[nodiscard]] virtual task<std::vector<command_answer>>
   ask_all(wire::command code, std::vector<std::vector<std::byte>> payloads) = 0;
   /// A pause costs no allocation, and no stack while the turn lasts.
@@ -108,6 +110,10 @@ class request_context {
   [[nodiscard]] bool upgraded() const noexcept {
     return runtime::level_of(chosen().formats) >= runtime::kafka_level;
   }
+  [[nodiscard]] bool has_transactions() const noexcept {
+    return runtime::level_of(chosen().formats) >= runtime::transactions_level;
+  }
+  [[nodiscard]] transaction_numbers& seen_transactions() noexcept { return seen_transactions_; }
   /// Waits a few seconds at most until upgraded() holds.
   [[nodiscard]] virtual task<> wait_for_formats() = 0;
   /// The two steps of SASL change the state of the connection, so the session carries them out.
@@ -123,6 +129,8 @@ class request_context {
   /// Counts work on so many bytes, and returns true if the lane's turn is over.
   [[nodiscard]] virtual bool spend(std::size_t bytes) = 0;
   virtual void resume_in_next_turn(std::coroutine_handle<> who) = 0;
+
+  transaction_numbers seen_transactions_;
 };
 
 /// Does the same as read_message(), and shares the lane. `head` and `body` outlive the task.

@@ -503,6 +503,83 @@ task<> request_guard::filter(const consumer_group_describe_request& request,
   }
 }
 
+// -- transactions ----------------------------------------------------------------------------
+
+// As in Kafka, one forbidden topic keeps all partitions out of the transaction.
+task<bool> request_guard::screen(add_partitions_to_txn_request& request,
+                                 add_partitions_to_txn_response& refusals) {
+  const bool owns_id = allows(*needed_.transaction, request.v3_and_below_transactional_id);
+  bool all_allowed = owns_id;
+  for (const auto& each : request.v3_and_below_topics) {
+    co_await node_.share_lane(entry_work_bytes + each.partitions.size());
+    auto code = owns_id ? number_of(error_code::operation_not_attempted) : transaction_forbidden;
+    if (owns_id && !allows_topic(each.name)) {
+      code = topic_forbidden;
+      all_allowed = false;
+    }
+    auto& refused = refusals.results_by_topic_v3_and_below.emplace_back();
+    refused.name = each.name;
+    for (const auto index : each.partitions)
+      refused.results_by_partition.push_back({index, code});
+  }
+  co_return all_allowed;
+}
+
+task<bool> request_guard::screen(add_offsets_to_txn_request& request,
+                                 add_offsets_to_txn_response& refusals) {
+  const bool owns_id = allows(*needed_.transaction, request.transactional_id);
+  refusals.error_code = owns_id ? group_forbidden : transaction_forbidden;
+  co_return (owns_id && allows_group(request.group_id));
+}
+
+task<bool> request_guard::screen(end_txn_request& request, end_txn_response& refusals) {
+  refusals.error_code = transaction_forbidden;
+  co_return allows(*needed_.transaction, request.transactional_id);
+}
+
+task<bool> request_guard::screen(txn_offset_commit_request& request,
+                                 txn_offset_commit_response& refusals) {
+  const bool owns_id = allows(*needed_.transaction, request.transactional_id);
+  const bool in_group = owns_id && allows_group(request.group_id);
+  const auto code = in_group ? topic_forbidden : owns_id ? group_forbidden : transaction_forbidden;
+  const auto refuse_entry = [&](const auto& each) {
+    if (in_group && allows_topic(each.name))
+      return false;
+    refuse_partitions(refusals.topics, each, code);
+    return true;
+  };
+  const bool any_left = co_await remove_refused(request.topics, refusals.topics, refuse_entry);
+  co_return (in_group && any_left);
+}
+
+task<bool> request_guard::screen(describe_producers_request& request,
+                                 describe_producers_response& refusals) {
+  const auto refuse_entry = [&](const auto& each) {
+    if (allows_topic(each.name))
+      return false;
+    auto& refused = refusals.topics.emplace_back();
+    refused.name = each.name;
+    for (const auto index : each.partition_indexes)
+      refused.partitions.push_back({.partition_index = index, .error_code = topic_forbidden});
+    return true;
+  };
+  co_return co_await remove_refused(request.topics, refusals.topics, refuse_entry);
+}
+
+// The handler leaves out the topics that the client may not describe.
+task<bool> request_guard::screen(describe_transactions_request& request,
+                                 describe_transactions_response& refusals) {
+  const auto refuse_entry = [&](std::string_view id) {
+    if (allows(*needed_.transaction, id))
+      return false;
+    refusals.transaction_states.push_back(
+        {.error_code = transaction_forbidden, .transactional_id = id});
+    return true;
+  };
+  co_return co_await remove_refused(request.transactional_ids, refusals.transaction_states,
+                                    refuse_entry);
+}
+
 // -- responses without an error for the whole request ----------------------------------------
 
 task<> request_guard::refuse_all(const create_acls_request& request,

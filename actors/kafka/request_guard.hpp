@@ -27,6 +27,8 @@ struct request_rights {
   std::optional<cluster::needed_right> topic{};
   /// A client with this right on the cluster does not need `topic`.
   std::optional<cluster::needed_right> instead_of_topic{};
+  /// The request needs this right for each transactional id.
+  std::optional<cluster::needed_right> transaction{};
 };
 
 /// The session implements this for its client.
@@ -51,7 +53,7 @@ class request_guard {
   /// not run, and `refusals` is the response. This form is for requests about the whole cluster.
   template <class Request, class Response>
   [[nodiscard]] task<bool> screen(Request& request, Response& refusals) {
-    LANCE_CHECK(!needed_.topic && !needed_.group, Request::api.key);
+    LANCE_CHECK(!needed_.topic && !needed_.group && !needed_.transaction, Request::api.key);
     if (!needed_.cluster || allows(*needed_.cluster, {}))
       co_return true;
     co_await refuse_all(request, refusals);
@@ -96,6 +98,17 @@ class request_guard {
                                   wire::kafka::consumer_group_heartbeat_response&);
   [[nodiscard]] task<bool> screen(wire::kafka::consumer_group_describe_request&,
                                   wire::kafka::consumer_group_describe_response&);
+  [[nodiscard]] task<bool> screen(wire::kafka::add_partitions_to_txn_request&,
+                                  wire::kafka::add_partitions_to_txn_response&);
+  [[nodiscard]] task<bool> screen(wire::kafka::add_offsets_to_txn_request&,
+                                  wire::kafka::add_offsets_to_txn_response&);
+  [[nodiscard]] task<bool> screen(wire::kafka::end_txn_request&, wire::kafka::end_txn_response&);
+  [[nodiscard]] task<bool> screen(wire::kafka::txn_offset_commit_request&,
+                                  wire::kafka::txn_offset_commit_response&);
+  [[nodiscard]] task<bool> screen(wire::kafka::describe_producers_request&,
+                                  wire::kafka::describe_producers_response&);
+  [[nodiscard]] task<bool> screen(wire::kafka::describe_transactions_request&,
+                                  wire::kafka::describe_transactions_response&);
 
   /// Checks the right of a request that names one group and no topic.
   [[nodiscard]] bool allows_group(std::string_view group) { return allows(*needed_.group, group); }
@@ -121,6 +134,9 @@ class request_guard {
     if constexpr (requires { response.coordinators; })
       if (!refusals.coordinators.empty())
         co_await merge(response.coordinators, refusals.coordinators);
+    if constexpr (requires { response.transaction_states; })
+      if (!refusals.transaction_states.empty())
+        co_await merge(response.transaction_states, refusals.transaction_states);
     co_return;
   }
 

@@ -116,7 +116,9 @@ task<encoded_response> handle_api_versions(request_context& node, request_guard&
   co_await node.wait_for_formats();
   if (!head.served)
     node.count_error(number_of(error_code::unsupported_version));
-  co_return api_versions_frame(head, node.upgraded() ? service::all : service::description);
+  co_return api_versions_frame(head, node.has_transactions() ? service::all
+                                     : node.upgraded()       ? service::without_transactions
+                                                             : service::description);
 }
 
 // The group's coordinator encodes the response, which is decoded here only to count its errors.
@@ -169,7 +171,7 @@ constexpr request_rights to_alter_configs{rights::alter_cluster_configs,
                                           rights::alter_group_configs, rights::alter_topic_configs};
 
 // The versions of each row come from wire/kafka/offer.txt. The rights are those that Kafka asks
-// for. ListGroups needs none: it leaves out the groups that the client may not describe.
+// for. ListGroups and ListTransactions need none: they leave out what the client may not describe.
 constexpr std::array request_rows{
     request_row{"Produce", produce_request::api, {.topic = rights::write_topic}},
     request_row{"Fetch", fetch_request::api, {.topic = rights::read_topic}},
@@ -204,6 +206,17 @@ constexpr std::array request_rows{
     handler_row<offset_for_leader_epoch_request, handle_offset_for_leader_epoch>(
         "OffsetForLeaderEpoch",
         {.topic = rights::describe_topic, .instead_of_topic = rights::cluster_action}),
+    handler_row<add_partitions_to_txn_request, handle_add_partitions_to_txn>(
+        "AddPartitionsToTxn",
+        {.topic = rights::write_topic, .transaction = rights::write_transaction}),
+    handler_row<add_offsets_to_txn_request, handle_add_offsets_to_txn>(
+        "AddOffsetsToTxn", {.group = rights::read_group, .transaction = rights::write_transaction}),
+    handler_row<end_txn_request, handle_end_txn>("EndTxn",
+                                                 {.transaction = rights::write_transaction}),
+    handler_row<txn_offset_commit_request, handle_txn_offset_commit>(
+        "TxnOffsetCommit", {.group = rights::read_group,
+                            .topic = rights::read_topic,
+                            .transaction = rights::write_transaction}),
     handler_row<describe_acls_request, handle_describe_acls>("DescribeAcls",
                                                              {.cluster = rights::describe_access}),
     handler_row<create_acls_request, handle_create_acls>("CreateAcls",
@@ -243,6 +256,11 @@ constexpr std::array request_rows{
     handler_row<describe_quorum_request, handle_describe_quorum>(
         "DescribeQuorum", {.cluster = rights::describe_cluster}),
     handler_row<describe_cluster_request, handle_describe_cluster>("DescribeCluster", {}),
+    handler_row<describe_producers_request, handle_describe_producers>(
+        "DescribeProducers", {.topic = rights::read_topic}),
+    handler_row<describe_transactions_request, handle_describe_transactions>(
+        "DescribeTransactions", {.transaction = rights::describe_transaction}),
+    handler_row<list_transactions_request, handle_list_transactions>("ListTransactions", {}),
     handler_row<consumer_group_heartbeat_request, handle_consumer_group_heartbeat>(
         "ConsumerGroupHeartbeat", {.group = rights::read_group, .topic = rights::describe_topic}),
     handler_row<consumer_group_describe_request, handle_consumer_group_describe>(

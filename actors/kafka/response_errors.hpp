@@ -19,6 +19,8 @@ class error_finder {
       const auto* const outer = error_code_;
       if constexpr (requires { value.error_code; })
         error_code_ = &value.error_code;
+      else if constexpr (requires { value.partition_error_code; })
+        error_code_ = &value.partition_error_code;
       T::layout(value, *this);
       error_code_ = outer;
     } else if constexpr (requires { value.size(); }) {

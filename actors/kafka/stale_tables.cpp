@@ -17,14 +17,18 @@ constexpr std::array keys_without_tables{
     api_versions_request::api.key, sasl_handshake_request::api.key,
     sasl_authenticate_request::api.key, init_producer_id_request::api.key};
 
-/// Consumers send these requests all the time, and the node only routes them to a leader.
+/// Clients send these requests all the time, and the node only routes them to a leader.
 constexpr std::array keys_never_delayed{fetch_request::api.key,
                                         offset_commit_request::api.key,
                                         join_group_request::api.key,
                                         sync_group_request::api.key,
                                         heartbeat_request::api.key,
                                         leave_group_request::api.key,
-                                        consumer_group_heartbeat_request::api.key};
+                                        consumer_group_heartbeat_request::api.key,
+                                        add_partitions_to_txn_request::api.key,
+                                        add_offsets_to_txn_request::api.key,
+                                        txn_offset_commit_request::api.key,
+                                        end_txn_request::api.key};
 
 // A request that names topics may be long. It is not decoded, because no element is allowed here.
 bool lists_all_topics(const request_head& head, byte_view body) {

@@ -21,6 +21,7 @@
 #include "runtime/log.hpp"
 #include "runtime/tls_counter.hpp"
 #include "wire/error_reply.hpp"
+#include "wire/transaction_commands.hpp"
 
 namespace lance::actors {
 
@@ -665,6 +666,9 @@ bool network_actor::request(connection& from, const client_frame& frame) {
   case served_at::groups:
     hand_on(from, routes_.groups, code, payload);
     return true;
+  case served_at::ingestion:
+    describe_producers(from, payload);
+    return true;
   case served_at::network:
     break;
   }
@@ -686,6 +690,18 @@ void network_actor::register_producer(connection& from, byte_view payload) {
     asked->producer = std::uint64_t{source()} << 32 | source();
   from.client.producer = *asked;
   from.answer(wire::command::producer_registered, wire::encode(*asked));
+}
+
+void network_actor::describe_producers(connection& from, byte_view payload) {
+  const auto request = wire::from_bytes<wire::describe_producers_request>(payload);
+  if (!request) {
+    metrics_.add(counter::errors_protocol);
+    return from.refuse(errc::invalid_request, "the payload of DescribeProducers is a log's number");
+  }
+  if (request->log.value > client_log_max)
+    return from.refuse(refusal_text(errc::topic_not_found, request->log.value));
+  hand_on(from, routes_.ingestion[shard_of(request->log)], wire::command::describe_producers,
+          payload);
 }
 
 void network_actor::hand_on(connection& from, const caf::actor& to, wire::command code,

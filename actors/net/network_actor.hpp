@@ -172,6 +172,7 @@ class network_actor final : public runtime::resident_actor<>,
     return (from.client.who == nullptr || !from.client.who->node) && judges_by_caller(code);
   }
   void register_producer(connection& from, byte_view payload);
+  void describe_producers(connection& from, byte_view payload);
   void hand_on(connection& from, const caf::actor& to, wire::command code, byte_view payload);
   void take(const outcomes& settled);
   void take(control_reply& reply);

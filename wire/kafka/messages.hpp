@@ -8,7 +8,7 @@
 namespace lance::wire::kafka {
 
 struct produce_request {
-  static constexpr api_range api{0, 3, 11, 9};
+  static constexpr api_range api{0, 3, 12, 9};
   struct topic_produce_data {
     struct partition_produce_data {
       std::int32_t index{};
@@ -41,7 +41,7 @@ struct produce_request {
 };
 
 struct produce_response {
-  static constexpr api_range api{0, 3, 11, 9};
+  static constexpr api_range api{0, 3, 12, 9};
   struct topic_produce_response {
     struct partition_produce_response {
       struct batch_index_and_error_message {
@@ -2994,6 +2994,356 @@ struct describe_topic_partitions_response {
   }
 };
 
+struct add_partitions_to_txn_request {
+  static constexpr api_range api{24, 0, 3, 3};
+  struct add_partitions_to_txn_topic {
+    std::string_view name{};
+    std::vector<std::int32_t> partitions{};
+    static void layout(auto& self, auto& io) {
+      io(self.name);
+      io(self.partitions);
+      io.end();
+    }
+  };
+  std::string_view v3_and_below_transactional_id{};
+  std::int64_t v3_and_below_producer_id{};
+  std::int16_t v3_and_below_producer_epoch{};
+  std::vector<add_partitions_to_txn_topic> v3_and_below_topics{};
+  static void layout(auto& self, auto& io) {
+    io(self.v3_and_below_transactional_id);
+    io(self.v3_and_below_producer_id);
+    io(self.v3_and_below_producer_epoch);
+    io(self.v3_and_below_topics);
+    io.end();
+  }
+};
+
+struct add_partitions_to_txn_response {
+  static constexpr api_range api{24, 0, 3, 3};
+  struct add_partitions_to_txn_partition_result {
+    std::int32_t partition_index{};
+    std::int16_t partition_error_code{};
+    static void layout(auto& self, auto& io) {
+      io(self.partition_index);
+      io(self.partition_error_code);
+      io.end();
+    }
+  };
+  struct add_partitions_to_txn_topic_result {
+    std::string_view name{};
+    std::vector<add_partitions_to_txn_partition_result> results_by_partition{};
+    static void layout(auto& self, auto& io) {
+      io(self.name);
+      io(self.results_by_partition);
+      io.end();
+    }
+  };
+  std::int32_t throttle_time_ms{};
+  std::vector<add_partitions_to_txn_topic_result> results_by_topic_v3_and_below{};
+  static void layout(auto& self, auto& io) {
+    io(self.throttle_time_ms);
+    io(self.results_by_topic_v3_and_below);
+    io.end();
+  }
+};
+
+struct add_offsets_to_txn_request {
+  static constexpr api_range api{25, 0, 4, 3};
+  std::string_view transactional_id{};
+  std::int64_t producer_id{};
+  std::int16_t producer_epoch{};
+  std::string_view group_id{};
+  static void layout(auto& self, auto& io) {
+    io(self.transactional_id);
+    io(self.producer_id);
+    io(self.producer_epoch);
+    io(self.group_id);
+    io.end();
+  }
+};
+
+struct add_offsets_to_txn_response {
+  static constexpr api_range api{25, 0, 4, 3};
+  std::int32_t throttle_time_ms{};
+  std::int16_t error_code{};
+  static void layout(auto& self, auto& io) {
+    io(self.throttle_time_ms);
+    io(self.error_code);
+    io.end();
+  }
+};
+
+struct end_txn_request {
+  static constexpr api_range api{26, 0, 5, 3};
+  std::string_view transactional_id{};
+  std::int64_t producer_id{};
+  std::int16_t producer_epoch{};
+  bool committed{};
+  static void layout(auto& self, auto& io) {
+    io(self.transactional_id);
+    io(self.producer_id);
+    io(self.producer_epoch);
+    io(self.committed);
+    io.end();
+  }
+};
+
+struct end_txn_response {
+  static constexpr api_range api{26, 0, 5, 3};
+  std::int32_t throttle_time_ms{};
+  std::int16_t error_code{};
+  std::int64_t producer_id = -1;
+  std::int16_t producer_epoch = -1;
+  static void layout(auto& self, auto& io) {
+    io(self.throttle_time_ms);
+    io(self.error_code);
+    if (io.version >= 5)
+      io(self.producer_id);
+    if (io.version >= 5)
+      io(self.producer_epoch);
+    io.end();
+  }
+};
+
+struct txn_offset_commit_request {
+  static constexpr api_range api{28, 0, 5, 3};
+  struct txn_offset_commit_request_topic {
+    struct txn_offset_commit_request_partition {
+      std::int32_t partition_index{};
+      std::int64_t committed_offset{};
+      std::int32_t committed_leader_epoch = -1;
+      std::optional<std::string_view> committed_metadata{std::string_view{}};
+      static void layout(auto& self, auto& io) {
+        io(self.partition_index);
+        io(self.committed_offset);
+        if (io.version >= 2)
+          io(self.committed_leader_epoch);
+        io(self.committed_metadata);
+        io.end();
+      }
+    };
+    std::string_view name{};
+    std::vector<txn_offset_commit_request_partition> partitions{};
+    static void layout(auto& self, auto& io) {
+      io(self.name);
+      io(self.partitions);
+      io.end();
+    }
+  };
+  std::string_view transactional_id{};
+  std::string_view group_id{};
+  std::int64_t producer_id{};
+  std::int16_t producer_epoch{};
+  std::int32_t generation_id_or_member_epoch = -1;
+  std::string_view member_id{};
+  std::optional<std::string_view> group_instance_id{};
+  std::vector<txn_offset_commit_request_topic> topics{};
+  static void layout(auto& self, auto& io) {
+    io(self.transactional_id);
+    io(self.group_id);
+    io(self.producer_id);
+    io(self.producer_epoch);
+    if (io.version >= 3)
+      io(self.generation_id_or_member_epoch);
+    if (io.version >= 3)
+      io(self.member_id);
+    if (io.version >= 3)
+      io(self.group_instance_id);
+    io(self.topics);
+    io.end();
+  }
+};
+
+struct txn_offset_commit_response {
+  static constexpr api_range api{28, 0, 5, 3};
+  struct txn_offset_commit_response_topic {
+    struct txn_offset_commit_response_partition {
+      std::int32_t partition_index{};
+      std::int16_t error_code{};
+      static void layout(auto& self, auto& io) {
+        io(self.partition_index);
+        io(self.error_code);
+        io.end();
+      }
+    };
+    std::string_view name{};
+    std::vector<txn_offset_commit_response_partition> partitions{};
+    static void layout(auto& self, auto& io) {
+      io(self.name);
+      io(self.partitions);
+      io.end();
+    }
+  };
+  std::int32_t throttle_time_ms{};
+  std::vector<txn_offset_commit_response_topic> topics{};
+  static void layout(auto& self, auto& io) {
+    io(self.throttle_time_ms);
+    io(self.topics);
+    io.end();
+  }
+};
+
+struct describe_producers_request {
+  static constexpr api_range api{61, 0, 0, 0};
+  struct topic_request {
+    std::string_view name{};
+    std::vector<std::int32_t> partition_indexes{};
+    static void layout(auto& self, auto& io) {
+      io(self.name);
+      io(self.partition_indexes);
+      io.end();
+    }
+  };
+  std::vector<topic_request> topics{};
+  static void layout(auto& self, auto& io) {
+    io(self.topics);
+    io.end();
+  }
+};
+
+struct describe_producers_response {
+  static constexpr api_range api{61, 0, 0, 0};
+  struct topic_response {
+    struct partition_response {
+      struct producer_state {
+        std::int64_t producer_id{};
+        std::int32_t producer_epoch{};
+        std::int32_t last_sequence = -1;
+        std::int64_t last_timestamp = -1;
+        std::int32_t coordinator_epoch{};
+        std::int64_t current_txn_start_offset = -1;
+        static void layout(auto& self, auto& io) {
+          io(self.producer_id);
+          io(self.producer_epoch);
+          io(self.last_sequence);
+          io(self.last_timestamp);
+          io(self.coordinator_epoch);
+          io(self.current_txn_start_offset);
+          io.end();
+        }
+      };
+      std::int32_t partition_index{};
+      std::int16_t error_code{};
+      std::optional<std::string_view> error_message{};
+      std::vector<producer_state> active_producers{};
+      static void layout(auto& self, auto& io) {
+        io(self.partition_index);
+        io(self.error_code);
+        io(self.error_message);
+        io(self.active_producers);
+        io.end();
+      }
+    };
+    std::string_view name{};
+    std::vector<partition_response> partitions{};
+    static void layout(auto& self, auto& io) {
+      io(self.name);
+      io(self.partitions);
+      io.end();
+    }
+  };
+  std::int32_t throttle_time_ms{};
+  std::vector<topic_response> topics{};
+  static void layout(auto& self, auto& io) {
+    io(self.throttle_time_ms);
+    io(self.topics);
+    io.end();
+  }
+};
+
+struct describe_transactions_request {
+  static constexpr api_range api{65, 0, 0, 0};
+  std::vector<std::string_view> transactional_ids{};
+  static void layout(auto& self, auto& io) {
+    io(self.transactional_ids);
+    io.end();
+  }
+};
+
+struct describe_transactions_response {
+  static constexpr api_range api{65, 0, 0, 0};
+  struct transaction_state_item {
+    struct topic_data {
+      std::string_view topic{};
+      std::vector<std::int32_t> partitions{};
+      static void layout(auto& self, auto& io) {
+        io(self.topic);
+        io(self.partitions);
+        io.end();
+      }
+    };
+    std::int16_t error_code{};
+    std::string_view transactional_id{};
+    std::string_view transaction_state{};
+    std::int32_t transaction_timeout_ms{};
+    std::int64_t transaction_start_time_ms{};
+    std::int64_t producer_id{};
+    std::int16_t producer_epoch{};
+    std::vector<topic_data> topics{};
+    static void layout(auto& self, auto& io) {
+      io(self.error_code);
+      io(self.transactional_id);
+      io(self.transaction_state);
+      io(self.transaction_timeout_ms);
+      io(self.transaction_start_time_ms);
+      io(self.producer_id);
+      io(self.producer_epoch);
+      io(self.topics);
+      io.end();
+    }
+  };
+  std::int32_t throttle_time_ms{};
+  std::vector<transaction_state_item> transaction_states{};
+  static void layout(auto& self, auto& io) {
+    io(self.throttle_time_ms);
+    io(self.transaction_states);
+    io.end();
+  }
+};
+
+struct list_transactions_request {
+  static constexpr api_range api{66, 0, 2, 0};
+  std::vector<std::string_view> state_filters{};
+  std::vector<std::int64_t> producer_id_filters{};
+  std::int64_t duration_filter = -1;
+  std::optional<std::string_view> transactional_id_pattern{};
+  static void layout(auto& self, auto& io) {
+    io(self.state_filters);
+    io(self.producer_id_filters);
+    if (io.version >= 1)
+      io(self.duration_filter);
+    if (io.version >= 2)
+      io(self.transactional_id_pattern);
+    io.end();
+  }
+};
+
+struct list_transactions_response {
+  static constexpr api_range api{66, 0, 2, 0};
+  struct transaction_state_item {
+    std::string_view transactional_id{};
+    std::int64_t producer_id{};
+    std::string_view transaction_state{};
+    static void layout(auto& self, auto& io) {
+      io(self.transactional_id);
+      io(self.producer_id);
+      io(self.transaction_state);
+      io.end();
+    }
+  };
+  std::int32_t throttle_time_ms{};
+  std::int16_t error_code{};
+  std::vector<std::string_view> unknown_state_filters{};
+  std::vector<transaction_state_item> transaction_states{};
+  static void layout(auto& self, auto& io) {
+    io(self.throttle_time_ms);
+    io(self.error_code);
+    io(self.unknown_state_filters);
+    io(self.transaction_states);
+    io.end();
+  }
+};
+
 /// All requests that are served, and their responses in the same order.
 using requests = std::tuple<
     produce_request, fetch_request, list_offsets_request, metadata_request, offset_commit_request,
@@ -3009,7 +3359,9 @@ using requests = std::tuple<
     describe_user_scram_credentials_request, alter_user_scram_credentials_request,
     alter_replica_log_dirs_request, elect_leaders_request, alter_partition_reassignments_request,
     list_partition_reassignments_request, describe_quorum_request, list_config_resources_request,
-    describe_topic_partitions_request>;
+    describe_topic_partitions_request, add_partitions_to_txn_request, add_offsets_to_txn_request,
+    end_txn_request, txn_offset_commit_request, describe_producers_request,
+    describe_transactions_request, list_transactions_request>;
 using responses = std::tuple<
     produce_response, fetch_response, list_offsets_response, metadata_response,
     offset_commit_response, offset_fetch_response, find_coordinator_response, join_group_response,
@@ -3025,6 +3377,8 @@ using responses = std::tuple<
     describe_user_scram_credentials_response, alter_user_scram_credentials_response,
     alter_replica_log_dirs_response, elect_leaders_response, alter_partition_reassignments_response,
     list_partition_reassignments_response, describe_quorum_response, list_config_resources_response,
-    describe_topic_partitions_response>;
+    describe_topic_partitions_response, add_partitions_to_txn_response, add_offsets_to_txn_response,
+    end_txn_response, txn_offset_commit_response, describe_producers_response,
+    describe_transactions_response, list_transactions_response>;
 
 } // namespace lance::wire::kafka

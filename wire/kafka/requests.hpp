@@ -69,7 +69,8 @@ template <class Message>
 /// What a node serves. Clients that are not offered a request say clearly that the broker lacks it.
 enum class service : std::uint8_t {
   all,
-  description, ///< ApiVersions and Metadata: the cluster's upgrade is not finished
+  without_transactions, ///< The cluster has not reached format level 4.
+  description,          ///< ApiVersions and Metadata: the cluster's upgrade is not finished
 };
 
 /// The answer to ApiVersions: what is served. A client that asks in a newer version gets the list

@@ -66,6 +66,22 @@ TEST_CASE("kafka requests: ApiVersions answers each client in a layout that it r
   CHECK(newer.api_keys.size() == served.api_keys.size());
 }
 
+TEST_CASE("ApiVersions: offers transactions and their feature together") {
+  const request_head head{.key = 18, .version = 4, .served = true};
+  const auto all = versions_in(api_versions_frame(head), 4);
+  REQUIRE(all.finalized_features.size() == 1);
+  CHECK(all.finalized_features[0].max_version_level == 2);
+  CHECK(all.finalized_features_epoch == 4);
+  CHECK(all.api_keys.front().max_version == 12);
+
+  const auto before = versions_in(api_versions_frame(head, service::without_transactions), 4);
+  CHECK(before.supported_features.empty());
+  CHECK(before.finalized_features.empty());
+  CHECK(before.finalized_features_epoch == -1);
+  CHECK(before.api_keys.front().max_version == 11);
+  CHECK(before.api_keys.size() == all.api_keys.size() - 7);
+}
+
 TEST_CASE("kafka requests: only codes that consumers know are answers to a fetch") {
   for (int code = 0; code < 0x100; ++code) {
     const auto found = static_cast<std::int16_t>(code_of_fetch(static_cast<errc>(code)));

@@ -1,0 +1,171 @@
+// Answers ListOffsets and OffsetForLeaderEpoch: where partitions begin and end, which record has a
+// time, and where the records of an epoch end.
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "actors/kafka/cluster_state.hpp"
+#include "actors/kafka/handlers.hpp"
+#include "actors/kafka/locate.hpp"
+#include "actors/kafka/stale_tables.hpp"
+#include "actors/kafka/time_lookup.hpp"
+
+namespace lance::actors::kafka {
+
+using namespace wire::kafka;
+using wire::command;
+
+namespace {
+
+constexpr std::int64_t of_end = -1;
+constexpr std::int64_t of_begin = -2;
+constexpr std::int64_t of_newest_record = -3;
+
+wire::read_position position_to_locate(std::int64_t timestamp, const timed_record& found) noexcept {
+  if (timestamp == of_end || timestamp == of_begin)
+    return timestamp == of_end ? wire::partition_end : wire::partition_begin;
+  return record_number{static_cast<std::uint64_t>(found.offset)};
+}
+
+// A lookup by time has already put its offset into the entry. For a committed reader the log ends
+// at the stable end, and a record at or behind it is not found.
+template <class Entry>
+void complete_listed_offset(Entry& to, const located_record& found, wire::isolation level) {
+  constexpr record_number unbounded{~std::uint64_t{0}};
+  const auto end =
+      level == wire::isolation::committed ? found.stable_end.value_or(unbounded) : unbounded;
+  to.error_code = number_of(found.error);
+  if (found.error != error_code::none || std::cmp_greater_equal(to.offset, end.value)) {
+    to.offset = to.timestamp = -1;
+    to.leader_epoch = no_epoch;
+    return;
+  }
+  to.leader_epoch = found.epoch;
+  if (to.offset < 0)
+    to.offset = static_cast<std::int64_t>(std::min(found.record, end).value);
+}
+
+} // namespace
+
+task<list_offsets_response> handle_list_offsets(request_context& host,
+                                                const list_offsets_request& request,
+                                                std::int16_t version) {
+  constexpr std::int16_t has_newest_record = 7;
+  list_offsets_response answer;
+  std::vector<wire::wanted_partition> ends;
+  struct place {
+    std::size_t topic = 0;
+    std::size_t partition = 0;
+  };
+  std::vector<place> places; // of the ends, and of records whose epoch is wanted
+  for (const auto& each : request.topics) {
+    co_await host.share_lane();
+    auto& topic = answer.topics.emplace_back();
+    topic.name = each.name;
+    for (const auto& one : each.partitions) {
+      co_await host.share_lane();
+      const auto log = log_of(host, each.name, one.partition_index);
+      timed_record found;
+      if (!log)
+        found.error = code_of_missing(host.view().tables);
+      else if (is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log)))
+        found.error = error_code::fenced_leader_epoch;
+      else if (one.timestamp < (version >= has_newest_record ? of_newest_record : of_begin))
+        found.error = error_code::unsupported_version; // later versions have more such numbers
+      else if (one.timestamp >= 0)
+        found = co_await find_record_since(host, *log, one.timestamp);
+      else if (one.timestamp == of_newest_record)
+        found = co_await find_newest_record(host, *log);
+      const bool of_an_end = one.timestamp == of_end || one.timestamp == of_begin;
+      if (found.error == error_code::none && (of_an_end || found.offset >= 0)) {
+        places.push_back({answer.topics.size() - 1, topic.partitions.size()});
+        ends.push_back(wire::wanted_partition::at(*log, position_to_locate(one.timestamp, found)));
+      }
+      topic.partitions.push_back({.partition_index = one.partition_index,
+                                  .error_code = number_of(found.error),
+                                  .timestamp = found.time,
+                                  .offset = found.offset});
+    }
+  }
+  if (!ends.empty()) {
+    const auto found = co_await locate(host, std::move(ends));
+    for (std::size_t i = 0; i < places.size(); ++i) {
+      auto& to = answer.topics[places[i].topic].partitions[places[i].partition];
+      complete_listed_offset(to, found[i], wire::isolation_of(request.isolation_level == 0));
+    }
+  }
+  co_return answer;
+}
+
+namespace {
+
+/// An entry of the response waits for the answer to this lookup.
+struct epoch_lookup {
+  wire::offset_lookup_request wanted;
+  offset_for_leader_epoch_response::offset_for_leader_topic_result::epoch_end_offset* to = nullptr;
+};
+
+task<> look_up_epoch_ends(request_context& host, std::span<const epoch_lookup> round) {
+  std::vector<std::vector<std::byte>> payloads;
+  payloads.reserve(round.size());
+  for (const auto& each : round) {
+    const auto payload = wire::encode(each.wanted);
+    payloads.emplace_back(payload.begin(), payload.end());
+  }
+  const auto replies = co_await host.ask_all(command::offset_lookup, std::move(payloads));
+  for (std::size_t at = 0; at < round.size(); ++at) {
+    const auto& reply = replies[at];
+    auto& to = *round[at].to;
+    const auto end = reply ? wire::decode_offset_reply(*reply) : fail(reply.error().code);
+    if (!end) {
+      to.error_code = number_of(wire::kafka::code_of_fetch(end.error().code));
+      continue;
+    }
+    to.leader_epoch = epoch_of(end->ended_term());
+    to.end_offset = static_cast<std::int64_t>(end->first_record.value);
+  }
+}
+
+} // namespace
+
+// Kafka answers an epoch above its leader's with "undefined", at which consumers give up their
+// position. Here such an epoch ends with the log, so a consumer keeps a position that exists.
+task<offset_for_leader_epoch_response>
+handle_offset_for_leader_epoch(request_context& host,
+                               const offset_for_leader_epoch_request& request) {
+  offset_for_leader_epoch_response answer;
+  std::vector<epoch_lookup> round; // Lookups point into the response, whose lists must not move.
+  answer.topics.reserve(request.topics.size());
+  for (const auto& each : request.topics) {
+    co_await host.share_lane();
+    auto& topic = answer.topics.emplace_back();
+    topic.topic = each.topic;
+    topic.partitions.reserve(each.partitions.size());
+    for (const auto& one : each.partitions) {
+      co_await host.share_lane();
+      auto& to = topic.partitions.emplace_back();
+      to.partition = one.partition;
+      const auto log = log_of(host, each.topic, one.partition);
+      const auto why = !log ? code_of_missing(host.view().tables)
+                       : is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log))
+                           ? error_code::fenced_leader_epoch
+                           : error_code::none;
+      to.error_code = number_of(why);
+      if (why != error_code::none || one.leader_epoch < 0)
+        continue;
+      round.push_back({{.log = *log,
+                        .kind = wire::lookup_kind::term_end,
+                        .value = static_cast<std::uint64_t>(one.leader_epoch)},
+                       &to});
+      if (round.size() == overlapping_commands_max) {
+        co_await look_up_epoch_ends(host, round);
+        round.clear();
+      }
+    }
+  }
+  co_await look_up_epoch_ends(host, round);
+  co_return answer;
+}
+
+} // namespace lance::actors::kafka
