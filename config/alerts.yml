@@ -204,6 +204,17 @@ groups:
           runbook: >-
             This is normal during an upgrade. If it lasts, the upgrade is not finished: see which nodes run the old
             version (lnc cluster nodes) and why they were not restarted.
+      - alert: LanceTransactionOpen
+        expr: lance_transaction_oldest_age_seconds > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "a transaction on {{ $labels.instance }} has been open for {{ $value | humanizeDuration }}"
+          runbook: >-
+            Readers of committed records get nothing newer from its partitions. lnc transaction list shows its id,
+            timeout and partitions. If its producer is gone for good, end it with lnc transaction abort. Do not abort
+            the transaction of a Flink job that will be restored: the job commits it then. Raise the limit of this
+            rule above your longest checkpoint interval. For a transaction that is committing or aborting, see lnc
+            cluster health.
       - alert: LanceTeeStuck
         expr: lance_tees_retrying > 0
         for: 15m

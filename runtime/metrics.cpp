@@ -54,6 +54,12 @@ constexpr metric_row peer_refusal(counter which, std::string_view reason) {
              "Connections between nodes rejected by either side, by reason.", "reason", reason);
 }
 
+constexpr metric_row transaction_end(counter which, std::string_view outcome) {
+  return row(which, "lance_transactions_total",
+             "Transactions that this node has decided as their coordinator, by outcome.", "outcome",
+             outcome);
+}
+
 constexpr metric_row stalled(gauge which, std::string_view cause) {
   return row(which, "lance_stall_seconds",
              "Seconds that the oldest stalled request of this node has waited, by cause; 0 without "
@@ -218,6 +224,9 @@ constexpr metric_table table{
             "Times the system clock was set forward or back by a second or more."),
         row(counter::consumer_group_rebalances, "lance_consumer_group_rebalances_total",
             "Rebalances of consumer groups."),
+        transaction_end(counter::transactions_committed, "committed"),
+        transaction_end(counter::transactions_aborted, "aborted"),
+        transaction_end(counter::transactions_timed_out, "timed_out"),
         failure(counter::errors_protocol, "protocol"),
         failure(counter::errors_io, "io"),
         failure(counter::errors_timeout, "timeout"),
@@ -313,6 +322,7 @@ constexpr metric_table table{
         found(gauge::found_replica_incomplete, "replica_incomplete"),
         found(gauge::found_replica_lags, "replica_lags"),
         found(gauge::found_stalled, "stalled"),
+        found(gauge::found_transaction_stuck, "transaction_stuck"),
         stalled(gauge::stall_lane, "lane"),
         stalled(gauge::stall_disk_writes, "disk_writes"),
         stalled(gauge::stall_disk_reads, "disk_reads"),
@@ -341,6 +351,10 @@ constexpr metric_table table{
         row(gauge::consumer_lag_seconds, "lance_consumer_lag_seconds",
             "Age of the oldest uncommitted record, over all consumer groups coordinated by this "
             "node."),
+        row(gauge::transactions_open, "lance_transactions_open",
+            "Open transactions coordinated by this node, including those that wait for markers."),
+        ratio(gauge::transaction_oldest_age, "lance_transaction_oldest_age_seconds",
+              "Age of the oldest open transaction coordinated by this node; 0 without one."),
     },
     {
         duration(histogram::ingest_latency, "lance_ingest_latency_seconds",

@@ -104,6 +104,10 @@ enum class counter : std::uint8_t {
   tee_passed_over_bytes,
   clock_steps,
   consumer_group_rebalances,
+  // These are one family, lance_transactions_total{outcome="..."}. A transaction counts once.
+  transactions_committed,
+  transactions_aborted,
+  transactions_timed_out,
   errors_protocol, ///< errors_*: one family, lance_errors_total{type="..."}
   errors_io,
   errors_timeout,
@@ -170,6 +174,7 @@ enum class gauge : std::uint8_t {
   found_replica_incomplete,
   found_replica_lags,
   found_stalled,
+  found_transaction_stuck,
   // stall_*: one family, lance_stall_seconds{cause="..."}, in the order of wire::stall_cause
   stall_lane,
   stall_disk_writes,
@@ -189,6 +194,8 @@ enum class gauge : std::uint8_t {
   consumer_group_members,
   consumer_lag_records, ///< these two: of the group that is furthest behind
   consumer_lag_seconds,
+  transactions_open,
+  transaction_oldest_age,
   count_,
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "wire/group_commands.hpp"
 #include "wire/json_layout.hpp"
 
 namespace lance::wire {
@@ -21,6 +22,8 @@ std::string encode(const node_condition& condition) {
 result<node_condition> decode_node_condition(byte_view body) {
   auto condition = request_from_json<node_condition>(body, report_rules);
   if (condition && !(showable(condition->version) && showable(condition->commit)))
+    return fail(errc::invalid_request);
+  if (condition && condition->transaction && !valid_group_name(condition->transaction->id))
     return fail(errc::invalid_request);
   return condition;
 }

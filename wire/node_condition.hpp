@@ -50,18 +50,36 @@ enum class stall_cause : std::uint8_t {
           "network_memory", "read",        "commit",     "request"};
 }
 
+/// Readers of committed records wait for this transaction, which the node coordinates. A condition
+/// has only one, so that it fits its frame of 1 KiB whatever the id is.
+struct held_transaction {
+  std::string id{};
+  std::uint64_t age_secs = 0;
+  bool stuck = false;      ///< The transaction is decided, and its markers cannot be written.
+  std::uint32_t count = 0; ///< The node has so many of this kind, and this one is the oldest.
+  static void layout(auto& self, auto& io) {
+    io("id", self.id, {.bytes_max = 255});
+    io("age_secs", self.age_secs);
+    io("stuck", self.stuck, {.sparse = true});
+    io("count", self.count);
+  }
+  friend bool operator==(const held_transaction&, const held_transaction&) = default;
+};
+
 struct node_condition {
   std::string version{};                   ///< e.g. "0.3.0"
   std::string commit{};                    ///< empty: not known
   std::optional<unready_reason> unready{}; ///< none: it is ready, or for a reason unknown here
   bool disk_full = false;
   std::optional<stall_cause> stall{}; ///< none: nothing stalls, or for a cause unknown here
+  std::optional<held_transaction> transaction{}; ///< Only other nodes get it, clients do not.
   static void layout(auto& self, auto& io) {
     io("version", self.version, {.bytes_max = condition_text_bytes_max});
     io("commit", self.commit, {.sparse = true, .bytes_max = condition_text_bytes_max});
     io("unready", self.unready, {.sparse = true, .open = true});
     io.marked("disk", "full", self.disk_full);
     io("stall", self.stall, {.sparse = true, .open = true});
+    io("transaction", self.transaction, {.sparse = true});
   }
   friend bool operator==(const node_condition&, const node_condition&) = default;
 };

@@ -156,6 +156,8 @@ wire::cluster_node metadata_actor::health_part::row_of(const cluster::node_row& 
                                                             : wire::node_state::lost;
   row.formats = nodes_.formats_of(node.id);
   row.condition = nodes_.condition_of(node.id);
+  if (row.condition) // Rows go to clients that may have no right to see a transactional id.
+    row.condition->transaction.reset();
   for (const auto& [log, placed] : actor_.contents_.places.logs())
     row.replicas += placed.on(node.id) ? 1 : 0;
   // The last thing that the others need of a node that drains is its vote in internal logs.
@@ -257,6 +259,10 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
   facts.status = actor_.status();
   facts.unready = actor_.options_.unready();
   facts.stall = actor_.options_.stall();
+  const auto reporting = journal_.leads() ? nodes_.present() : std::vector{options_.self.id};
+  for (const auto node : reporting)
+    if (const auto condition = nodes_.condition_of(node); condition && condition->transaction)
+      facts.transactions.push_back(*condition->transaction);
   // A node with a new disk learns the name of its cluster from nodes that still refuse it.
   const bool waits_to_be_accepted =
       nodes_.notes() && !options_.notes && !journal_.leader() && !journal_.complete() &&

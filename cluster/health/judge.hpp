@@ -5,6 +5,7 @@
 // Pure; any thread. Takes a look at each partition.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -44,14 +45,21 @@ struct health_facts {
   std::vector<node_id> replaced = {};
   std::map<log_id, leaving_replicas> moving = {}; ///< for the partitions of `cluster` that have any
   std::optional<wire::stall_cause> stall = std::nullopt; ///< this node's
+  std::vector<wire::held_transaction> transactions = {}; ///< Each node reports at most one.
 };
 
 struct health_report {
   std::vector<wire::finding> findings; ///< worst first
   std::map<node_id, wire::stop_answer> stops;
+  /// The findings with these indexes are about transactions, and lack their ids.
+  std::map<std::size_t, wire::held_transaction> transactions = {};
 };
 
 [[nodiscard]] health_report judge(const health_facts& facts);
+
+/// Returns the findings with those transactional ids that the client may see.
+[[nodiscard]] std::vector<wire::finding>
+findings_for(const health_report& report, const std::function<bool(std::string_view)>& may_see);
 
 /// Advice does not count.
 [[nodiscard]] bool degraded(const std::vector<wire::finding>& findings) noexcept;

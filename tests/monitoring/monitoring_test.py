@@ -51,6 +51,7 @@ FIRES = {
     "LanceStrangersKnock": ({'lance_auth_failures_total{reason="unknown_token"}': "0+120x90"}, 15),
     "LanceVersionsDiffer": ({'lance_build_info{version="1",commit="a"}': "1" + FLAT,
                              'lance_build_info{version="1",commit="b"}': "1" + FLAT}, 61),
+    "LanceTransactionOpen": ({"lance_transaction_oldest_age_seconds": "301" + FLAT}, 0),
     "LanceTeeStuck": ({"lance_tees_retrying": "1" + FLAT}, 16),
 }
 
