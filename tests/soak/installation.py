@@ -57,18 +57,19 @@ class Installation:
                            env=self.for_lnc)
 
     def set_up(self):
-        self.cluster.start()
+        brokers.wait_for_formats(self.cluster.start())
         first = self.lnc("acl", "allow", "token:root", "all", "*", "--cluster")
         assert first.code == 0, first
         client = admin.AdminClient(self.as_root)
         done(client.create_topics([admin.NewTopic(name, count, 3)
-                                   for name, count in self.plan.topics.items()],
+                                   for name, count in self.plan.all_topics.items()],
                                   operation_timeout=SECONDS, request_timeout=SECONDS))
         for mechanism in (admin.ScramMechanism.SCRAM_SHA_256, admin.ScramMechanism.SCRAM_SHA_512):
             done(client.alter_user_scram_credentials([
                 admin.UserScramCredentialUpsertion(user, admin.ScramCredentialInfo(mechanism, 4096),
                                                    plan.PASSWORD.format(user).encode())
-                for user in ("monitor", *(each.user for each in self.plan.applications))]))
+                for user in ("monitor", plan.COPY_USER,
+                             *(each.user for each in self.plan.applications))]))
         done(client.create_acls(list(self.acls())))
         for each in self.plan.applications:
             self.commit_start(client, each)
@@ -79,6 +80,9 @@ class Installation:
         yield allow("deaf", may.READ, kind.TOPIC, "*")
         yield allow("monitor", may.DESCRIBE, kind.TOPIC, "*")
         yield allow("monitor", may.DESCRIBE, kind.GROUP, "*")
+        for operation, resource in ((may.READ, kind.TOPIC), (may.WRITE, kind.TOPIC),
+                                    (may.READ, kind.GROUP), (may.WRITE, kind.TRANSACTIONAL_ID)):
+            yield allow(plan.COPY_USER, operation, resource, plan.COPY_USER + ".", prefixed)
         for each in self.plan.applications:
             yield allow(each.user, may.WRITE, kind.TOPIC, each.user + ".", prefixed)
             yield allow(each.user, may.READ, kind.TOPIC, each.user + ".", prefixed)
@@ -128,7 +132,7 @@ class Installation:
 
     def shows_only(self, numbers):
         """With all nodes this is what `kafka-topics.sh --under-replicated-partitions` checks."""
-        return self.in_sync() == (numbers, [numbers] * sum(self.plan.topics.values()))
+        return self.in_sync() == (numbers, [numbers] * sum(self.plan.all_topics.values()))
 
     def health(self):
         return [self.lnc("cluster", "health", node=node) for node in self.cluster.running()]

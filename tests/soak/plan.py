@@ -6,6 +6,8 @@ Each application has a SCRAM user, two topics, a producer and a consumer group. 
 
 import dataclasses
 
+import copy_job
+
 APPLICATIONS = 100
 RECORDS_PER_SECOND = 5000
 # A record costs clients in Python several times the CPU time that it costs franz-go. So their
@@ -32,6 +34,11 @@ CONSUMERS = (("librdkafka", "consumer"), ("aiokafka", "range"), ("librdkafka", "
              ("franz-go", "cooperative-sticky"), ("franz-go", "consumer"))
 PRODUCERS = ("librdkafka", "franz-go", "aiokafka", "librdkafka", "kafka-python")
 CODECS = ("none", "lz4", "zstd", "gzip")
+# One copy job with transactions runs for each library, at every scale.
+COPY_USER = "copier"
+COPY_JOBS = {library: f"{COPY_USER}.{library}" for library in copy_job.PROGRAMS}
+TRANSACTION_SECONDS = 10  # The broker aborts a transaction after this time.
+TRANSACTION_OPEN_MS = 300
 
 
 @dataclasses.dataclass
@@ -109,3 +116,9 @@ class Plan:
     @property
     def topics(self):
         return {name: count for each in self.applications for name, count in each.topics.items()}
+
+    @property
+    def all_topics(self):
+        """These are the topics of the applications and of the copy jobs."""
+        return self.topics | {topic: copy_job.PARTITIONS for name in COPY_JOBS.values()
+                              for topic in copy_job.topics_of(name)}

@@ -1,5 +1,6 @@
 """The course of the soak: clients work while nodes are restarted, killed and replaced."""
 
+import concurrent.futures
 import dataclasses
 import json
 import os
@@ -11,10 +12,12 @@ import time
 
 import harness
 
+import copy_job
 import installation
 import ledger
 import plan
 import tools
+import with_librdkafka
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TIMES = {"start": plan.START_SECONDS, "session": plan.SESSION_SECONDS, "life": plan.LIFE_SECONDS,
@@ -45,7 +48,7 @@ class Worker:
                                         stdout=subprocess.PIPE, env=os.environ | environment)
         self.say({"servers": site.cluster.servers, "ca": site.ca, "tokens": site.tokens,
                   "times": TIMES, "record_bytes": plan.RECORD_BYTES,
-                  "partitions": sum(site.plan.topics.values()),
+                  "partitions": sum(site.plan.all_topics.values()),
                   "clients": [dataclasses.asdict(each) for each in clients]})
         threading.Thread(target=self.listen, args=(book,), daemon=True).start()
 
@@ -71,6 +74,11 @@ class Soak:
         self.cluster = self.site.cluster
         self.book = ledger.Ledger()
         self.workers, self.vanishing = [], None
+        as_copier = with_librdkafka.settings(self.cluster.servers, self.site.ca, plan.COPY_USER,
+                                             plan.PASSWORD.format(plan.COPY_USER))
+        self.jobs = [copy_job.CopyJob(library, name, as_copier, 1000 * plan.SESSION_SECONDS,
+                                      1000 * plan.TRANSACTION_SECONDS, plan.TRANSACTION_OPEN_MS)
+                     for library, name in plan.COPY_JOBS.items()]
         self.faults, self.slowest = 0, 0.0
         self.late = []  # Progress that came too late is reported at the end.
         self.began = time.monotonic()
@@ -87,6 +95,20 @@ class Soak:
             some = [each for each in self.plan.clients if each.process == process]
             self.workers.append(Worker(some, self.site, self.book))
         self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
+        for job in self.jobs:
+            job.start()
+
+    def in_all_jobs(self, step, *arguments):
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            return list(threads.map(lambda job: step(job, *arguments), self.jobs))
+
+    def await_copies(self, since):
+        """A fault may end an instance. Its session and its transaction then have to time out."""
+        self.in_all_jobs(copy_job.CopyJob.wait_copied)
+        took = time.monotonic() - since
+        if took > self.progress_seconds + plan.SESSION_SECONDS + plan.TRANSACTION_SECONDS:
+            self.late.append(f"the copy jobs took {took:.1f} s after fault {self.faults}")
+            self.say(self.late[-1])
 
     def supervise(self):
         for each in self.workers:
@@ -130,6 +152,7 @@ class Soak:
         took = self.await_progress(self.progress_seconds)
         self.slowest = max(self.slowest, took)
         self.say(f"{what}: all clients have made progress after {took:.1f} s")
+        self.await_copies(ended)
         self.await_in_sync(set(self.cluster.nodes), PATIENCE)
         self.await_health(installation.HEALTHY, PATIENCE)
         pollers = [f"{each.name}.complete" for each in self.plan.clients if each.role == "poll"]
@@ -175,9 +198,18 @@ class Soak:
         self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
         self.fault_ended("members of groups vanished")
 
+    def disturb_copy_jobs(self):
+        job = copy_job.CopyJob
+        for fault in (job.kill_instance, job.pause_instance, job.fence_instance):
+            self.in_all_jobs(fault, self.rng.randrange(copy_job.INSTANCES))
+        self.fault_ended("instances of the copy jobs were killed, paused and fenced")
+
     # -- the whole --------------------------------------------------------------------------------
 
     def judge(self):
+        of_jobs = [each for found in self.in_all_jobs(copy_job.CopyJob.finish) for each in found]
+        for job in self.jobs:
+            self.say(job.summary())
         for each in self.workers:
             each.say("stop producing")
         self.wait(lambda: all(each.produced.is_set() for each in self.workers), PATIENCE,
@@ -192,7 +224,7 @@ class Soak:
         self.say(f"{self.faults} faults, {sum(map(len, stored.values()))} records, progress after "
                  f"{self.slowest:.1f} s at most, peak memory in MiB: "
                  f"{[each >> 20 for each in self.site.peak_bytes.values()]}")
-        found = self.book.judge_log(stored) + self.book.unread(groups, stored) + self.late
+        found = self.book.judge_log(stored) + self.book.unread(groups, stored) + of_jobs + self.late
         found += [f"node {number} has taken {peak} bytes of memory"
                   for number, peak in self.site.peak_bytes.items()
                   if peak > installation.MEMORY_BYTES]
@@ -201,7 +233,8 @@ class Soak:
 
     def run(self, seconds):
         """Each kind of fault comes at least once, however short the time is."""
-        kinds = [self.restart_in_turn, self.kill_node, self.replace_node, self.let_members_vanish]
+        kinds = [self.restart_in_turn, self.kill_node, self.replace_node, self.let_members_vanish,
+                 self.disturb_copy_jobs]
         try:
             self.site.set_up()
             self.say(f"{len(self.plan.topics)} topics with {sum(self.plan.topics.values())} "
@@ -217,4 +250,6 @@ class Soak:
         finally:
             for each in filter(None, [*self.workers, self.vanishing]):
                 each.kill()
+            for job in self.jobs:
+                job.close()
             self.cluster.kill()
