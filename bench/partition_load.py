@@ -100,10 +100,10 @@ def device_bytes(directory: str) -> int | None:
     return None if sectors is None else sectors * SECTOR_BYTES
 
 
-def build_load() -> str:
+def build_load(name: str = "keyed") -> str:
     """Returns the path of the load's program."""
     try:
-        return str(tools.go_program("keyed")[0][0])
+        return str(tools.go_program(name)[0][0])
     except tools.Missing as reason:
         sys.exit(f"the load needs Go: {reason}")
 
