@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "wire/peer.hpp"
+
 using namespace lance;
 using namespace lance::wire;
 
@@ -45,4 +47,14 @@ TEST_CASE("the condition of a node names the cause of a stall") {
   CHECK(decoded(encode(condition)) == condition);
   CHECK(decoded(R"({"stall":"moon_phase","version":"0.9.0"})") ==
         node_condition{.version = "0.9.0"});
+}
+
+TEST_CASE("node condition: the longest one with a transaction fits its frame") {
+  const std::string quotes(condition_text_bytes_max, '"');
+  node_condition condition{quotes, quotes, unready_reason::metadata_read_only, true,
+                           stall_cause::network_memory};
+  condition.transaction = {std::string(255, '"'), ~std::uint64_t{0}, true, ~std::uint32_t{0}};
+  CHECK(encode(condition).size() <= peer_greeting_bytes_max);
+  CHECK(decoded(encode(condition)) == condition);
+  CHECK_FALSE(decoded(R"({"version":"1","transaction":{"id":"a\u001b"}})"));
 }

@@ -30,10 +30,12 @@ std::vector<wire::finding> without_advice(std::vector<wire::finding> findings) {
   return findings;
 }
 
-// Returns the advice that names the topics which the loss of one node would stop.
-std::vector<wire::finding> fragile_topics(std::vector<wire::finding> findings) {
+// Returns the advice that names the topics which the loss of one node would stop, and the
+// transactions for which readers wait.
+std::vector<wire::finding> urgent_advice(std::vector<wire::finding> findings) {
   std::erase_if(findings, [](const auto& each) {
-    return each.degraded || (each.kind != "one_disk" && each.kind != "two_replicas");
+    return each.degraded || (each.kind != "one_disk" && each.kind != "two_replicas" &&
+                             each.kind != "transaction_open");
   });
   return findings;
 }
@@ -53,7 +55,7 @@ exit_code show_health(context& shared, const cluster_picture& picture, bool whol
     shared.io.out.put(printable(wrong ? "degraded\n" + lines_of(without_advice(picture.findings))
                                       : "healthy: " + std::to_string(nodes) +
                                             (nodes == 1 ? " node\n" : " nodes\n")));
-    shared.io.out.put(printable(lines_of(fragile_topics(picture.findings))));
+    shared.io.out.put(printable(lines_of(urgent_advice(picture.findings))));
   }
   return wrong ? exit_code::failed : exit_code::done;
 }

@@ -18,6 +18,7 @@ void add_produce(CLI::App& app, context& shared);
 void add_consume(CLI::App& app, context& shared);
 void add_topic(CLI::App& app, context& shared);
 void add_group(CLI::App& app, context& shared);
+void add_transaction(CLI::App& app, context& shared);
 void add_cluster(CLI::App& app, context& shared);
 void add_tee(CLI::App& app, context& shared);
 void add_quota(CLI::App& app, context& shared);
@@ -32,9 +33,9 @@ void add_demo(CLI::App& app, context& shared);
 void add_completion(CLI::App& app, context& shared);
 
 /// In the order help lists them.
-inline constexpr std::array online_commands{add_produce, add_consume, add_topic,  add_group,
-                                            add_cluster, add_tee,     add_quota,  add_bench,
-                                            add_export,  add_import,  add_backup, add_restore,
-                                            add_context, add_support, add_demo};
+inline constexpr std::array online_commands{add_produce,     add_consume, add_topic,   add_group,
+                                            add_transaction, add_cluster, add_tee,     add_quota,
+                                            add_bench,       add_export,  add_import,  add_backup,
+                                            add_restore,     add_context, add_support, add_demo};
 
 } // namespace lance::client::cli
