@@ -31,6 +31,21 @@ using read_position = std::variant<byte_offset, record_number>;
 /// An uncommitted reader sees all batches that the Raft group has committed.
 enum class isolation : std::uint8_t { committed, uncommitted };
 
+/// Returns the level that a request's flag `uncommitted` asks for. Nodes and clients set that flag
+/// only from format level 4 on: older nodes refuse or ignore it.
+[[nodiscard]] constexpr isolation isolation_of(bool uncommitted) noexcept {
+  return uncommitted ? isolation::uncommitted : isolation::committed;
+}
+
+/// A log ends at these records for the readers of the two levels.
+struct log_ends {
+  record_number committed{}; ///< Kafka calls this end the high watermark.
+  record_number stable{};    ///< The oldest open transaction begins here, if there is one.
+  static constexpr void layout(auto& self, auto& io) { io.all(self.committed, self.stable); }
+  friend bool operator==(const log_ends&, const log_ends&) = default;
+};
+inline constexpr std::size_t log_ends_bytes = 16;
+
 // --- OffsetLookup ------------------------------------------------------------------------------
 
 enum class lookup_kind : std::uint8_t {
@@ -51,10 +66,12 @@ struct offset_lookup_request {
   log_id log{};
   lookup_kind kind = lookup_kind::earliest;
   std::uint64_t value = 0; ///< 0 where the kind needs none
+  bool uncommitted = false;
   static constexpr void layout(auto& self, auto& io) {
     io(self.log);
     io(self.kind, up_to(lookup_kind::newest_record));
-    io.gap(3, {.open = true});
+    io.flags({.open = true}, self.uncommitted);
+    io.gap(2, {.open = true});
     io(self.value);
   }
   friend bool operator==(const offset_lookup_request&, const offset_lookup_request&) = default;
@@ -95,9 +112,10 @@ struct fetch_batches_request {
   std::uint32_t max_wait_ms = 0; ///< how long the reply may be held for min_bytes
   std::uint32_t min_bytes = 0;
   bool formats = false; ///< batch_entry::record_batch is to be told; batches of one term only
+  bool uncommitted = false;
   static constexpr void layout(auto& self, auto& io) {
     io(self.log);
-    io.flags({.width = 4}, self.formats);
+    io.flags({.width = 4}, self.formats, self.uncommitted);
     io(self.start);
     io(self.max_bytes);
     io(self.max_wait_ms, {.most = fetch_wait_ms_max});

@@ -78,6 +78,19 @@ partition_answer partitions_view::operator[](std::uint32_t at) const noexcept {
   return {found.partition, found.outcome, data_.subspan(found.begin, found.length)};
 }
 
+result<partition_batches> decode_batches(const partition_answer& answer, bool both_ends) noexcept {
+  const auto front = partition_front_bytes(both_ends);
+  if (answer.outcome != partition_outcome::batches || answer.payload.size() < front)
+    return fail(errc::invalid_request);
+  const auto batches = batches_view::decode(answer.payload.subspan(front - batches_head_bytes));
+  if (!batches)
+    return tl::unexpected{batches.error()};
+  partition_batches found{std::nullopt, *batches, answer.payload.subspan(front)};
+  if (both_ends)
+    found.ends = *from_fixed<log_ends>(answer.payload);
+  return found;
+}
+
 std::array<std::byte, 8> encode_end_fetch(std::uint64_t ticket) noexcept {
   return to_array(ticket);
 }

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "runtime/bytes.hpp"
@@ -58,11 +59,14 @@ struct fetch_partitions_request {
   /// end as far as their leader knows. The leader has not confirmed that it still leads.
   bool ends = false;
   std::vector<wanted_partition> partitions{};
+  bool uncommitted = false;
+  bool both_ends = false; ///< A log_ends precedes each batches_head of the reply.
   static void layout(auto& self, auto& io) {
     io(self.max_bytes);
     io(self.max_wait_ms, {.most = fetch_wait_ms_max});
     io.all(self.min_bytes, self.first);
-    io.flags({.width = 4}, self.goes_on, self.formats, self.by_record, self.ends);
+    io.flags({.width = 4}, self.goes_on, self.formats, self.by_record, self.ends, self.uncommitted,
+             self.both_ends);
     io(self.partitions, {.count_max = wide_fetch_partitions_max});
   }
   friend bool operator==(const fetch_partitions_request&,
@@ -122,6 +126,21 @@ struct partition_answer {
   partition_outcome outcome{};
   byte_view payload{};
 };
+
+/// The answer to a partition with the outcome `batches` has these parts.
+struct partition_batches {
+  std::optional<log_ends> ends;
+  batches_view batches;
+  byte_view data; ///< The entries and payloads of the batches lie here.
+};
+/// `both_ends` is the flag of the request. Errors: invalid_request, also for a refused partition.
+[[nodiscard]] result<partition_batches> decode_batches(const partition_answer& answer,
+                                                       bool both_ends) noexcept;
+
+/// Returns how many bytes precede the entries in the answer to a partition.
+[[nodiscard]] constexpr std::size_t partition_front_bytes(bool both_ends) noexcept {
+  return batches_head_bytes + (both_ends ? log_ends_bytes : 0);
+}
 
 /// A reply whose entries all lie within it. Copies are cheap; the payload it was made from outlives
 /// it.

@@ -34,7 +34,8 @@ std::int64_t record_as_offset(record_number record) noexcept {
 
 fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
                            fetched_partitions&& from, std::uint64_t max_bytes)
-    : asked_(asked), by_number_(true), left_(max_bytes) {
+    : asked_(asked), by_number_(true), both_ends_(from.both_ends),
+      uncommitted_(from.isolation == wire::isolation::uncommitted), left_(max_bytes) {
   sources_.reserve(list.partitions().size());
   sources_.resize(list.asked_count());
   for (auto& each : from.shards) {
@@ -73,7 +74,8 @@ void fetch_answer::add_shard(const fetched_partitions::shard_answer& from) {
       to.error = wire::kafka::code_of_fetch(part.refusal);
     if (part.became != read_part::outcome::read)
       continue;
-    to.high_watermark = record_as_offset(part.records.end);
+    to.high_watermark = record_as_offset(part.records.ends.committed);
+    to.last_stable = record_as_offset(part.records.ends.stable);
     to.log_start = record_as_offset(part.records.begin);
     to.next = part.next;
     to.end = part.end;
@@ -83,8 +85,8 @@ void fetch_answer::add_shard(const fetched_partitions::shard_answer& from) {
     to.batches = part.batch_count;
     to.in_term = part.records.in_term;
     to.first_span = spans_.size();
-    std::size_t skip = part.begin + wire::batches_head_bytes;
-    auto left = part.bytes - wire::batches_head_bytes;
+    std::size_t skip = part.begin + wire::partition_front_bytes(both_ends_);
+    auto left = part.bytes - wire::partition_front_bytes(both_ends_);
     for (std::size_t i = part.buffer; i < reply.buffers.size() && left > 0; ++i, skip = 0) {
       const auto some = std::min<std::size_t>(reply.sizes[i] - skip, left);
       auto* const data = reply.buffers[i].data() + (i == 0 ? reply_headroom : 0);
@@ -109,19 +111,21 @@ void fetch_answer::add_node(const fetched_partitions::node_answer& from,
       to.error = wire::kafka::code_of_fetch(wire::parse_error(as_text(answer.payload)).code);
       continue;
     }
-    const auto batches = wire::batches_view::decode(answer.payload);
-    if (!batches)
+    const auto read = wire::decode_batches(answer, both_ends_);
+    if (!read)
       continue;
-    const auto& head = batches->head();
-    to.high_watermark = static_cast<std::int64_t>(head.end.value);
+    const auto& head = read->batches.head();
+    const record_number end{head.end.value}; // Below format level 4 a log has only this end.
+    const auto ends = read->ends.value_or(wire::log_ends{end, end});
+    to.high_watermark = record_as_offset(ends.committed);
+    to.last_stable = record_as_offset(ends.stable);
     to.log_start = record_as_offset(head.start_record);
     to.batches = head.batch_count;
     to.in_term = term{head.leader_epoch};
     to.first_span = spans_.size();
     to.spans = 1;
-    const auto begin = static_cast<std::size_t>(answer.payload.data() - frame.data());
-    spans_.push_back(
-        byte_span{frame}.subspan(begin, answer.payload.size()).subspan(wire::batches_head_bytes));
+    const auto begin = static_cast<std::size_t>(read->data.data() - frame.data());
+    spans_.push_back(byte_span{frame}.subspan(begin, read->data.size()));
   }
 }
 
@@ -133,6 +137,7 @@ void fetch_answer::add_ends(const fetched_partitions& from) {
       continue;
     to.came = true;
     to.high_watermark = record_as_offset(from.ends[number]->end);
+    to.last_stable = record_as_offset(from.ends[number]->stable);
     to.log_start = record_as_offset(from.ends[number]->begin);
   }
 }
@@ -163,7 +168,8 @@ void fetch_answer::place_sources(fetch_session& list) {
     } else if (to.error == error_code::unknown_topic_or_partition) {
       one.log.reset(); // another topic may have the name by now
     }
-    one.backlog = to.high_watermark < 0 || one.offset < to.high_watermark;
+    one.backlog =
+        to.high_watermark < 0 || one.offset < (uncommitted_ ? to.high_watermark : to.last_stable);
     if (to.batches > 0)
       list.served(one);
   }
@@ -182,7 +188,8 @@ void fetch_answer::choose_partitions(fetch_session& list) {
     const auto& from = sources_[place];
     const bool news =
         from.came && (from.batches > 0 || from.error != error_code::none ||
-                      from.high_watermark != to.high_watermark || from.log_start != to.log_start);
+                      from.high_watermark != to.high_watermark ||
+                      from.last_stable != to.last_stable || from.log_start != to.log_start);
     if (!list.incremental() || news || !to.told)
       named_.push_back(place);
   }
@@ -257,6 +264,7 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
                                    const source& from) {
   if (from.came && from.high_watermark >= 0) {
     to.high_watermark = from.high_watermark;
+    to.last_stable = from.last_stable;
     to.log_start = from.log_start;
   }
   to.told = true;
@@ -272,12 +280,11 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
   io(to.index);
   io(static_cast<std::int16_t>(from.error));
   const bool failed = from.error != error_code::none; // Kafka has no offsets beside an error.
-  const std::int64_t high_watermark = failed ? -1 : to.high_watermark;
-  io(high_watermark);
-  io(high_watermark); // last stable offset: there are no transactions
+  io(failed ? std::int64_t{-1} : to.high_watermark);
+  io(failed ? std::int64_t{-1} : to.last_stable);
   if (io.version >= has_log_start)
     io(failed ? std::int64_t{-1} : to.log_start);
-  io.begin_list(0); // aborted transactions
+  io.begin_list(0); // No aborted transactions are listed: their records have been removed.
   if (io.version >= has_read_replica)
     io(std::int32_t{-1});
   io.begin_bytes(bytes + (more ? more->bytes : 0));
@@ -297,7 +304,8 @@ fetch_answer::more_of(const fetch_session::partition& to, const source& from,
   const auto bytes = std::min({there, wanted, left_});
   if (from.batches == 0 || from.scarce || bytes < onward_bytes_min)
     return std::nullopt;
-  return onward_records{*to.log, from.next, bytes};
+  return onward_records{*to.log, from.next, bytes, byte_offset{from.next.value + bytes},
+                        uncommitted_};
 }
 
 void fetch_answer::put(byte_view records) {

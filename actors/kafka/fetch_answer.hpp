@@ -18,7 +18,7 @@ namespace lance::actors::kafka {
 
 class fetch_answer {
  public:
-  /// `from` was read with positions of records, with formats, and with room for a batches_head in
+  /// `from` was read with positions of records, with formats, and with room for the heads in
   /// front of each partition's batches. The list learns where its partitions end. `max_bytes`: of
   /// records, as the client says.
   fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
@@ -43,6 +43,10 @@ class fetch_answer {
     log_id log;
     byte_offset from;
     std::uint64_t bytes = 0;
+    /// No read begins at or behind this offset. Aborted batches shrink to a marker each, so the
+    /// promised length alone would not bound what is read.
+    byte_offset until{};
+    bool uncommitted = false;
   };
   struct section {
     std::vector<byte_view> pieces; ///< that leave in a send each; they live as long as this answer
@@ -78,6 +82,7 @@ class fetch_answer {
     bool came = false;
     wire::kafka::error_code error{};
     std::int64_t high_watermark = -1;
+    std::int64_t last_stable = -1;
     std::int64_t log_start = -1;
     byte_offset next{};  ///< of a log that lies here: what was not read begins here ...
     byte_offset end{};   ///< ... and ends here
@@ -117,6 +122,8 @@ class fetch_answer {
   std::deque<std::vector<std::byte>> frames_; ///< of other nodes
   std::vector<source> sources_;               ///< by partition of the list
   bool by_number_ = false; ///< Until place_sources(), sources_ are in the order of the node.
+  bool both_ends_ = false; ///< as in fetched_partitions
+  bool uncommitted_ = false;
   std::vector<byte_span> spans_;
   outgoing_records records_; ///< of the partition that is being written, and what was converted
   std::uint64_t left_ = 0;   ///< of max_bytes

@@ -22,7 +22,7 @@ constexpr std::int32_t last_epoch = -1; ///< the client wants no session, or no 
 constexpr std::int16_t by_topic_id = 13;
 
 /// What a partition and a topic take in the lists and maps of a session, without the topic's name.
-constexpr std::uint64_t session_partition_bytes = 176;
+constexpr std::uint64_t session_partition_bytes = 184;
 constexpr std::uint64_t session_topic_bytes = 192;
 /// A session of up to some 40 partitions counts as a part of its connection.
 constexpr std::uint64_t small_session_bytes = 8 * KiB;
@@ -135,6 +135,9 @@ error_code fetch_session::begin_request(const fetch_request& request, std::int32
     session_ = request.session_epoch == first_epoch ? fresh_session : no_session;
     epoch_ = 1;
   }
+  const auto isolation = wire::isolation_of(request.isolation_level == 0);
+  if (std::exchange(isolation_, isolation) != isolation)
+    forget_node();
   incremental_ = !begins;
   ++requests_;
   return error_code::none;
@@ -264,7 +267,7 @@ void fetch_session::resolve(const topic_directory& topics, std::string_view clus
     each.error = each.log ? error_code::none
                           : code_of_missing(tables, error_code::not_leader_or_follower, missing);
     if (each.log != before) {
-      each.high_watermark = each.log_start = -1;
+      each.high_watermark = each.last_stable = each.log_start = -1;
       known_ = false;
       unfenced_in_.reset();
     }
@@ -289,9 +292,15 @@ bool fetch_session::fence(const leader_map& leaders) {
   return news;
 }
 
-std::optional<wire::fetch_partitions_request> fetch_session::next() {
+std::optional<wire::fetch_partitions_request> fetch_session::next(std::uint32_t format_level) {
+  // A continued fetch keeps its flags, so it has to begin again when an upgrade is finished.
+  if (std::exchange(format_level_, format_level) != format_level)
+    forget_node();
   wire::fetch_partitions_request request;
   request.formats = request.by_record = true;
+  request.ends = format_level >= runtime::kafka_reads_level;
+  request.both_ends = format_level >= runtime::transactions_level;
+  request.uncommitted = request.both_ends && isolation_ == wire::isolation::uncommitted;
   request.goes_on = known_;
   if (known_) {
     for (std::size_t number = 0; number < asked_.size(); ++number)

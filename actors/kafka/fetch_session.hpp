@@ -23,6 +23,7 @@
 #include "actors/kafka/task.hpp"
 #include "actors/messages/leader_map.hpp"
 #include "actors/messages/topic_directory.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/memory_shares.hpp"
 #include "runtime/types.hpp"
 #include "wire/fetch_partitions.hpp"
@@ -55,6 +56,7 @@ class fetch_session {
     std::uint64_t served_in = 0; ///< when it last got records or the first turn: see served()
     // What the client heard last:
     std::int64_t high_watermark = -1;
+    std::int64_t last_stable = -1;
     std::int64_t log_start = -1;
     bool told = false;
     bool fenced = false;
@@ -80,7 +82,8 @@ class fetch_session {
   /// True: the client has not heard that yet, and should at once.
   [[nodiscard]] bool fence(const leader_map& leaders);
   /// What to ask the node; nothing: no partition has a log. Limits are the caller's to fill in.
-  [[nodiscard]] std::optional<wire::fetch_partitions_request> next();
+  [[nodiscard]] std::optional<wire::fetch_partitions_request>
+  next(std::uint32_t format_level = runtime::newest_formats);
   /// The node does not remember the last request: it is to name everything.
   void forget_node() noexcept { known_ = false; }
   /// The answer has records of this partition, so others come first the next time.
@@ -146,6 +149,8 @@ class fetch_session {
   std::int32_t session_ = 0; ///< 0: each request names everything
   std::int32_t epoch_ = 0;   ///< of the next request
   bool incremental_ = false;
+  wire::isolation isolation_ = wire::isolation::uncommitted; ///< The last request had this level.
+  std::uint32_t format_level_ = 0; ///< The node was last asked with the flags of this level.
   std::vector<topic> topics_;
   std::map<topic, std::uint32_t> topic_places_;
   std::vector<partition> partitions_;

@@ -4,11 +4,13 @@
 #include <array>
 #include <cstring>
 #include <numeric>
+#include <optional>
 
 #include "actors/kafka/epochs.hpp"
 #include "actors/kafka/lwp_records.hpp"
 #include "wire/byte_layout.hpp"
 #include "wire/kafka/codec.hpp"
+#include "wire/kafka/marker_batch.hpp"
 #include "wire/kafka/record_batch.hpp"
 
 namespace lance::actors::kafka {
@@ -59,6 +61,21 @@ void overwrite(std::span<const byte_span> spans, std::size_t at, byte_view what)
   }
 }
 
+// Returns the head of a record batch if the batch is blank.
+std::optional<wire::kafka::batch_head> head_if_blank(std::span<const byte_span> batch) {
+  constexpr auto head_bytes = wire::kafka::batch_head_bytes;
+  constexpr auto count_at = head_bytes - sizeof(std::int32_t);
+  if (!batch.empty() && batch.front().size() >= head_bytes &&
+      wire::kafka::load_be<std::int32_t>(batch.front().data() + count_at) != 0)
+    return std::nullopt;
+  std::array<std::byte, head_bytes> bytes{};
+  span_cursor{batch}.take(head_bytes, [to = bytes.data()](byte_span some) mutable {
+    to = std::ranges::copy(some, to).out;
+  });
+  const auto head = wire::kafka::read_batch_head(bytes.data());
+  return head.records == 0 ? std::optional{head} : std::nullopt;
+}
+
 } // namespace
 
 void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batches, term in_term) {
@@ -71,6 +88,12 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
   std::array<std::byte, sizeof no_epoch> epoch;
   wire::kafka::store_be(epoch.data(), epoch_of(in_term));
   std::vector<byte_span> payload;
+  std::optional<wire::kafka::batch_head> last_blank;
+  const auto end_blanks = [&] {
+    if (last_blank)
+      add_abort_marker(*last_blank);
+    last_blank.reset();
+  };
   for (std::uint32_t i = 0; i < batches; ++i) {
     const auto entry = wire::from_fixed<wire::batch_entry>(
         entries.subspan(i * wire::batch_entry_bytes, wire::batch_entry_bytes));
@@ -81,10 +104,16 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
       wire::kafka::store_be(offset.data(), static_cast<std::int64_t>(entry->first_record.value));
       overwrite(payload, 0, offset);
       overwrite(payload, epoch_at, epoch);
+      if (const auto blank = head_if_blank(payload)) {
+        last_blank = blank;
+        continue;
+      }
+      end_blanks();
       for (const auto& some : payload)
         add(some);
       continue;
     }
+    end_blanks();
     std::vector<std::byte> joined;
     if (payload.size() > 1)
       for (const auto& some : payload)
@@ -94,6 +123,17 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
     std::ranges::copy(epoch, made.begin() + epoch_at);
     add(made);
   }
+  end_blanks();
+}
+
+void outgoing_records::add_abort_marker(const wire::kafka::batch_head& blank) {
+  auto& made = converted_.emplace_back();
+  wire::kafka::append_marker_batch(
+      made,
+      {.producer = blank.producer, .epoch = blank.producer_epoch, .time_ms = blank.max_timestamp});
+  wire::kafka::store_be(made.data(), blank.last_offset());
+  wire::kafka::store_be(made.data() + epoch_at, blank.leader_epoch);
+  add(made);
 }
 
 void outgoing_records::take(const read_reply& read) {

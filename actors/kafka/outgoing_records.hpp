@@ -1,6 +1,8 @@
 // Batches of a log on their way to Kafka's consumers: record batches leave where they were read,
 // with offset and leader epoch written into them, which no checksum covers; what LWP's producers
-// wrote becomes a record batch.
+// wrote becomes a record batch. A run of blank batches, which stand for aborted ones, becomes one
+// abort marker at its last offset. Every client moves on behind a marker, whereas some stop or loop
+// at a batch without records.
 //
 // Plain; one thread.
 #pragma once
@@ -12,6 +14,7 @@
 
 #include "actors/messages/messages.hpp"
 #include "runtime/bytes.hpp"
+#include "wire/kafka/record_batch.hpp"
 
 namespace lance::actors::kafka {
 
@@ -29,6 +32,7 @@ class outgoing_records {
 
  private:
   void add(byte_span some);
+  void add_abort_marker(const wire::kafka::batch_head& blank);
 
   std::vector<byte_span> pieces_;
   std::deque<std::vector<std::byte>> converted_;

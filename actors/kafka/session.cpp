@@ -54,7 +54,7 @@ protocol_factory speaks_both(const options& chosen) {
              assembly_budget& budget) mutable -> std::unique_ptr<client_protocol> {
     // A request begins with its length, which is below 100 MiB.
     if (first > std::byte{wire::kafka::request_bytes_max >> 24U})
-      return begin_lwp(first, on, host, budget);
+      return begin_lwp_with_formats(first, on, host, budget, chosen.formats);
     if (tools == nullptr) {
       tools = std::make_shared<lane_tools>();
       tools->chosen = chosen;
@@ -466,7 +466,7 @@ task<> session::fetch() {
     while (!fetched_) {
       if (is_wide)
         co_await next_turn();
-      auto wanted = fetch_session_.next();
+      auto wanted = fetch_session_.next(runtime::level_of(tools_->chosen.formats));
       if (!wanted) {
         co_await wait_for_partitions(wait_ms);
         break;
@@ -475,7 +475,6 @@ task<> session::fetch() {
       wanted->min_bytes = static_cast<std::uint32_t>(std::max(request->min_bytes, 0));
       wanted->max_bytes = std::clamp(static_cast<std::uint32_t>(std::max(request->max_bytes, 1)),
                                      1U, answer_bytes_max);
-      wanted->ends = runtime::level_of(tools_->chosen.formats) >= runtime::kafka_reads_level;
       co_await fetch_from_node(*std::move(wanted));
     }
   }
@@ -583,7 +582,8 @@ task<> session::send_records(fetch_answer& answer, std::size_t section) {
       }
       host_.count_fetched(connection_, what.log, records->out.bytes());
     } else {
-      // Retention, damage, another leader or too little memory: the client fetches the rest again.
+      // Aborted batches have left a gap, or the read met retention, damage, another leader or too
+      // little memory. The client fetches the rest again.
       pieces = filler(std::exchange(what.bytes, 0));
     }
     while (!connection_.body_left())
@@ -601,10 +601,15 @@ task<result<runtime::message_ref<read_reply>>>
 session::read_onward(fetch_answer::onward_records what) {
   if (host_.view().leaders.where(what.log).at == place::node)
     co_return fail(errc::not_leader); // the buffers here must not wait for another node
-  const auto most =
-      static_cast<std::uint32_t>(std::min<std::uint64_t>(what.bytes, fetched_bytes_max));
-  const auto wanted = wire::encode(wire::fetch_batches_request{
-      .log = what.log, .start = what.from, .max_bytes = most, .formats = true});
+  if (what.from >= what.until)
+    co_return fail(errc::offset_out_of_range);
+  const auto most = static_cast<std::uint32_t>(
+      std::min<std::uint64_t>({what.bytes, what.until.value - what.from.value, fetched_bytes_max}));
+  const auto wanted = wire::encode(wire::fetch_batches_request{.log = what.log,
+                                                               .start = what.from,
+                                                               .max_bytes = most,
+                                                               .formats = true,
+                                                               .uncommitted = what.uncommitted});
   reads_onward_ = true;
   const auto reply = co_await ask(wire::command::fetch_batches, {wanted.begin(), wanted.end()});
   reads_onward_ = false;

@@ -39,7 +39,7 @@ class record_search {
     // Some producers do not fill in the greatest time, or repeat the first one there.
     const bool head_knows =
         head.append_time || head.max_timestamp > std::max<std::int64_t>(head.first_timestamp, 0);
-    if (head_knows && head.max_timestamp < bound_)
+    if (head.records == 0 || (head_knows && head.max_timestamp < bound_))
       return 0;
     const auto records =
         expander_.expand(head.compression, payload.subspan(wire::kafka::batch_head_bytes),
@@ -76,6 +76,7 @@ class record_search {
 
 task<answered<wire::offset_lookup_reply>> look_up_batch(request_context& host,
                                                         wire::offset_lookup_request request) {
+  request.uncommitted = host.has_transactions();
   const auto bytes = wire::encode(request);
   co_return co_await ask_for<wire::offset_lookup_reply>(
       host, wire::command::offset_lookup, {bytes.begin(), bytes.end()}, wire::decode_offset_reply);
@@ -86,8 +87,12 @@ task<timed_record> search_batches(request_context& host, log_id log, byte_offset
                                   byte_offset end, record_search& search) {
   for (auto most = first_search_bytes; at < end && !search.is_over();
        most = std::min(4 * most, search_bytes_max)) {
-    const auto request = wire::encode(
-        wire::fetch_batches_request{.log = log, .start = at, .max_bytes = most, .formats = true});
+    const auto request =
+        wire::encode(wire::fetch_batches_request{.log = log,
+                                                 .start = at,
+                                                 .max_bytes = most,
+                                                 .formats = true,
+                                                 .uncommitted = host.has_transactions()});
     const auto reply =
         co_await host.ask(wire::command::fetch_batches, {request.begin(), request.end()});
     if (!reply)

@@ -1,5 +1,7 @@
 // Finds records by their timestamps, for ListOffsets. The leader's index knows whole seconds and
-// says which batches are in question; these are read here, many with each request.
+// says which batches are in question; these are read here, many with each request. As in Kafka, the
+// search covers the log up to its committed end, with aborted records and markers. The caller
+// compares the result with the stable end.
 #pragma once
 
 #include <cstdint>

@@ -40,6 +40,7 @@ struct watch_logs {
   bool waits = true;          ///< false: read_logs follows, whatever there is
   bool stays = false;
   std::vector<place> logs;
+  wire::isolation isolation = wire::isolation::committed;
 };
 
 /// Collector to storage: the same logs again, for a request that came at `since_ns`. Named are
@@ -58,6 +59,7 @@ struct watch_on {
 struct record_range {
   record_number begin;
   record_number end;
+  record_number stable{}; ///< Committed readers see only the records below this one.
   friend bool operator==(const record_range&, const record_range&) = default;
 };
 

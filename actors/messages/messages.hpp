@@ -319,6 +319,7 @@ struct record_places {
   record_number next;  ///< after the returned batches; without any, the next one to read
   record_number end;   ///< readers see the log up to here
   term in_term;        ///< of the first batch read or found; without one, the leader's
+  wire::log_ends ends{};
 };
 
 /// A reply buffer keeps this much free in front, for the frame header and what precedes the data.

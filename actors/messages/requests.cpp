@@ -157,6 +157,7 @@ result<> read_of(command code, byte_view payload, read_request& to) noexcept {
     if (!asked)
       return tl::unexpected{asked.error()};
     to.log = asked->log;
+    to.isolation = wire::isolation_of(asked->uncommitted);
     to.max_wait_ms = asked->max_wait_ms;
     to.what = data_fetch{.start = asked->start,
                          .max_bytes = asked->max_bytes,
@@ -167,6 +168,7 @@ result<> read_of(command code, byte_view payload, read_request& to) noexcept {
     if (!asked)
       return tl::unexpected{asked.error()};
     to.log = asked->log;
+    to.isolation = wire::isolation_of(asked->uncommitted);
     if (code != command::delete_records)
       to.what = position_lookup{.kind = asked->kind, .value = asked->value};
     else if (asked->kind != wire::lookup_kind::record)

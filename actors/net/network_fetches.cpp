@@ -43,6 +43,8 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                       .formats = request->formats,
                       .by_record = request->by_record,
                       .ends = request->ends,
+                      .both_ends = request->both_ends,
+                      .isolation = wire::isolation_of(request->uncommitted),
                       .remembered = from.client.wide_fetches};
   if (request->goes_on)
     limits = fetches_.limits_after(from.client.fetch, limits);

@@ -41,6 +41,8 @@ struct fetch_limits {
   bool formats = false;       ///< as in wire::fetch_partitions_request, as are the next
   bool by_record = false;
   bool ends = false;
+  bool both_ends = false;
+  wire::isolation isolation = wire::isolation::committed;
   /// The client's protocol remembers the partitions itself, so an eviction need not keep them.
   bool remembered = false;
 };

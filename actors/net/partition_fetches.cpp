@@ -132,6 +132,7 @@ read_request partition_fetches::request_for(const open_fetch& one) const {
   const auto& limits = one.limits_asked;
   read_request request;
   request.log = asked.log;
+  request.isolation = limits.isolation;
   request.max_wait_ms = static_cast<std::uint32_t>(
       (limits.until_ns - std::min(limits.until_ns, one.since_ns)) / ms_in_ns);
   if (limits.max_bytes == 0) {
@@ -141,7 +142,7 @@ read_request partition_fetches::request_for(const open_fetch& one) const {
   const auto most = std::min(asked.max_bytes, limits.max_bytes);
   data_fetch data{.max_bytes = most,
                   .min_bytes = std::min(limits.min_bytes, std::max(most, 1U)),
-                  .front_bytes = front_bytes_,
+                  .front_bytes = front_bytes_for(limits),
                   .formats = limits.formats};
   data.start_at(asked.start);
   request.what = data;
@@ -183,6 +184,8 @@ fetch_limits partition_fetches::limits_after(std::uint64_t fetch, fetch_limits l
     limits.formats = first.formats;
     limits.by_record = first.by_record;
     limits.ends = first.ends;
+    limits.both_ends = first.both_ends;
+    limits.isolation = first.isolation;
   }
   return limits;
 }
@@ -241,7 +244,7 @@ void partition_fetches::carry_out(std::uint64_t fetch, open_fetch& one,
   case partition_fetch::deed::read: {
     read_logs wanted;
     wanted.to = {network_, fetch};
-    wanted.front_bytes = front_bytes_;
+    wanted.front_bytes = front_bytes_for(one.limits_asked);
     wanted.formats = one.limits_asked.formats;
     wanted.waits_for_buffers = !one.gave_up;
     one.core->wanted_of(step.from, wanted);
@@ -260,7 +263,7 @@ void partition_fetches::watch(std::uint64_t fetch, open_fetch& one, std::size_t 
   if (!one.moved.empty())
     return host_.tell(of.shard, watch_on{to, one.since_ns, std::exchange(one.moved[source], {})});
   const auto& limits = one.limits_asked;
-  watch_logs what{to, one.since_ns, limits.max_bytes > 0, limits.stays, {}};
+  watch_logs what{to, one.since_ns, limits.max_bytes > 0, limits.stays, {}, limits.isolation};
   what.logs.reserve(of.parts.size());
   for (const auto number : of.parts)
     what.logs.push_back({one.asked[number].log, one.asked[number].start});
@@ -285,6 +288,8 @@ void partition_fetches::ask(std::uint64_t fetch, open_fetch& one, std::size_t so
   request.formats = limits.formats;
   request.by_record = limits.by_record;
   request.ends = limits.ends;
+  request.both_ends = limits.both_ends;
+  request.uncommitted = limits.isolation == wire::isolation::uncommitted;
   for (const auto number : of.parts) {
     const auto& each = one.asked[number];
     request.partitions.push_back(wire::wanted_partition::at(each.log, each.start, each.max_bytes));
@@ -330,13 +335,11 @@ void partition_fetches::answered(const reply_address& to, std::vector<std::byte>
   for (std::uint32_t at = 0; at < reply->size(); ++at) {
     const auto answer = (*reply)[at];
     came.refused = came.refused || answer.outcome == partition_outcome::refused;
-    const auto batches = answer.outcome == partition_outcome::batches
-                             ? wire::batches_view::decode(answer.payload)
-                             : fail(errc::invalid_request);
-    if (!batches)
+    const auto read = wire::decode_batches(answer, one->limits_asked.both_ends);
+    if (!read)
       continue;
-    const auto& head = batches->head();
-    const auto bytes = answer.payload.size() - wire::batches_head_bytes;
+    const auto& head = read->batches.head();
+    const auto bytes = read->data.size();
     // By record it is at least a byte for each, which is enough to ask for more.
     const auto left = head.end.value - std::min(head.end, head.next).value;
     came.bytes += bytes;
@@ -416,6 +419,8 @@ void partition_fetches::answer(std::uint64_t fetch, open_fetch& one) {
   came.ends = one.ends;
   came.tells_ends = one.limits_asked.ends;
   came.by_record = one.limits_asked.by_record && one.limits_asked.max_bytes > 0;
+  came.both_ends = one.limits_asked.both_ends;
+  came.isolation = one.limits_asked.isolation;
   came.with_terms = one.limits_asked.by_record;
   for (std::size_t i = 0; i < one.frames.size(); ++i)
     if (!one.frames[i].empty() && one.core->has_taken(i))

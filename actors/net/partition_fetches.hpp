@@ -41,6 +41,8 @@ struct fetched_partitions {
   /// The client counts in records: so do the heads of the batches, here and in frames of nodes.
   bool by_record = false;
   bool with_terms = false; ///< the heads tell them
+  bool both_ends = false;  ///< A wire::log_ends, or room for one, precedes each head.
+  wire::isolation isolation = wire::isolation::committed;
   /// Of an older request: the reply is made of this alone.
   runtime::message_ref<read_reply> older;
   std::uint64_t ticket = 0; ///< The client's request has this ticket.
@@ -146,6 +148,9 @@ class partition_fetches {
   [[nodiscard]] open_fetch* find(std::uint64_t fetch) noexcept;
   [[nodiscard]] static std::size_t source_of(const open_fetch& one, std::size_t shard) noexcept;
   [[nodiscard]] read_request request_for(const open_fetch& one) const;
+  [[nodiscard]] std::uint16_t front_bytes_for(const fetch_limits& limits) const noexcept {
+    return static_cast<std::uint16_t>(front_bytes_ + (limits.both_ends ? wire::log_ends_bytes : 0));
+  }
   void read_alone(std::uint64_t fetch, open_fetch& one);
   void end_alone(std::uint64_t fetch, const open_fetch& one);
   void advance(std::uint64_t fetch, std::uint64_t now_ns);

@@ -1,11 +1,13 @@
 #include "actors/net/partitions_body.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <string_view>
 #include <utility>
 
 #include "actors/messages/replies.hpp"
+#include "wire/byte_layout.hpp"
 #include "wire/control.hpp"
 #include "wire/fetch_partitions.hpp"
 
@@ -26,6 +28,21 @@ wire::batches_head head_of(const read_part& part, const fetched_partitions& all)
   return {byte_offset{at.next.value}, at.begin, byte_offset{at.end.value}, part.batch_count,
           in_term};
 }
+
+/// Encodes what precedes the batches of a partition.
+class partition_front {
+ public:
+  partition_front(const wire::log_ends& ends, const wire::batches_head& head) noexcept {
+    std::ranges::copy(wire::to_array(ends), bytes_.begin());
+    std::ranges::copy(wire::encode(head), bytes_.begin() + wire::log_ends_bytes);
+  }
+  [[nodiscard]] byte_view bytes(bool both_ends) const noexcept {
+    return byte_view{bytes_}.last(wire::partition_front_bytes(both_ends));
+  }
+
+ private:
+  std::array<std::byte, wire::partition_front_bytes(true)> bytes_{};
+};
 
 } // namespace
 
@@ -80,7 +97,8 @@ void partitions_body::add_shard(const fetched_partitions::shard_answer& from,
                    as_bytes(refusal_text(part, all.asked[partition].log)));
     if (part.became != read_part::outcome::read)
       continue;
-    const auto head = wire::encode(head_of(part, all));
+    const partition_front front{part.records.ends, head_of(part, all)};
+    const auto head = front.bytes(all.both_ends);
     if (part.bytes == 0) {
       put_in_front(partition, partition_outcome::batches, head);
       continue;
@@ -111,12 +129,17 @@ void partitions_body::add_ends(const fetched_partitions& all) {
   for (const auto* entries : {&entries_, &behind_})
     for (const auto& each : *entries)
       answered[each.partition] = true;
-  for (std::uint32_t number = 0; number < all.ends.size(); ++number)
-    if (const auto& records = all.ends[number]; records && !answered[number])
-      put_in_front(number, partition_outcome::batches,
-                   wire::encode(wire::batches_head{
-                       byte_offset{wire::encoded_position(all.asked[number].start)}, records->begin,
-                       byte_offset{records->end.value}, 0, 0}));
+  for (std::uint32_t number = 0; number < all.ends.size(); ++number) {
+    const auto& records = all.ends[number];
+    if (!records || answered[number])
+      continue;
+    const auto start = wire::encoded_position(all.asked[number].start);
+    const auto end = all.isolation == wire::isolation::committed ? records->stable : records->end;
+    const partition_front front{
+        {records->end, records->stable},
+        {byte_offset{start}, records->begin, byte_offset{std::max(start, end.value)}, 0, 0}};
+    put_in_front(number, partition_outcome::batches, front.bytes(all.both_ends));
+  }
 }
 
 void partitions_body::add_piece(byte_view piece) {

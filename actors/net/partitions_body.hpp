@@ -13,7 +13,8 @@ namespace lance::actors {
 
 class partitions_body {
  public:
-  /// `from` was read with room for a batches_head in front of each partition's batches.
+  /// `from` was read with room for wire::partition_front_bytes() in front of each partition's
+  /// batches.
   partitions_body(fetched_partitions&& from, wire::checksum_kind kind);
   partitions_body(const partitions_body&) = delete;
   partitions_body& operator=(const partitions_body&) = delete;

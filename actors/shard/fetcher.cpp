@@ -17,6 +17,15 @@ constexpr std::size_t fetch_batches_max = 4096;
 /// others, rather than computed again.
 constexpr std::uint32_t sums_from = 8 * KiB;
 
+// Open transactions change neither where a log begins nor where a term ends. A consumer that heard
+// the stable end as the end of its term would believe that the log was truncated.
+wire::isolation effective_isolation(const read_request& request) noexcept {
+  const auto* lookup = std::get_if<position_lookup>(&request.what);
+  const bool whole_log = lookup != nullptr && (lookup->kind == wire::lookup_kind::earliest ||
+                                               lookup->kind == wire::lookup_kind::term_end);
+  return whole_log ? wire::isolation::uncommitted : request.isolation;
+}
+
 } // namespace
 
 result<byte_offset> fetcher::offset_of(record_number record, storage::log& log,
@@ -43,10 +52,10 @@ bool fetcher::should_wait(const read_request& request, const storage::log& log,
   const auto* data = request.fetch();
   if (data == nullptr || !data->batches || request.max_wait_ms == 0)
     return false;
-  const auto end = visible.end.value;
+  const auto end = visible.end_for(request.isolation).offset.value;
   const auto start = visible.readable_from(log, data->start).value;
   const auto wanted = std::max<std::uint64_t>(data->min_bytes, 1);
-  return start <= end && end - start < wanted;
+  return start <= visible.end.value && end - std::min(start, end) < wanted;
 }
 
 bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>& reply,
@@ -54,7 +63,8 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
                     buffer_claim claim) {
   LANCE_CHECK(!request_);
   log_ = &log;
-  visible_ = visible;
+  visible_ = visible.seen_by(effective_isolation(wanted), log);
+  committed_ = visible.end_for(wire::isolation::uncommitted);
   now_ = log.now();
   auto& answer = *reply;
   held_ = first_ = answer.buffers.size();
@@ -68,7 +78,8 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
   answer.kind = wanted.reply_kind();
   const auto* data = wanted.fetch();
   answer.start = answer.next = data != nullptr ? data->start : byte_offset{};
-  answer.end = visible.end;
+  answer.end = visible_.end;
+  answer.records.ends = {visible.records, visible.seen_by(wire::isolation::committed, log).records};
   answer.start_record = record_number{};
   answer.received_ns = wanted.received_ns;
   answer.done = true;
@@ -76,6 +87,7 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
   answer.batch_count = 0;
   answer.damaged = answer.damaged_end = byte_offset{};
   entries_.clear();
+  aborted_.clear();
   sums_known_.clear();
   begin_ = at_ = end_ = {};
   from_memory_ = true;
@@ -150,6 +162,7 @@ void fetcher::go_on_after_retention() {
   }
   most_ = static_cast<std::uint32_t>(buffers.size()) * replies_.buffer_bytes() - reply_headroom;
   entries_.clear();
+  aborted_.clear();
   const auto planned = fetch().batches ? plan_batches() : plan_bytes();
   if (!planned)
     return end(false, planned.error().code);
@@ -257,8 +270,8 @@ void fetcher::look_up_newest_record() {
 
 result<fetcher::plan> fetcher::plan_bytes() {
   const auto& wanted = fetch();
-  const auto visible = visible_.end;
-  if (wanted.start > visible) {
+  const auto visible = std::max({visible_.end, wanted.start, log_->start_offset()});
+  if (wanted.start > committed_.offset) {
     reply_->catching_up = true;
     return plan{};
   }
@@ -273,13 +286,11 @@ result<fetcher::plan> fetcher::plan_bytes() {
 result<fetcher::plan> fetcher::plan_batches() {
   const auto& wanted = fetch();
   const auto visible = visible_.end;
-  if (wanted.start > visible)
+  if (wanted.start > committed_.offset)
     return fail(errc::offset_out_of_range);
   const auto from = visible_.readable_from(*log_, wanted.start);
-  reply_->start_record = visible_.records;
-  reply_->next = from;
   if (from >= visible)
-    return plan{};
+    return plan_no_batches(from);
   auto found = log_->find_offset(from);
   if (!found)
     return tl::unexpected{found.error()};
@@ -302,6 +313,12 @@ result<fetcher::plan> fetcher::plan_batches() {
     const bool whole = entries_.empty() && wanted.whole_first;
     if (!whole && bytes + more > std::min<std::uint64_t>(wanted.max_bytes, most_))
       break;
+    if (const auto known = entry.transactional ? note_if_aborted(*found, begin) : result<>{};
+        !known) {
+      if (entries_.empty())
+        return tl::unexpected{known.error()};
+      break;
+    }
     bytes += more;
     entries_.push_back({entry.offset, entry.first_record, storage::told_ns(entry.appended(), now_),
                         entry.record_count, entry.payload_length,
@@ -316,6 +333,38 @@ result<fetcher::plan> fetcher::plan_batches() {
   reply_->next = std::max(from, end);
   reply_->batch_count = static_cast<std::uint32_t>(entries_.size());
   return plan{begin, end, static_cast<std::uint32_t>(entries_.size() * wire::batch_entry_bytes)};
+}
+
+// The outcome is taken before the batch is read, because retention may delete it meanwhile. A batch
+// whose marker is lost counts as damaged for committed readers.
+result<> fetcher::note_if_aborted(const storage::located_batch& batch, byte_offset begin) {
+  if (request_->isolation == wire::isolation::uncommitted)
+    return {};
+  const auto& entry = batch.entry;
+  const auto aborted = log_->is_aborted(batch);
+  if (!aborted) {
+    reply_->damaged = entry.offset;
+    reply_->damaged_end = entry.end_offset();
+    return tl::unexpected{aborted.error()};
+  }
+  if (*aborted)
+    aborted_.push_back({entry.offset.value - begin.value, entry.payload_length});
+  return {};
+}
+
+// A committed reader may start behind the stable end. It then hears that the log ends at its start,
+// because clients give up a position that lies behind the end.
+result<fetcher::plan> fetcher::plan_no_batches(byte_offset from) {
+  reply_->next = from;
+  reply_->end = std::min(from, committed_.offset);
+  reply_->start_record = from == visible_.end ? visible_.records : committed_.record;
+  if (from > visible_.end && from < committed_.offset) {
+    const auto found = log_->find_offset(from);
+    if (!found)
+      return tl::unexpected{found.error()};
+    reply_->start_record = found->entry.first_record;
+  }
+  return plan{};
 }
 
 bool fetcher::reserve(const plan& planned, buffer_claim claim) {
@@ -410,6 +459,9 @@ void fetcher::end_before_damage() {
   std::erase_if(entries_, [&](const auto& entry) {
     return entry.offset.value + entry.payload_length > at_.value;
   });
+  std::erase_if(aborted_, [&](const payload_place& each) {
+    return begin_.value + each.begin + each.length > at_.value;
+  });
   if (entries_.empty())
     return end(false, errc::corrupt);
   answer.batch_count = static_cast<std::uint32_t>(entries_.size());
@@ -440,20 +492,22 @@ void fetcher::note_sums() {
 
 void fetcher::note_records() {
   auto& told = reply_->records;
-  told.begin = std::min(visible_.first_of(*log_), visible_.records);
-  told.end = visible_.records;
+  told.begin = std::min(visible_.first_of(*log_), committed_.record);
   const auto* data = request_->fetch();
   const auto asked = data != nullptr ? data->record : std::nullopt;
   told.next =
       entries_.empty()
           ? std::max(reply_->start_record, asked.value_or(told.begin))
           : record_number{entries_.back().first_record.value + entries_.back().record_count};
+  told.end = std::max(visible_.records, told.next);
 }
 
 void fetcher::end(bool done, errc refusal) {
   if (done) {
     note_sums();
     note_records();
+    if (!aborted_.empty())
+      blank_batches(*reply_, data_at_, aborted_);
   }
   reply_->done = done;
   reply_->refusal = refusal;

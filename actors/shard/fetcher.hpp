@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "actors/messages/messages.hpp"
+#include "actors/shard/blank_batches.hpp"
 #include "actors/shard/visible_part.hpp"
 #include "storage/log/reader.hpp"
 
@@ -37,8 +38,8 @@ class fetcher final : public storage::read_operation {
   fetcher(fetch_owner& owner, storage::reader& reader, runtime::buffer_pool& replies)
       : owner_(owner), reader_(reader), replies_(replies) {}
 
-  /// Where a record lies that readers may ask for: what they see of the log, and its end. Errors:
-  /// offset_out_of_range; those of storage::log::find_record().
+  /// Where a record lies that readers may ask for: up to the committed end, at either level.
+  /// Errors: offset_out_of_range; those of storage::log::find_record().
   [[nodiscard]] static result<byte_offset> offset_of(record_number record, storage::log& log,
                                                      const visible_part& visible);
   /// The same for a fetch by record, whose `start` becomes that offset; after an error one that
@@ -93,6 +94,8 @@ class fetcher final : public storage::read_operation {
   void look_up_newest_record();
   result<plan> plan_bytes();
   result<plan> plan_batches();
+  result<> note_if_aborted(const storage::located_batch& batch, byte_offset begin);
+  result<plan> plan_no_batches(byte_offset from);
   bool reserve(const plan& planned, buffer_claim claim);
   void fill(const plan& planned);
   void begin_filling();
@@ -110,8 +113,10 @@ class fetcher final : public storage::read_operation {
   std::optional<read_request> request_; ///< while it reads
   runtime::message_ref<read_reply> reply_;
   storage::log* log_ = nullptr;
-  visible_part visible_; ///< when it began
-  storage::moment now_;  ///< and when that was
+  visible_part visible_;               ///< The reader saw this part of the log when the read began.
+  storage::log_place committed_;       ///< The log ended here then, which may be behind that part.
+  storage::moment now_;                ///< The read began at this time.
+  std::vector<payload_place> aborted_; ///< These batches are blanked when they have been read.
   std::vector<wire::batch_entry> entries_;
   std::uint64_t most_ = 0; ///< bytes of this reply
   byte_offset begin_;      ///< of the data of this reply

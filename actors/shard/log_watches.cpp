@@ -12,8 +12,9 @@ namespace {
 /// Of the usual size, a thousand logs, one takes 100 KiB.
 constexpr std::size_t spare_watches_max = 16;
 
-std::uint64_t readable(byte_offset from, byte_offset start, byte_offset end) noexcept {
-  const auto at = std::max(from, start);
+std::uint64_t readable(const log_watches::entry& one, const log_extent& extent) noexcept {
+  const auto at = std::max(one.start, extent.start);
+  const auto end = one.of->isolation == wire::isolation::committed ? extent.stable : extent.end;
   return end.value - std::min(end, at).value;
 }
 
@@ -32,6 +33,7 @@ log_watches::watch& log_watches::begin(const watch_logs& what) {
   made->fetches = 1;
   made->waits = what.waits;
   made->stays = what.stays;
+  made->isolation = what.isolation;
   made->rests = false;
   made->logs.resize(what.logs.size());
   for (std::size_t i = 0; i < what.logs.size(); ++i) {
@@ -89,8 +91,7 @@ void log_watches::go_on(watch& which, std::uint64_t since_ns) {
     listed_.push_back(which.to);
 }
 
-void log_watches::add(entry& one, list& to, byte_offset start, byte_offset end,
-                      record_range records) {
+void log_watches::add(entry& one, list& to, const log_extent& extent) {
   leave(one);
   one.wrong = false;
   one.next = to.first;
@@ -98,10 +99,10 @@ void log_watches::add(entry& one, list& to, byte_offset start, byte_offset end,
   if (one.next != nullptr)
     one.next->before = &one.next;
   to.first = &one;
-  if (one.start > end)
+  if (one.start > extent.end)
     return look(one); // it is unknown when the log will reach that offset
-  one.bytes = readable(one.start, start, end);
-  if (note(one, records) || one.bytes > 0)
+  one.bytes = readable(one, extent);
+  if (note(one, extent.records) || one.bytes > 0)
     tell(one);
 }
 
@@ -109,12 +110,11 @@ bool log_watches::note(entry& one, record_range records) noexcept {
   return one.record && std::exchange(one.records, records) != records;
 }
 
-void log_watches::changed(const list& of, byte_offset start, byte_offset end,
-                          record_range records) {
+void log_watches::changed(const list& of, const log_extent& extent) {
   for (auto* each = of.first; each != nullptr; each = each->next) {
-    const auto bytes = readable(each->start, start, end);
+    const auto bytes = readable(*each, extent);
     const bool grew = bytes != std::exchange(each->bytes, bytes);
-    if (note(*each, records) || grew)
+    if (note(*each, extent.records) || grew)
       tell(*each);
   }
 }

@@ -18,6 +18,14 @@
 
 namespace lance::actors {
 
+/// A log has this much for its watchers.
+struct log_extent {
+  byte_offset start;
+  byte_offset end;
+  byte_offset stable = end; ///< Committed readers get only the bytes below this offset.
+  record_range records{};
+};
+
 class log_watches {
  public:
   struct watch;
@@ -57,6 +65,7 @@ class log_watches {
     std::uint64_t fetches = 1; ///< the watch has served, with this one
     bool waits = true;
     bool stays = false;
+    wire::isolation isolation = wire::isolation::committed;
     bool rests = false; ///< its news are kept until go_on()
     std::vector<entry> logs;
     std::vector<std::uint32_t> news; ///< entries that are untold
@@ -77,8 +86,8 @@ class log_watches {
   void go_on(watch& which, std::uint64_t since_ns);
 
   /// How far its readers see a log, now and from now on; also where it was watched already.
-  void add(entry& one, list& to, byte_offset start, byte_offset end, record_range records = {});
-  void changed(const list& of, byte_offset start, byte_offset end, record_range records = {});
+  void add(entry& one, list& to, const log_extent& extent);
+  void changed(const list& of, const log_extent& extent);
   /// The log cannot be waited for: its reader has to look why.
   void look(entry& one);
   /// The same for all who watch it, and the list is empty then.

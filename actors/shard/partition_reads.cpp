@@ -22,8 +22,13 @@ constexpr std::uint64_t confirm_patience_ns = 500 * ms_in_ns;
 /// thousands of partitions would pay for a look at each of them with every answer.
 constexpr std::uint32_t room_part = 16;
 
-record_range records_in(const visible_part& seen, const storage::log& files) noexcept {
-  return {std::min(seen.first_of(files), seen.records), seen.records};
+log_extent extent_from(byte_offset start, const visible_part& seen,
+                       const storage::log& files) noexcept {
+  const auto stable = seen.seen_by(wire::isolation::committed, files);
+  return {start,
+          seen.end,
+          stable.end,
+          {std::min(seen.first_of(files), seen.records), seen.records, stable.records}};
 }
 
 fetch_address fetch_of(const read_request& request) noexcept {
@@ -63,21 +68,22 @@ void log_readers::watch(log_watches::entry& one) {
   }
   read_request asked;
   asked.what = data_fetch{.start = one.start};
+  asked.isolation = one.of->isolation;
   asked.received_ns = one.of->since_ns;
   if (!log->replica.may_read(asked, true, shard_.now_ns()))
     return watches_.look(one);
   one.acknowledged = asked.acknowledged;
   one.looked_in = one.of->fetches;
   const auto& seen = log->replica.visible();
-  watches_.add(one, log->watchers, seen.readable_from(*log->files, one.start), seen.end,
-               records_in(seen, *log->files));
+  watches_.add(one, log->watchers,
+               extent_from(seen.readable_from(*log->files, one.start), seen, *log->files));
 }
 
 void log_readers::tell_watchers(shard_log& log, bool all) {
   if (all || log.files == nullptr)
     return watches_.leave(log.watchers);
   const auto& seen = log.replica.visible();
-  watches_.changed(log.watchers, seen.start_of(*log.files), seen.end, records_in(seen, *log.files));
+  watches_.changed(log.watchers, extent_from(seen.start_of(*log.files), seen, *log.files));
 }
 
 void log_readers::send_news() {
@@ -129,6 +135,7 @@ void log_readers::read_on(log_watches::watch& fetch) {
   else // what has been acknowledged by now, which may take a moment to be committed
     request.received_ns = now.began_ns;
   request.part = log.at;
+  request.isolation = fetch.isolation;
   if (wanted.max_bytes == 0)
     request.what = place.record ? lookup_of(*place.record) : lookup_of(place.start);
   else

@@ -30,6 +30,17 @@ struct visible_part {
       return *unstable;
     return {next, end, records};
   }
+  /// Returns the part that a reader of this level sees. Retention and DeleteRecords do not wait for
+  /// transactions, so the log may begin behind the first batch of an open one: the part is empty
+  /// then.
+  [[nodiscard]] visible_part seen_by(wire::isolation level,
+                                     const storage::log& log) const noexcept {
+    const auto last = end_for(level);
+    if (last.record == records)
+      return *this;
+    return {last.number, std::min(end, std::max(last.offset, start_of(log))),
+            std::min(records, std::max(last.record, first_of(log))), begin, first};
+  }
   /// Returns true if the answer to the request has no data, and so tells where the log ends.
   [[nodiscard]] bool has_nothing_for(const read_request& request) const noexcept {
     const auto* fetch = request.fetch();

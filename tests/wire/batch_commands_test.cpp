@@ -78,8 +78,10 @@ TEST_CASE("offset lookup has its golden bytes") {
 
 TEST_CASE("a lookup of an unknown kind is refused, reserved bytes are not looked at") {
   auto payload = from_hex(lookup_hex);
-  payload[5] = std::byte{0xff};
-  CHECK(decode_offset_lookup(payload));
+  payload[5] = std::byte{0xfe};
+  CHECK_FALSE(decode_offset_lookup(payload).value().uncommitted);
+  payload[5] = std::byte{1};
+  CHECK(decode_offset_lookup(payload).value().uncommitted);
   payload[4] = std::byte{6};
   CHECK(decode_offset_lookup(payload).value().kind == lookup_kind::newest_record);
   payload[4] = std::byte{7};
@@ -115,6 +117,8 @@ TEST_CASE("fetch batches refuses flags it does not know and waits too long for a
   payload[4] = std::byte{1};
   CHECK(decode_fetch_batches(payload)->formats);
   payload[4] = std::byte{2};
+  CHECK(decode_fetch_batches(payload)->uncommitted);
+  payload[4] = std::byte{4};
   CHECK(decode_fetch_batches(payload).error().code == errc::invalid_request);
   const fetch_batches_request patient{log_id{1}, byte_offset{0}, 1, fetch_wait_ms_max, 1};
   CHECK(decode_fetch_batches(encode(patient)) == patient);

@@ -82,12 +82,16 @@ TEST_CASE("a fetch of many partitions is refused beyond its bounds") {
   store_le<std::uint32_t>(payload.data() + count_at, 0);
   CHECK(fault_in(payload) == errc::invalid_request);
   payload = encode(golden_request());
-  payload[16] = std::byte{16}; // a flag that does not exist
+  payload[16] = std::byte{64}; // a flag that does not exist
   CHECK(fault_in(payload) == errc::invalid_request);
   payload[16] = std::byte{8}; // the ends of all partitions, which are told only by record
   CHECK(fault_in(payload) == errc::invalid_request);
   payload[16] = std::byte{8 | 4};
   CHECK(decode_fetch_partitions(payload).value().ends);
+  payload[16] = std::byte{16};
+  CHECK(decode_fetch_partitions(payload).value().uncommitted);
+  payload[16] = std::byte{32};
+  CHECK(decode_fetch_partitions(payload).value().both_ends);
 
   auto patient = golden_request();
   patient.max_wait_ms = fetch_wait_ms_max + 1;
@@ -102,6 +106,20 @@ TEST_CASE("where partitions begin and end is asked with the two places that mean
   CHECK(fault_in(encode(places)) == errc::invalid_request);
   places.by_record = true;
   CHECK(decode_fetch_partitions(encode(places)) == places);
+}
+
+TEST_CASE("both ends precede the head of a partition, and a shorter answer is refused") {
+  auto payload = from_hex("09000000000000000400000000000000");
+  const batches_head head{.next = byte_offset{3}};
+  const auto encoded = encode(head);
+  payload.insert(payload.end(), encoded.begin(), encoded.end());
+  const auto read = decode_batches({0, partition_outcome::batches, payload}, true).value();
+  CHECK(read.ends == log_ends{record_number{9}, record_number{4}});
+  CHECK(read.batches.head() == head);
+  CHECK_FALSE(decode_batches({0, partition_outcome::refused, payload}, true));
+  for (std::size_t bytes = 0; bytes < payload.size(); ++bytes)
+    CHECK_FALSE(
+        decode_batches({0, partition_outcome::batches, byte_view{payload}.first(bytes)}, true));
 }
 
 TEST_CASE("a reply of many partitions has its golden bytes") {

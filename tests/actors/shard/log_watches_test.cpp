@@ -36,13 +36,13 @@ TEST_CASE("who watches logs hears at once how they are, and then of what changes
   log_watches::list first;
   log_watches::list second;
   auto& fetch = all.begin(watching(reader_a, {100, 0}));
-  all.add(fetch.logs[0], first, byte_offset{0}, byte_offset{100});
-  all.add(fetch.logs[1], second, byte_offset{20}, byte_offset{50}); // retention took some
+  all.add(fetch.logs[0], first, {byte_offset{0}, byte_offset{100}});
+  all.add(fetch.logs[1], second, {byte_offset{20}, byte_offset{50}}); // retention took some
   CHECK(news_of(all) == "0/1: 1=30");
-  all.changed(first, byte_offset{0}, byte_offset{100});
+  all.changed(first, {byte_offset{0}, byte_offset{100}});
   CHECK_FALSE(all.has_news());
-  all.changed(first, byte_offset{0}, byte_offset{107});
-  all.changed(first, byte_offset{0}, byte_offset{110});
+  all.changed(first, {byte_offset{0}, byte_offset{107}});
+  all.changed(first, {byte_offset{0}, byte_offset{110}});
   CHECK(news_of(all) == "0/1: 0=10");
   all.end(reader_a);
   CHECK(first.first == nullptr);
@@ -53,7 +53,7 @@ TEST_CASE("who watches logs hears at once how they are, and then of what changes
 TEST_CASE("the first word comes also where there is nothing to tell") {
   log_watches all;
   log_watches::list log;
-  all.add(all.begin(watching(reader_a, {7})).logs[0], log, byte_offset{0}, byte_offset{7});
+  all.add(all.begin(watching(reader_a, {7})).logs[0], log, {byte_offset{0}, byte_offset{7}});
   CHECK(news_of(all) == "0/1:");
   CHECK(news_of(all).empty());
 }
@@ -61,7 +61,7 @@ TEST_CASE("the first word comes also where there is nothing to tell") {
 TEST_CASE("a place beyond the end is nothing to wait for") {
   log_watches all;
   log_watches::list log;
-  all.add(all.begin(watching(reader_a, {8})).logs[0], log, byte_offset{0}, byte_offset{7});
+  all.add(all.begin(watching(reader_a, {8})).logs[0], log, {byte_offset{0}, byte_offset{7}});
   CHECK(news_of(all) == "0/1: 0!");
 }
 
@@ -69,7 +69,7 @@ TEST_CASE("a log that goes tells all who watch it, and keeps none of them") {
   log_watches all;
   log_watches::list log;
   for (const auto& who : {reader_a, reader_b})
-    all.add(all.begin(watching(who, {0})).logs[0], log, byte_offset{0}, byte_offset{0});
+    all.add(all.begin(watching(who, {0})).logs[0], log, {byte_offset{0}, byte_offset{0}});
   (void)news_of(all);
   all.leave(log);
   CHECK(log.first == nullptr);
@@ -84,9 +84,9 @@ TEST_CASE("a fetch that ends leaves the others in line, wherever it stood, and t
     log_watches all;
     log_watches::list log;
     for (std::uint64_t fetch = 1; fetch <= 3; ++fetch)
-      all.add(all.begin(watching({0, fetch}, {0})).logs[0], log, byte_offset{0}, byte_offset{0});
+      all.add(all.begin(watching({0, fetch}, {0})).logs[0], log, {byte_offset{0}, byte_offset{0}});
     (void)news_of(all);
-    all.changed(log, byte_offset{0}, byte_offset{4});
+    all.changed(log, {byte_offset{0}, byte_offset{4}});
     all.end({0, gone});
     std::string expected;
     for (const auto fetch : {1, 2, 3})
@@ -101,17 +101,17 @@ TEST_CASE("a watch that rests keeps its news for the next fetch") {
   log_watches::list first;
   log_watches::list second;
   auto& fetch = all.begin(watching(reader_a, {0, 0}));
-  all.add(fetch.logs[0], first, byte_offset{0}, byte_offset{5});
-  all.add(fetch.logs[1], second, byte_offset{0}, byte_offset{0});
+  all.add(fetch.logs[0], first, {byte_offset{0}, byte_offset{5}});
+  all.add(fetch.logs[1], second, {byte_offset{0}, byte_offset{0}});
   CHECK(news_of(all) == "0/1: 0=5");
-  all.changed(second, byte_offset{0}, byte_offset{2});
+  all.changed(second, {byte_offset{0}, byte_offset{2}});
   all.rest(fetch);
-  all.changed(first, byte_offset{0}, byte_offset{7});
-  all.changed(second, byte_offset{0}, byte_offset{4});
+  all.changed(first, {byte_offset{0}, byte_offset{7}});
+  all.changed(second, {byte_offset{0}, byte_offset{4}});
   CHECK_FALSE(all.has_news());
   all.go_on(fetch, 9);
   fetch.logs[0].start = byte_offset{5};
-  all.add(fetch.logs[0], first, byte_offset{0}, byte_offset{7});
+  all.add(fetch.logs[0], first, {byte_offset{0}, byte_offset{7}});
   CHECK(news_of(all) == "0/1: 1=4 0=2");
   all.rest(fetch);
   all.go_on(fetch, 10);
@@ -141,11 +141,11 @@ TEST_CASE("a watch whose memory was another one's has nothing of it") {
   log_watches::list log;
   auto& old = all.begin(watching(reader_a, {0, 0, 0}));
   for (auto& each : old.logs)
-    all.add(each, log, byte_offset{0}, byte_offset{9});
+    all.add(each, log, {byte_offset{0}, byte_offset{9}});
   all.end(reader_a);
   auto& fresh = all.begin(watching(reader_b, {9}));
   CHECK(fresh.logs.size() == 1);
-  all.add(fresh.logs[0], log, byte_offset{0}, byte_offset{9});
+  all.add(fresh.logs[0], log, {byte_offset{0}, byte_offset{9}});
   CHECK(news_of(all) == "3/1:");
 }
 
@@ -157,14 +157,31 @@ TEST_CASE("a watch by record hears where a log begins and ends, also if it has n
   const record_range before{record_number{0}, record_number{9}};
   const record_range after{record_number{4}, record_number{9}};
   fetch_address to;
-  all.add(all.begin(wanted).logs[0], log, byte_offset{0}, byte_offset{0}, before);
+  all.add(all.begin(wanted).logs[0], log, {{}, {}, {}, before});
   CHECK(all.take_news(to).value().logs.at(0).records == before);
-  all.changed(log, byte_offset{0}, byte_offset{0}, before);
+  all.changed(log, {{}, {}, {}, before});
   CHECK_FALSE(all.has_news());
-  all.changed(log, byte_offset{0}, byte_offset{0}, after);
+  all.changed(log, {{}, {}, {}, after});
   CHECK(all.take_news(to).value().logs.at(0).records == after);
   all.leave(log);
   CHECK_FALSE(all.take_news(to).value().logs.at(0).records);
+}
+
+TEST_CASE("a committed watcher is woken by the stable end, and may wait behind it") {
+  log_watches all;
+  log_watches::list log;
+  log_extent extent{.start = {}, .end = byte_offset{50}, .stable = byte_offset{10}};
+  auto uncommitted = watching(reader_b, {30});
+  uncommitted.isolation = wire::isolation::uncommitted;
+  all.add(all.begin(watching(reader_a, {30})).logs[0], log, extent);
+  all.add(all.begin(uncommitted).logs[0], log, extent);
+  CHECK(news_of(all) == "3/1: 0=20; 0/1:");
+  extent.end = byte_offset{60};
+  all.changed(log, extent);
+  CHECK(news_of(all) == "3/1: 0=30");
+  extent.stable = byte_offset{45};
+  all.changed(log, extent);
+  CHECK(news_of(all) == "0/1: 0=15");
 }
 
 } // namespace lance::actors
