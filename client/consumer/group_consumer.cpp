@@ -6,6 +6,8 @@
 #include <thread>
 #include <utility>
 
+#include "runtime/formats.hpp"
+
 namespace lance::client {
 
 namespace {
@@ -46,6 +48,24 @@ std::set<wire::group_partition> assigned_in(const wire::group_status& status) {
   for (const auto& one : status.assigned)
     assigned.insert(assigned.end(), one.at);
   return assigned;
+}
+
+// Returns the end of a log including its open transactions. A Kafka consumer that reads uncommitted
+// records may have committed an offset up to there.
+outcome<byte_offset> uncommitted_end(admin& server, log_id log, byte_offset stable_end) {
+  if (!server.offers(record_batches_feature))
+    return stable_end;
+  const auto status = server.cluster_status();
+  if (!status)
+    return tl::unexpected{status.error()};
+  if (status->formats < runtime::transactions_level)
+    return stable_end;
+  wire::offset_lookup_request request{log, wire::lookup_kind::latest, 0};
+  request.uncommitted = true;
+  return server
+      .ask({wire::command::offset_lookup, wire::encode(request), wire::command::offset_reply},
+           wire::decode_offset_reply)
+      .map([](const auto& found) { return found.offset; });
 }
 
 std::string text_of(const topic_partition& which) {
@@ -319,7 +339,11 @@ outcome<group_consumer::mark> group_consumer::start_of(const place& one, const a
                                    : topics_.lookup(one.log, wire::lookup_kind::latest);
   if (!last)
     return tl::unexpected{last.error()};
-  if (one.committed && *one.committed >= first->offset && *one.committed <= last->offset)
+  const auto end =
+      one.committed > last->offset ? uncommitted_end(topics_, one.log, last->offset) : last->offset;
+  if (!end)
+    return tl::unexpected{end.error()};
+  if (one.committed && *one.committed >= first->offset && *one.committed <= *end)
     return mark{*one.committed, {}};
   if (reset_ == wire::group_reset::error)
     return refuse(errc::offset_out_of_range,
@@ -513,6 +537,7 @@ outcome<group_records> group_consumer::take(std::size_t max_records, deadline un
       const auto& last = found.records->back().number;
       one.returned = {one.reader->position(),
                       last ? std::optional{record_number{last->value + 1}} : std::nullopt};
+      one.returned = past_markers(one, one.returned);
       one.read = true;
       in_work_ = &one;
       return group_records{one.name, *found.records};
@@ -559,6 +584,18 @@ void group_consumer::finish() {
     one->done = one->returned;
 }
 
+// Once the application is done with all returned records, the position moves past the markers and
+// aborted batches that the reader has met since. Otherwise retention of those would look like a
+// loss. After the end of the session, take() may have dropped records, so the position stays.
+group_consumer::mark group_consumer::past_markers(place& one, const mark& upto) const {
+  const auto next = one.reader->drained_at();
+  if (!next || !one.reader->met_record_batches() || upto.offset != one.returned.offset ||
+      deadline::now_ns() >= trusted_until_ns_)
+    return upto;
+  one.returned = {one.reader->position(), next};
+  return one.returned;
+}
+
 // A group that begins at the latest record begins at those of this moment, in all partitions: one
 // without an offset would begin later when it is read again, and leave out what came meanwhile.
 void group_consumer::begin_all() {
@@ -575,8 +612,10 @@ outcome<> group_consumer::commit_done() {
   std::vector<std::pair<place*, mark>> done;
   begin_all();
   for (auto& [at, one] : places_)
-    if (one.reader != nullptr)
+    if (one.reader != nullptr) {
+      one.done = past_markers(one, one.done);
       done.emplace_back(&one, one.done);
+    }
   return commit(done);
 }
 
@@ -592,9 +631,11 @@ outcome<> group_consumer::commit(const std::vector<group_position>& done) {
     const auto last = std::ranges::upper_bound(sorted, one.name, {}, &group_position::of);
     if (one.read && first != last)
       for (auto each = first; each != last; ++each)
-        named.emplace_back(&one, mark{each->next, each->record});
+        named.emplace_back(&one, past_markers(one, {each->next, each->record}));
     else if (one.reader != nullptr && !one.committed)
       marks.emplace_back(&one, one.start);
+    else if (one.reader != nullptr && one.committed == one.returned.offset)
+      named.emplace_back(&one, past_markers(one, one.returned));
   }
   marks.insert(marks.end(), named.begin(), named.end());
   auto made = commit(std::move(marks));

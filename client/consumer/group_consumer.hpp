@@ -181,6 +181,7 @@ class group_consumer {
   [[nodiscard]] outcome<group_records> take(std::size_t max_records, deadline until);
   [[nodiscard]] deadline next_duty() const;
   void finish();
+  [[nodiscard]] mark past_markers(place& one, const mark& upto) const;
   [[nodiscard]] outcome<> commit_done();
   [[nodiscard]] outcome<> commit(std::vector<std::pair<place*, mark>> done);
   [[nodiscard]] outcome<> send_offsets(const std::vector<std::pair<place*, mark>>& done);

@@ -8,19 +8,33 @@ namespace lance::client {
 
 namespace {
 
-// One batch is enough: the record there knows its number and time.
-consumer_options one_batch(const connection_options& connection) {
+/// So many bytes are read batch by batch: enough for the few markers that precede most records.
+constexpr std::uint64_t narrow_probe_bytes = 512;
+constexpr std::uint32_t wide_probe_bytes = MiB;
+
+consumer_options probe_options(const connection_options& connection, std::uint32_t fetch_bytes) {
   consumer_options options;
   options.connection = connection;
-  options.fetch_bytes = 1;
+  options.fetch_bytes = fetch_bytes;
   options.fetch_wait = std::chrono::milliseconds{0};
   return options;
 }
 
 } // namespace
 
+lag_look::probe::probe(const connection_options& connection, std::uint32_t fetch_bytes)
+    : reader(probe_options(connection, fetch_bytes)), partition(&reader.add({}, 0, {}, {})) {}
+
+outcome<std::span<const record>> lag_look::probe::read(const wire::group_partition_info& of,
+                                                       const shared_reader::start& from,
+                                                       byte_offset end, deadline until) {
+  reader.remove(*partition);
+  partition = &reader.add(of.topic, of.partition, of.log, from);
+  return reader.fill(*partition, 1, end, until).records;
+}
+
 lag_look::lag_look(const connection_options& options)
-    : options_(options), server_(options), reader_(one_batch(options)) {}
+    : options_(options), server_(options), narrow_(options, 1), wide_(options, wide_probe_bytes) {}
 
 void lag_look::prepare(const std::vector<wire::group_partition_info>& partitions) {
   std::vector<log_id> logs;
@@ -50,6 +64,26 @@ outcome<group_lag> lag_look::at(const wire::group_partition_info& of) {
   return (known != unread_.end() ? known : unread_.emplace(of.log, measure(of)).first)->second;
 }
 
+outcome<lag_look::first_unread> lag_look::find_unread(const wire::group_partition_info& of,
+                                                      const start_position& from, byte_offset end,
+                                                      deadline until) {
+  const auto place = place_of(server_, of.log, from);
+  if (!place)
+    return tl::unexpected{place.error()};
+  const byte_offset near{std::min(place->offset.value + narrow_probe_bytes, end.value)};
+  auto next = narrow_.read(of, shared_reader::start::at(from, *place), near, until);
+  auto reached = narrow_.partition->position();
+  if (next && next->empty() && reached >= near && reached < end) {
+    next = wide_.read(of, {.offset = reached}, end, until);
+    reached = wide_.partition->position();
+  }
+  if (!next)
+    return tl::unexpected{next.error()};
+  if (next->empty() || next->front().offset >= end)
+    return first_unread{.none = reached >= end};
+  return first_unread{next->front()};
+}
+
 outcome<group_lag> lag_look::measure(const wire::group_partition_info& of) {
   const auto log = extent_of(of.log);
   if (!log)
@@ -65,33 +99,32 @@ outcome<group_lag> lag_look::measure(const wire::group_partition_info& of) {
     return lag;
   lag.bytes = last.offset.value - from.value;
   lag.records.reset();
-  if (const auto begun = reader_.subscribe(of.topic, of.log, from); !begun)
-    return tl::unexpected{begun.error()};
   const auto until = deadline::earlier(options_.until, deadline::after(options_.request_timeout));
-  auto next = reader_.poll(1, until);
-  const bool inside = next && !next->empty() && next->front().number &&
-                      next->front().number < of.committed_record &&
+  auto next = find_unread(of, {start_position::kind::offset, from.value}, last.offset, until);
+  const bool inside = next && next->found && next->found->number &&
+                      next->found->number < of.committed_record &&
                       *of.committed_record < last.first_record;
-  if (inside) {
-    const start_position exact{start_position::kind::record, of.committed_record->value};
-    if (const auto begun = reader_.subscribe_to(of.topic, of.log, exact); !begun)
-      return tl::unexpected{begun.error()};
-    next = reader_.poll(1, until);
-  }
+  if (inside)
+    next = find_unread(of, {start_position::kind::record, of.committed_record->value}, last.offset,
+                       until);
   if (!next)
     return tl::unexpected{next.error()};
-  if (next->empty())
+  if (next->none) { // Only markers and aborted batches follow the committed offset.
+    lag.bytes = 0;
+    lag.records = 0;
+  }
+  if (!next->found)
     return lag;
-  const auto& record = next->front();
+  const auto& record = *next->found;
   if (inside) {
     lag.exact_offset = record.offset;
     lag.bytes = last.offset.value - std::min(record.offset, last.offset).value;
     lag.skipped = 0;
   }
   // Kafka's clients commit records inside of a batch, whose begin is the offset. Its first records
-  // may be deleted.
+  // may be deleted. Markers in front of the first unread record do not count.
   if (const auto number =
-          lag.skipped == 0 && of.committed_record ? of.committed_record : record.number)
+          lag.skipped == 0 ? std::max(of.committed_record, record.number) : record.number)
     lag.records = last.first_record.value -
                   std::clamp(number->value, first.first_record.value, last.first_record.value);
   const auto now = runtime::real_clock{}.wall_ns();

@@ -37,12 +37,30 @@ class lag_look {
   [[nodiscard]] outcome<group_lag> at(const wire::group_partition_info& of);
 
  private:
+  struct first_unread {
+    std::optional<record> found{}; ///< Only its position and its time are valid.
+    bool none = false;             ///< The log has no record before its end.
+  };
+  /// A probe keeps one partition of its reader.
+  struct probe {
+    probe(const connection_options& connection, std::uint32_t fetch_bytes);
+    [[nodiscard]] outcome<std::span<const record>> read(const wire::group_partition_info& of,
+                                                        const shared_reader::start& from,
+                                                        byte_offset end, deadline until);
+    shared_reader reader;
+    shared_reader::lane* partition;
+  };
+
   [[nodiscard]] outcome<admin::extent> extent_of(log_id log);
   [[nodiscard]] outcome<group_lag> measure(const wire::group_partition_info& of);
+  [[nodiscard]] outcome<first_unread> find_unread(const wire::group_partition_info& of,
+                                                  const start_position& from, byte_offset end,
+                                                  deadline until);
 
   const connection_options options_;
   admin server_;
-  consumer reader_;
+  probe narrow_; ///< It fetches one batch at a time, which is usually enough.
+  probe wide_;   ///< It passes over long runs of aborted batches.
   std::map<log_id, outcome<admin::extent>> known_;
   std::map<log_id, outcome<group_lag>> unread_; ///< the same for all groups without an offset there
 };

@@ -56,6 +56,10 @@ class partition_cursor {
   [[nodiscard]] bool at_end(bool plain = false) const noexcept {
     return at_end_ && (plain || walker_.position() >= walker_.fed());
   }
+  /// Returns the record number at position(), if all records of the last answer are used up.
+  [[nodiscard]] std::optional<record_number> drained_at() const noexcept {
+    return walker_.position() >= walker_.fed() ? next_record_ : std::nullopt;
+  }
   [[nodiscard]] bool met_record_batches() const noexcept { return walker_.met_record_batches(); }
   [[nodiscard]] bool reached_end() const noexcept { return at_end_; }
   /// The server's end stands before our position: it may be behind, or we are wrong.

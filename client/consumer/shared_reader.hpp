@@ -66,6 +66,10 @@ class shared_reader {
     void miss_nothing(std::optional<record_number> next) noexcept { cursor_.miss_nothing(next); }
     [[nodiscard]] std::uint64_t skipped_bytes() const noexcept { return cursor_.skipped_bytes(); }
     [[nodiscard]] bool plain() const noexcept { return form_ == fetch_form::bytes; }
+    /// See partition_cursor::drained_at().
+    [[nodiscard]] std::optional<record_number> drained_at() const noexcept {
+      return cursor_.drained_at();
+    }
     /// As of record_walker.
     [[nodiscard]] bool met_record_batches() const noexcept { return cursor_.met_record_batches(); }
 

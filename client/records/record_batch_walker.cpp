@@ -27,6 +27,13 @@ bool headers_fit(const kafka::record& from) noexcept {
 
 } // namespace
 
+bool is_placeholder(const wire::fetched_batch& batch) noexcept {
+  if (!batch.entry.record_batch || batch.payload.size() < kafka::batch_head_bytes)
+    return false;
+  const auto head = kafka::read_batch_head(batch.payload.data());
+  return head.control || head.records == 0;
+}
+
 void record_batch_walker::begin(const wire::fetched_batch& batch) {
   entry_ = batch.entry;
   head_ = {};

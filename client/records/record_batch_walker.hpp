@@ -21,6 +21,15 @@
 
 namespace lance::client {
 
+/// Tells whether the batch is a transaction's marker, or a batch whose aborted records the server
+/// has blanked. Such a batch takes record numbers, but has no record for a consumer.
+[[nodiscard]] bool is_placeholder(const wire::fetched_batch& batch) noexcept;
+
+/// Returns how many records of the batch a consumer gets.
+[[nodiscard]] inline std::uint32_t readable_records(const wire::fetched_batch& batch) noexcept {
+  return is_placeholder(batch) ? 0 : batch.entry.record_count;
+}
+
 class record_batch_walker {
  public:
   /// Begins a batch, whose bytes live while it is walked. What is wrong with it next() tells. Ends

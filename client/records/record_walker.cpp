@@ -73,7 +73,8 @@ result<std::optional<record>> record_walker::next_in_batch() {
     if (!reader_) {
       if (!waits_ && !take_batch())
         return std::nullopt;
-      if (entry_.record_batch && form_ == framing::records) {
+      if (entry_.record_batch &&
+          (form_ == framing::records || is_placeholder({entry_, payload_}))) {
         if (!begin_record_batch())
           return std::nullopt;
         continue;

@@ -6,7 +6,7 @@
 // nothing anybody stored is hidden or misread. Stream: there are no
 // batches to be seen, every TLV record is a record whatever its type, and the piece of a record at
 // the end waits for the next reply. With framing::raw nothing is taken apart: a record is a batch,
-// or a reply.
+// or a reply. Markers and aborted batches of transactions are never records.
 #pragma once
 
 #include <cstdint>

@@ -387,7 +387,12 @@ std::uint64_t bytes_of(const saved_partition& partition) noexcept {
 }
 
 std::uint64_t records_of(const saved_partition& partition) noexcept {
-  return partition.end.record.value - partition.start.record.value;
+  auto records = partition.end.record.value - partition.start.record.value;
+  // The placeholders of a file that retention has cut may lie before the start, so they count.
+  for (const auto& slice : partition.slices)
+    if (slice.start.offset >= partition.start.offset)
+      records -= std::min(records, slice.placeholders);
+  return records;
 }
 
 std::vector<passed_over> passed_over_in(const backup_state& state) {

@@ -46,6 +46,8 @@ struct saved_slice {
   saved_batch last{};
   std::uint32_t longest = 0;   ///< payload of its longest batch; 0: an older `lnc` wrote the state
   bool record_batches = false; ///< it has some of Kafka's, which not every server takes
+  /// Markers and aborted records of transactions take so many of its record numbers.
+  std::uint64_t placeholders = 0;
   static void layout(auto& self, auto& io) {
     auto& entry = self.last.entry;
     io("start", self.start);
@@ -56,6 +58,7 @@ struct saved_slice {
            entry.payload_length, self.last.sum);
     io("longest", self.longest, {.sparse = true});
     io("record_batches", self.record_batches, {.sparse = true});
+    io("placeholders", self.placeholders, {.sparse = true});
     io("last_is_record_batch", entry.record_batch, {.sparse = true});
   }
   friend bool operator==(const saved_slice&, const saved_slice&) = default;

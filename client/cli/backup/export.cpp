@@ -128,7 +128,7 @@ class export_command {
   }
 
   void tell(const saved_slice& slice) {
-    const auto records = slice.end.record.value - slice.start.record.value;
+    const auto records = slice.end.record.value - slice.start.record.value - slice.placeholders;
     const nlohmann::ordered_json told{{"topic", options_.topic},
                                       {"file", options_.file},
                                       {"batches", file_->batches()},

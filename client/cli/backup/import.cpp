@@ -18,6 +18,7 @@
 #include "client/cli/servers/batch_sender.hpp"
 #include "client/cli/servers/fitting_policy.hpp"
 #include "client/cli/servers/payload_limit.hpp"
+#include "client/records/record_batch_walker.hpp"
 #include "client/records/topic_file.hpp"
 
 namespace lance::client::cli {
@@ -50,6 +51,8 @@ class import_command {
                                 [&](const auto& batch) {
                                   longest = std::max(longest, batch.entry.payload_length);
                                   record_batches = record_batches || batch.entry.record_batch;
+                                  placeholders_ +=
+                                      batch.entry.record_count - readable_records(batch);
                                   return exit_code::done;
                                 });
         whole != exit_code::done)
@@ -209,9 +212,10 @@ class import_command {
     const auto end = admin_.lookup(log_, wire::lookup_kind::latest);
     if (!end)
       return shared_.give_up(end.error());
-    const auto records = finish_.record.value - first_.record.value;
+    const auto numbers = finish_.record.value - first_.record.value;
+    const auto records = numbers - placeholders_;
     const auto next = begin_.offset.value + finish_.offset.value - first_.offset.value;
-    const auto record = begin_.record.value + records;
+    const auto record = begin_.record.value + numbers;
     if (end->offset.value != next || end->first_record.value != record) {
       shared_.complain("the topic ends at offset " + std::to_string(end->offset.value) +
                        ", not at " + std::to_string(next) + ": another client writes to it");
@@ -238,6 +242,7 @@ class import_command {
   file_description description_;
   wire::log_begin first_; ///< of the file
   topic_file_end finish_;
+  std::uint64_t placeholders_ = 0; ///< Markers and aborted records take so many record numbers.
   log_id log_;
   wire::log_begin begin_; ///< of the import, in the topic
   std::optional<batch_sender> sender_;

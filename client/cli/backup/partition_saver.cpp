@@ -5,6 +5,7 @@
 #include "client/admin/admin.hpp"
 #include "client/cli/backup/backup_plan.hpp"
 #include "client/cli/input/interrupt.hpp"
+#include "client/records/record_batch_walker.hpp"
 
 namespace lance::client::cli {
 
@@ -131,7 +132,7 @@ tried<> partition_saver::take(const std::optional<wire::fetched_batch>& batch) {
     return disk_trouble(added.error());
   next_ = end_of(batch->entry);
   amounts_.bytes += batch->entry.payload_length;
-  amounts_.records += batch->entry.record_count;
+  amounts_.records += readable_records(*batch);
   return writing_->bytes() >= slice_bytes ? end_slice() : tried<>{};
 }
 

@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include "client/cli/input/interrupt.hpp"
+#include "client/records/record_batch_walker.hpp"
 #include "runtime/check.hpp"
 #include "wire/checksum.hpp"
 
@@ -56,6 +57,7 @@ result<> slice_writer::add(const wire::fetched_batch& batch) {
   slice_.last = note_of(batch);
   slice_.longest = std::max(slice_.longest, batch.entry.payload_length);
   slice_.record_batches = slice_.record_batches || batch.entry.record_batch;
+  slice_.placeholders += batch.entry.record_count - readable_records(batch);
   return writer_.add(batch);
 }
 
@@ -108,6 +110,7 @@ tried<std::optional<wire::fetched_batch>> slice_reader::next() {
   told_.last = note_of(**batch);
   told_.longest = std::max(told_.longest, (*batch)->entry.payload_length);
   told_.record_batches = told_.record_batches || (*batch)->entry.record_batch;
+  told_.placeholders += (*batch)->entry.record_count - readable_records(**batch);
   return *batch;
 }
 

@@ -2,6 +2,7 @@
 
 #include "client/cli/commands/bench.hpp"
 #include "client/cli/input/interrupt.hpp"
+#include "client/records/record_batch_walker.hpp"
 #include "wire/kafka/record_batch.hpp"
 #include "wire/tlv.hpp"
 
@@ -34,6 +35,8 @@ class fetch_loop {
       return fail_with(network_failure({errc::bad_frame, 0}, "fetching", line_.node()));
     const auto now = deadline::now_ns();
     while (const auto batch = batches->next()) {
+      if (is_placeholder(*batch))
+        continue;
       each(*batch, now);
       result_.records += batch->entry.record_count;
       const auto& entry = batch->entry;
