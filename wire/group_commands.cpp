@@ -109,10 +109,18 @@ result<leave_group_request> decode_leave_group(byte_view payload) {
 // --- Kafka's clients ---------------------------------------------------------------------------
 
 std::vector<std::byte> encode(const get_group_positions_request& request) {
-  return to_bytes(request);
+  auto bytes = to_bytes(request);
+  if (request.require_stable)
+    bytes.push_back(std::byte{1});
+  return bytes;
 }
 
 result<get_group_positions_request> decode_get_group_positions(byte_view payload) {
+  if (!payload.empty() && payload.back() == std::byte{1})
+    if (auto request = decode<get_group_positions_request>(payload.first(payload.size() - 1))) {
+      request->require_stable = true;
+      return request;
+    }
   return decode<get_group_positions_request>(payload);
 }
 
@@ -138,6 +146,14 @@ std::vector<std::byte> encode(const commit_classic_group_request& request) {
 
 result<commit_classic_group_request> decode_commit_classic_group(byte_view payload) {
   return decode<commit_classic_group_request>(payload);
+}
+
+std::vector<std::byte> encode(const commit_in_transaction_request& request) {
+  return to_bytes(request);
+}
+
+result<commit_in_transaction_request> decode_commit_in_transaction(byte_view payload) {
+  return decode<commit_in_transaction_request>(payload);
 }
 
 std::vector<std::byte> encode_kafka_code(std::int16_t code) {

@@ -189,13 +189,21 @@ struct leave_group_request {
 struct get_group_positions_request {
   std::string group{};
   std::vector<group_partition> partitions{}; ///< none: all that have an offset
+  /// The answer names the partitions with offsets of open transactions. The flag needs format level
+  /// 4, and is a last byte 1 that encode() adds.
+  bool require_stable = false;
   static void layout(auto& self, auto& io) { io.all(self.group, self.partitions); }
   friend bool operator==(const get_group_positions_request&,
                          const get_group_positions_request&) = default;
 };
 struct group_positions {
   std::vector<group_offset> offsets{}; ///< partitions without one are left out
-  static void layout(auto& self, auto& io) { io(self.offsets, {}, offset_form::positions); }
+  /// These partitions have offsets of open transactions. They ascend, and are not in `offsets`.
+  std::vector<group_partition> unstable{};
+  static void layout(auto& self, auto& io) {
+    io(self.offsets, {}, offset_form::positions);
+    io.tail(self.unstable, {.count_min = 1});
+  }
   friend bool operator==(const group_positions&, const group_positions&) = default;
 };
 /// ClassicGroup (4D): JoinGroup, SyncGroup, Heartbeat, LeaveGroup or DescribeGroups of one group.
@@ -228,6 +236,22 @@ struct commit_classic_group_request {
   friend bool operator==(const commit_classic_group_request&,
                          const commit_classic_group_request&) = default;
 };
+/// CommitInTransaction (73) is Kafka's TxnOffsetCommit, and needs format level 4. GroupReply (4F)
+/// answers it with one Kafka error code for all offsets.
+struct commit_in_transaction_request {
+  commit_classic_group_request commit{};
+  std::string transactional_id{};
+  std::int64_t producer = -1;
+  std::int16_t epoch = -1;
+  bool joins = false; ///< The request adds the group to the transaction, as version 5 does.
+  static void layout(auto& self, auto& io) {
+    io.all(self.commit, self.transactional_id, self.producer, self.epoch, self.joins);
+  }
+  friend bool operator==(const commit_in_transaction_request&,
+                         const commit_in_transaction_request&) = default;
+};
+[[nodiscard]] std::vector<std::byte> encode(const commit_in_transaction_request& request);
+[[nodiscard]] result<commit_in_transaction_request> decode_commit_in_transaction(byte_view payload);
 /// Kafka's key in a ClassicGroup, which is not decoded for it. Nothing: it is too short.
 [[nodiscard]] std::optional<std::uint16_t> classic_key_of(byte_view payload) noexcept;
 [[nodiscard]] std::vector<std::byte> encode(const get_group_positions_request& request);

@@ -241,7 +241,17 @@ enum class group_entry_kind : std::uint8_t {
   committer_changed = 0x4c,
   wide_changed = 0x4d,
   wide_kept = 0x4e,
+  positions_restored = 0x4f,
+  offsets_pending = 0x63,
+  offsets_settled = 0x64,
 };
+
+/// Returns whether entries of this kind belong to consumer groups. Transactions share their logs.
+[[nodiscard]] constexpr bool is_group_entry(std::uint8_t number) noexcept {
+  const auto kind = static_cast<group_entry_kind>(number);
+  return (kind >= group_entry_kind::changed && kind <= group_entry_kind::positions_restored) ||
+         kind == group_entry_kind::offsets_pending || kind == group_entry_kind::offsets_settled;
+}
 
 struct group_changed {
   group_row row;
@@ -351,10 +361,58 @@ struct committer_changed {
   friend bool operator==(const committer_changed&, const committer_changed&) = default;
 };
 
+/// A producer's id and the number that its coordinator gave name one transaction.
+struct producer_transaction {
+  std::int64_t producer = -1;
+  std::uint32_t number = 0;
+  static void layout(auto& self, auto& io) { io.all(self.producer, self.number); }
+  friend auto operator<=>(const producer_transaction&, const producer_transaction&) = default;
+};
+
+/// An open transaction has committed these offsets. The entry creates a group that is missing.
+struct offsets_pending {
+  std::string group;
+  producer_transaction transaction;
+  std::int16_t epoch = -1;
+  std::vector<partition_offset> offsets;
+  /// Ranks order the pending offsets of a partition. Only snapshots have them; 0 means the next.
+  std::uint64_t rank = 0;
+  static constexpr auto kind = group_entry_kind::offsets_pending;
+  static void layout(auto& self, auto& io) {
+    io.all(self.group, self.transaction, self.epoch, self.rank);
+    io(self.offsets, {.count_min = 1, .count_max = commit_offsets_max}, offset_form::positions);
+  }
+  friend bool operator==(const offsets_pending&, const offsets_pending&) = default;
+};
+
+/// The transaction has ended. The entry is never rejected, and a repetition changes nothing.
+struct offsets_settled {
+  std::string group;
+  producer_transaction transaction;
+  bool commit = false;
+  static constexpr auto kind = group_entry_kind::offsets_settled;
+  static void layout(auto& self, auto& io) { io.all(self.group, self.transaction, self.commit); }
+  friend bool operator==(const offsets_settled&, const offsets_settled&) = default;
+};
+
+/// A snapshot has the committed offsets of a group with pending offsets in this entry.
+/// group_offsets_kept would drop the pending ones, and an interrupted snapshot would lose them.
+struct positions_restored {
+  std::string group;
+  std::vector<partition_offset> offsets;
+  static constexpr auto kind = group_entry_kind::positions_restored;
+  static void layout(auto& self, auto& io) {
+    io(self.group);
+    io(self.offsets, {.count_min = 1, .count_max = commit_offsets_max}, offset_form::positions);
+  }
+  friend bool operator==(const positions_restored&, const positions_restored&) = default;
+};
+
 using group_entry =
     std::variant<group_changed, group_kept, group_removed, group_offsets_committed,
                  group_offsets_kept, topic_forgotten, next_group_member, classic_changed,
-                 classic_kept, positions_removed, committer_changed>;
+                 classic_kept, positions_removed, committer_changed, offsets_pending,
+                 offsets_settled, positions_restored>;
 
 /// The same as a build of format level 1 reads it: offsets in bytes alone.
 [[nodiscard]] group_entry in_first_format(group_entry entry);

@@ -62,6 +62,15 @@ bool consistent(const positions_removed& entry) {
 bool consistent(const committer_changed& entry) {
   return !entry.group.empty();
 }
+bool consistent(const offsets_pending& entry) {
+  return !entry.group.empty() && ascending(entry.offsets, &partition_offset::at);
+}
+bool consistent(const offsets_settled& entry) {
+  return !entry.group.empty();
+}
+bool consistent(const positions_restored& entry) {
+  return !entry.group.empty() && ascending(entry.offsets, &partition_offset::at);
+}
 bool consistent(const topic_forgotten&) {
   return true;
 }

@@ -18,6 +18,8 @@ inline constexpr std::size_t subscription_memory_bytes = 12;
 inline constexpr std::size_t place_memory_bytes = 176;
 /// A committed offset takes this much beside its metadata.
 inline constexpr std::size_t offset_memory_bytes = 144;
+/// An offset of an open transaction takes this much beside its metadata, if it is the only one.
+inline constexpr std::size_t pending_offset_memory_bytes = 432;
 /// The table and the coordinator each have a copy of what the members of a classic group send. In a
 /// rebalance, which all groups may have at once, the planned row and its entry are two more.
 inline constexpr std::size_t classic_copies = 4;
@@ -25,6 +27,9 @@ inline constexpr std::size_t classic_copies = 4;
 [[nodiscard]] std::size_t memory_of(const group_row& row) noexcept;
 [[nodiscard]] std::size_t memory_of(const classic_member& member) noexcept;
 [[nodiscard]] std::size_t memory_of(const classic_row& row) noexcept;
+[[nodiscard]] inline std::size_t pending_memory_of(const partition_offset& offset) noexcept {
+  return pending_offset_memory_bytes + offset.metadata.size();
+}
 
 /// Returns by how much `after` exceeds `before`, or 0.
 [[nodiscard]] constexpr std::size_t growth(std::size_t before, std::size_t after) noexcept {

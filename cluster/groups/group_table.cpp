@@ -37,7 +37,7 @@ std::size_t memory_of_rows(const group_table::group_state& group) noexcept {
 } // namespace
 
 std::size_t group_table::memory_bytes() const noexcept {
-  return row_bytes_ + offset_count_ * offset_memory_bytes + metadata_bytes_;
+  return row_bytes_ + offset_count_ * offset_memory_bytes + metadata_bytes_ + pending_bytes_;
 }
 
 std::size_t group_table::growth_by(std::string_view group,
@@ -49,7 +49,7 @@ std::size_t group_table::growth_by(std::string_view group,
 }
 
 bool group_table::group_state::unused() const noexcept {
-  return !has_members() &&
+  return !has_members() && pending.empty() &&
          std::ranges::all_of(offsets, [](const auto& one) { return one.second.noted; });
 }
 
@@ -128,6 +128,20 @@ group_table::plan_judged_commit(std::string_view group,
   return group_offsets_kept{std::string{group}, *std::move(sorted)};
 }
 
+result<group_entry> group_table::plan_pending(offsets_pending entry) const {
+  const auto* of = find(entry.group);
+  auto sorted = of == nullptr ? in_order({}, entry.offsets) : in_order(*of, entry.offsets);
+  if (!sorted)
+    return tl::unexpected{sorted.error()};
+  auto bytes = pending_bytes_;
+  for (const auto& one : *sorted)
+    bytes += pending_memory_of(one);
+  if (bytes > pending_offsets_bytes_max || (of == nullptr && groups_.size() >= groups_max))
+    return fail(errc::throttled);
+  entry.offsets = *std::move(sorted);
+  return entry;
+}
+
 result<group_entry> group_table::plan_classic(std::string_view group, classic_row row) const {
   const auto* of = find(group);
   if (of == nullptr && groups_.size() >= groups_max)
@@ -194,6 +208,22 @@ void group_table::put(group_state& of, std::span<const partition_offset> offsets
   }
 }
 
+void group_table::change_pending(group_state& of, const auto& edit) {
+  pending_bytes_ -= of.pending.memory_bytes();
+  edit(of.pending);
+  pending_bytes_ += of.pending.memory_bytes();
+}
+
+// A plain commit wins over the pending offsets that were written before it.
+void group_table::commit(group_state& of, std::span<const partition_offset> offsets) {
+  put(of, offsets);
+  change_pending(of, [&](pending_offsets& pending) {
+    for (const auto& one : offsets)
+      if (!one.noted)
+        pending.drop(one.at);
+  });
+}
+
 result<> group_table::change(const group_changed& entry) {
   const auto* known = find(entry.row.name);
   if (entry.row.revision != (known == nullptr ? 0 : known->row.revision) + 1)
@@ -215,6 +245,7 @@ result<> group_table::change(const group_removed& entry) {
   row_bytes_ -= memory_of_rows(at->second);
   for (const auto& [partition, offset] : at->second.offsets)
     metadata_bytes_ -= offset.metadata.size();
+  pending_bytes_ -= at->second.pending.memory_bytes();
   groups_.erase(at);
   return {};
 }
@@ -225,7 +256,7 @@ result<> group_table::change(const group_offsets_committed& entry) {
     return fail(errc::unknown_member);
   const auto admitted = admits(at->second.row, entry.member, entry.generation, entry.offsets);
   if (admitted)
-    put(at->second, entry.offsets);
+    commit(at->second, entry.offsets);
   return admitted;
 }
 
@@ -233,17 +264,19 @@ result<> group_table::change(const group_offsets_kept& entry) {
   const auto at = groups_.find(entry.group);
   if (at == groups_.end())
     return fail(errc::invalid_request);
-  put(at->second, entry.offsets);
+  commit(at->second, entry.offsets);
   return {};
 }
 
 result<> group_table::change(const topic_forgotten& entry) {
-  for (auto& [name, of] : groups_)
+  for (auto& [name, of] : groups_) {
+    change_pending(of, [&](pending_offsets& pending) { pending.drop(entry.topic); });
     offset_count_ -= std::erase_if(of.offsets, [&](const auto& one) {
       const bool gone = one.first.topic == entry.topic;
       metadata_bytes_ -= gone ? one.second.metadata.size() : 0;
       return gone;
     });
+  }
   return {};
 }
 
@@ -251,11 +284,13 @@ result<> group_table::change(const positions_removed& entry) {
   const auto at = groups_.find(entry.group);
   if (at == groups_.end())
     return fail(errc::invalid_request);
-  for (const auto& partition : entry.partitions)
+  for (const auto& partition : entry.partitions) {
+    change_pending(at->second, [&](pending_offsets& pending) { pending.drop(partition); });
     if (const auto gone = at->second.offsets.extract(partition)) {
       --offset_count_;
       metadata_bytes_ -= gone.mapped().metadata.size();
     }
+  }
   return {};
 }
 
@@ -285,10 +320,46 @@ result<> group_table::change(const committer_changed& entry) {
   return {};
 }
 
+result<> group_table::change(const offsets_pending& entry) {
+  if (find(entry.group) == nullptr) {
+    group_row row;
+    row.name = entry.group;
+    row.revision = 1;
+    row.next_member = next_member_;
+    put(row);
+  }
+  change_pending(groups_.at(entry.group), [&](pending_offsets& pending) { pending.add(entry); });
+  return {};
+}
+
+result<> group_table::change(const offsets_settled& entry) {
+  const auto at = groups_.find(entry.group);
+  if (at == groups_.end())
+    return {};
+  change_pending(at->second, [&](pending_offsets& pending) {
+    const auto committed = pending.settle(entry.transaction, entry.commit);
+    put(at->second, committed);
+    if (!committed.empty())
+      at->second.committer = committer_kind::kafka;
+  });
+  return {};
+}
+
+result<> group_table::change(const positions_restored& entry) {
+  const auto at = groups_.find(entry.group);
+  if (at == groups_.end())
+    return fail(errc::invalid_request);
+  put(at->second, entry.offsets);
+  return {};
+}
+
 std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) const {
   std::vector<std::vector<std::byte>> entries;
   const auto add = [&](const group_offsets_kept& some) {
-    entries.push_back(encode(first_format ? in_first_format(some) : group_entry{some}));
+    if (groups_.at(some.group).pending.empty())
+      entries.push_back(encode(first_format ? in_first_format(some) : group_entry{some}));
+    else
+      entries.push_back(encode(positions_restored{some.group, some.offsets}));
   };
   entries.push_back(encode(next_group_member{next_member_}));
   for (const auto& [name, of] : groups_) {
@@ -307,6 +378,8 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
     }
     if (!some.offsets.empty())
       add(some);
+    for (auto& each : of.pending.snapshot(name))
+      entries.push_back(encode(std::move(each)));
   }
   return entries;
 }

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "cluster/groups/group.hpp"
+#include "cluster/groups/pending_offsets.hpp"
 
 namespace lance::cluster {
 
@@ -26,6 +27,8 @@ inline constexpr std::size_t groups_max = 10'000;
 inline constexpr std::size_t group_offsets_max = 1'000'000;
 /// What members note beside all of them together.
 inline constexpr std::size_t group_metadata_bytes_max = 64 * MiB;
+/// The offsets of all open transactions may take this memory, which holds 150,000 of them.
+inline constexpr std::size_t pending_offsets_bytes_max = 64 * MiB;
 
 class group_table {
  public:
@@ -34,6 +37,7 @@ class group_table {
     std::map<topic_partition, partition_offset> offsets;
     std::optional<classic_row> classic{}; ///< it is a group of Kafka's classic protocol
     committer_kind committer = committer_kind::unknown;
+    pending_offsets pending{};
     [[nodiscard]] bool has_members() const noexcept {
       return !row.members.empty() || (classic && !classic->members.empty());
     }
@@ -62,6 +66,9 @@ class group_table {
   /// members.
   [[nodiscard]] result<group_entry>
   plan_judged_commit(std::string_view group, std::span<const partition_offset> offsets) const;
+  /// Plans offsets of an open transaction, in any order, whose sender the caller has judged. The
+  /// group need not exist. Errors: invalid_request (as for a commit), throttled.
+  [[nodiscard]] result<group_entry> plan_pending(offsets_pending entry) const;
   /// The next revision of a group that is classic from then on; see classic_group::plan(). Errors:
   /// invalid_request (it has members of the other kind), throttled (groups_max).
   [[nodiscard]] result<group_entry> plan_classic(std::string_view group, classic_row row) const;
@@ -113,6 +120,11 @@ class group_table {
   result<> change(const classic_changed& entry);
   result<> change(const classic_kept& entry);
   result<> change(const committer_changed& entry);
+  result<> change(const offsets_pending& entry);
+  result<> change(const offsets_settled& entry);
+  result<> change(const positions_restored& entry);
+  void change_pending(group_state& of, const auto& edit);
+  void commit(group_state& of, std::span<const partition_offset> offsets);
   group_state& replace_row_of(const std::string& group);
   void put(const group_row& row);
   void put(const std::string& group, std::uint64_t revision, const classic_row& row);
@@ -123,6 +135,7 @@ class group_table {
   std::size_t offset_count_ = 0;
   std::size_t metadata_bytes_ = 0;
   std::size_t row_bytes_ = 0;
+  std::size_t pending_bytes_ = 0;
   member_number next_member_{1};
 };
 
