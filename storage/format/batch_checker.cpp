@@ -10,6 +10,9 @@ batch_header header_of(const index_entry& entry, log_id log, batch_number number
   batch_header header;
   header.flags = static_cast<std::uint16_t>((entry.control ? batch_flag::control : 0) |
                                             (entry.record_batch ? batch_flag::record_batch : 0));
+  if (entry.transactional && entry.record_batch && !entry.control)
+    header.flags |=
+        entry.marker ? batch_flag::transactional | batch_flag::marker : batch_flag::transactional;
   header.header_crc = entry.header_crc;
   header.log = log;
   header.number = number;

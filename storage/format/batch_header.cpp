@@ -24,6 +24,8 @@ std::uint32_t sum_of(std::uint32_t previous_crc, const std::byte* header) noexce
 
 // Record batches and what came with them.
 bool additions_hold(const batch_header& header) noexcept {
+  if (header.has(batch_flag::transactional | batch_flag::marker))
+    return is_valid_in_transaction(header);
   const bool has_time = header.has(batch_flag::record_batch);
   return header.record_time_ms <= (has_time ? record_time_ms_max : 0) &&
          (!header.has(batch_flag::counts_records) ||
@@ -40,6 +42,19 @@ bool ranges_hold(const batch_header& header) noexcept {
 }
 
 } // namespace
+
+bool is_valid_in_transaction(const batch_header& header) noexcept {
+  using namespace batch_flag;
+  if (!header.has(transactional) || !header.has(record_batch) || header.has(control) ||
+      header.record_time_ms > record_time_ms_max)
+    return false;
+  if (header.producer_id == 0) // Repair has made this header without knowing the producer.
+    return header.has(lost) && !header.has(counts_records);
+  if (header.has(marker))
+    return !header.has(counts_records) && header.record_count == 1 && header.sequence() <= 1;
+  return header.has(counts_records) && header.record_count > 0 &&
+         header.sequence() < record_sequences;
+}
 
 std::uint32_t chain_seed(log_id log, batch_number first) noexcept {
   std::array<std::byte, 12> bytes{};

@@ -19,7 +19,8 @@
 //     64    16  sort key: timestamp, then node | actor | sequence
 //     80     8  append time, ns since the Unix epoch, never decreasing in a log
 //     88     8  producer id, 0 for none
-//     96     8  producer sequence; of a control batch that deletes records, the first that stays
+//     96     8  producer sequence; of a control batch that deletes records, the first that stays.
+//               The upper half has the number of a transaction
 //    104     8  greatest time of a record batch's records, ms since the Unix epoch; 0 for none
 //
 // The chain starts anew in each segment: the first header takes as its predecessor the CRC-32C of
@@ -57,14 +58,25 @@ inline constexpr std::uint16_t lost = 16;
 inline constexpr std::uint16_t record_batch = 32;
 /// The producer's sequence counts records, not batches (producer_stamp::records).
 inline constexpr std::uint16_t counts_records = 64;
+/// The batch belongs to a transaction, and is a record batch. It needs format level 4.
+inline constexpr std::uint16_t transactional = 128;
+/// The transactional batch ends its transaction. It has one record, and no sequence.
+inline constexpr std::uint16_t marker = 256;
 inline constexpr std::uint16_t all = control | starts_segment | source_compressed | castagnoli |
-                                     lost | record_batch | counts_records;
+                                     lost | record_batch | counts_records | transactional | marker;
 } // namespace batch_flag
 
 /// So that an index entry has room for it in seconds.
 inline constexpr std::uint64_t record_time_ms_max = 0xffff'ffffULL * 1000;
 /// Sequences that count records are below it: behind the last one comes 0.
 inline constexpr std::uint64_t record_sequences = std::uint64_t{1} << 31;
+
+/// Returns the producer sequence of a transactional batch. A marker has 1 for a commit and 0 for an
+/// abort in the place of `sequence`.
+[[nodiscard]] constexpr std::uint64_t sequence_in_transaction(std::uint32_t number,
+                                                              std::uint64_t sequence) noexcept {
+  return (std::uint64_t{number} << 32U) | sequence;
+}
 
 struct batch_header {
   std::uint16_t flags = 0;
@@ -93,6 +105,15 @@ struct batch_header {
   friend bool operator==(const batch_header&, const batch_header&) = default;
 
   [[nodiscard]] bool has(std::uint16_t flag) const noexcept { return (flags & flag) != 0; }
+  /// Returns the producer sequence without the number of a transaction.
+  [[nodiscard]] std::uint64_t sequence() const noexcept {
+    return has(batch_flag::transactional) ? producer_sequence & 0xffff'ffffU : producer_sequence;
+  }
+  /// Returns the number of a transactional batch's transaction.
+  [[nodiscard]] std::uint32_t transaction() const noexcept {
+    return static_cast<std::uint32_t>(producer_sequence >> 32U);
+  }
+  [[nodiscard]] bool commits() const noexcept { return has(batch_flag::marker) && sequence() == 1; }
   /// Bytes this batch takes in the stream of offsets.
   [[nodiscard]] std::uint32_t stream_bytes() const noexcept {
     return has(batch_flag::control) ? 0 : payload_length;
@@ -122,6 +143,9 @@ struct batch_header {
                                        : wire::checksum_kind::iso_hdlc;
   }
 };
+
+/// Returns whether the other fields fit a header with the flag `transactional` or `marker`.
+[[nodiscard]] bool is_valid_in_transaction(const batch_header& header) noexcept;
 
 /// What the first header of a segment chains over.
 [[nodiscard]] std::uint32_t chain_seed(log_id log, batch_number first) noexcept;

@@ -65,6 +65,8 @@ index_entry entry_of(const sealed_batch& batch) noexcept {
           .control = header.has(batch_flag::control),
           .stamped = header.is_stamped(),
           .record_batch = header.has(batch_flag::record_batch),
+          .transactional = header.has(batch_flag::transactional),
+          .marker = header.has(batch_flag::marker),
           .first_record = header.first_record,
           .record_count = header.record_count,
           .header_crc = header.header_crc,

@@ -19,7 +19,7 @@
 //                28  payload length u32; bit 31: a control batch, which takes no offsets;
 //                    bit 30: its header has the stamp of an idempotent producer, or
 //                    deletes records;
-//                    bit 29: a Kafka record batch
+//                    bit 29: a Kafka record batch; bit 28: transactional; bit 27: a marker
 //                32  first record u64
 //                40  record count u32
 //                44  header_crc u32
@@ -61,6 +61,8 @@ struct index_entry {
   bool control = false;
   bool stamped = false; ///< batch_header::is_stamped()
   bool record_batch = false;
+  bool transactional = false; ///< A marker is transactional, too.
+  bool marker = false;
   record_number first_record;
   std::uint32_t record_count = 0;
   std::uint32_t header_crc = 0;
@@ -69,7 +71,8 @@ struct index_entry {
   std::uint64_t append_time_ns = 0;
   static constexpr void layout(auto& self, auto& io) {
     io.all(self.key, self.offset, self.position);
-    io.with_bits(self.payload_length, self.control, self.stamped, self.record_batch);
+    io.with_bits(self.payload_length, self.control, self.stamped, self.record_batch,
+                 self.transactional, self.marker);
     io.all(self.first_record, self.record_count, self.header_crc);
     io.halves(self.in_term, self.record_time_s);
     io(self.append_time_ns);

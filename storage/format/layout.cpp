@@ -11,6 +11,7 @@ namespace {
 constexpr std::size_t digits = 20; // of 2^64 - 1
 constexpr std::string_view segment_suffix = ".lnc";
 constexpr std::string_view index_suffix = ".idx";
+constexpr std::string_view outcomes_suffix = ".abt";
 constexpr std::string_view recycled_prefix = "recycled-";
 constexpr std::string_view spare_suffix = ".spare";
 constexpr std::string_view wal_suffix = ".wal";
@@ -71,6 +72,10 @@ std::string index_name(segment_id segment) {
   return stem(segment).append(index_suffix);
 }
 
+std::string outcomes_name(segment_id segment) {
+  return stem(segment).append(outcomes_suffix);
+}
+
 std::string recycled_name(segment_id segment) {
   return std::string{recycled_prefix} + number_text(segment.first.value) +
          std::string{spare_suffix};
@@ -95,6 +100,8 @@ file_name parse(std::string_view name) noexcept {
     found.kind = file_kind::active_segment;
   else if (name == index_suffix)
     found.kind = file_kind::index;
+  else if (name == outcomes_suffix)
+    found.kind = file_kind::outcomes;
   else if (take(name, "-") && take_number(name, found.last_ns) && name == segment_suffix)
     found.kind = file_kind::closed_segment;
   else

@@ -8,6 +8,7 @@
 //       <first batch>_<first ns>.lnc            active
 //       <first batch>_<first ns>-<last ns>.lnc  closed
 //       <first batch>_<first ns>.idx            batch index of either
+//       <first batch>_<first ns>.abt            outcomes of its transactions (outcomes_file.hpp)
 //       next.spare                              allocated ahead, not part of the log
 //       fenced                                  takes no writes (fence_note.hpp)
 //       deferred                                batches that the segment lacks (deferred_file.hpp)
@@ -64,6 +65,7 @@ inline constexpr std::string_view deferred_name = "deferred";
 [[nodiscard]] std::string active_name(segment_id segment);
 [[nodiscard]] std::string closed_name(segment_id segment, std::uint64_t last_ns);
 [[nodiscard]] std::string index_name(segment_id segment);
+[[nodiscard]] std::string outcomes_name(segment_id segment);
 /// Of a dropped segment's file that is kept.
 [[nodiscard]] std::string recycled_name(segment_id segment);
 
@@ -71,6 +73,7 @@ enum class file_kind : std::uint8_t {
   active_segment,
   closed_segment,
   index,
+  outcomes,
   spare,
   recycled,
   other
@@ -78,7 +81,7 @@ enum class file_kind : std::uint8_t {
 
 struct file_name {
   file_kind kind = file_kind::other;
-  segment_id segment;        ///< segments and indexes
+  segment_id segment;        ///< segments, indexes and outcomes
   std::uint64_t last_ns = 0; ///< closed segments
 };
 /// What a name in a log's directory means; `other` for names that are not ours.

@@ -19,6 +19,8 @@ result<log_files> list_log_files(disk& disk, const std::string& directory) {
       found.segments.push_back({std::move(name), facts});
     else if (facts.kind == layout::file_kind::index)
       found.indexes.push_back({std::move(name), facts});
+    else if (facts.kind == layout::file_kind::outcomes)
+      found.outcomes.push_back({std::move(name), facts});
     else if (facts.kind == layout::file_kind::recycled)
       found.recycled.push_back({std::move(name), facts});
   }

@@ -25,6 +25,7 @@ struct log_files {
   bool directory_exists = false; ///< false also for a log that was never written to
   std::vector<log_file> segments;
   std::vector<log_file> indexes;
+  std::vector<log_file> outcomes;
   std::vector<log_file> recycled;
 };
 

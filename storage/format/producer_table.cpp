@@ -5,7 +5,9 @@
 #include <cstring>
 #include <utility>
 
+#include "runtime/plant.hpp"
 #include "wire/byte_layout.hpp"
+#include "wire/transaction_commands.hpp"
 
 namespace lance::storage {
 
@@ -57,9 +59,14 @@ struct stored_batch {
   record_number first_record = no_record;
 };
 
+struct stored_transactions {
+  std::optional<open_transaction> open;
+  std::optional<last_marker> marker;
+};
+
 } // namespace
 
-/// A producer_row in 64 bytes. Short-lived producers send one batch, and need no more than that.
+/// A producer_row in 72 bytes. Short-lived producers send one batch, and need no more than that.
 struct producer_table::stored_row {
   using earlier_batches = std::array<stored_batch, producer_row::batches_max - 1>;
 
@@ -67,7 +74,10 @@ struct producer_table::stored_row {
   stored_row(const stored_row& other)
       : producer(other.producer), seen_ns(other.seen_ns), epoch(other.epoch), count(other.count),
         newest(other.newest),
-        earlier(other.count > 1 ? std::make_unique<earlier_batches>(*other.earlier) : nullptr) {}
+        earlier(other.count > 1 ? std::make_unique<earlier_batches>(*other.earlier) : nullptr),
+        transactions(other.transactions == nullptr
+                         ? nullptr
+                         : std::make_unique<stored_transactions>(*other.transactions)) {}
   stored_row(stored_row&&) noexcept = default;
   stored_row& operator=(stored_row&&) noexcept = default;
 
@@ -82,10 +92,31 @@ struct producer_table::stored_row {
     count = std::min<std::uint32_t>(count + 1, producer_row::batches_max);
   }
   [[nodiscard]] producer_row unpacked() const noexcept {
-    producer_row row{producer, epoch, count, seen_ns, {newest.unpacked()}};
+    producer_row row{
+        producer, epoch, count, seen_ns, {count > 0 ? newest.unpacked() : produced_batch{}}};
+    if (transactions != nullptr) {
+      row.open = transactions->open;
+      row.marker = transactions->marker;
+    }
     for (std::size_t i = 1; i < count; ++i)
       row.batches[i] = (*earlier)[i - 1].unpacked();
     return row;
+  }
+  [[nodiscard]] const open_transaction* open() const noexcept {
+    return transactions != nullptr && transactions->open ? &*transactions->open : nullptr;
+  }
+  [[nodiscard]] const last_marker* marker() const noexcept {
+    return transactions != nullptr && transactions->marker ? &*transactions->marker : nullptr;
+  }
+  /// Returns false if the log cannot tell which sequence follows in the row's epoch.
+  [[nodiscard]] bool knows_sequence() const noexcept {
+    return count > 0 || (open() == nullptr && marker() != nullptr && !marker()->any_sequence);
+  }
+  /// Returns whether the transaction has ended here, or a later one has begun.
+  [[nodiscard]] bool has_passed(std::uint32_t number) const noexcept {
+    if (open() != nullptr)
+      return wire::is_later_transaction(open()->number, number);
+    return marker() != nullptr && !wire::is_later_transaction(number, marker()->number);
   }
 
   std::uint64_t producer = 0;
@@ -94,6 +125,7 @@ struct producer_table::stored_row {
   std::uint32_t count = 0; ///< of batches
   stored_batch newest;
   std::unique_ptr<earlier_batches> earlier; ///< the newest first; may be null while count is 1
+  std::unique_ptr<stored_transactions> transactions; ///< Only transactional producers have these.
 };
 
 /// A leaf has rows, another node children.
@@ -130,19 +162,23 @@ std::size_t producer_table::rows_to_search(std::uint64_t bytes_max) noexcept {
 }
 
 producer_table::producer_table(const producer_table& other) noexcept
-    : root_(other.root_), size_(other.size_), deleted_(other.deleted_), silence_(other.silence_) {
+    : root_(other.root_), size_(other.size_), deleted_(other.deleted_),
+      transactions_(other.transactions_), silence_(other.silence_) {
   other.edition_ = 0;
 }
 
 producer_table::producer_table(producer_table&& other) noexcept
     : root_(std::move(other.root_)), size_(std::exchange(other.size_, 0)),
-      deleted_(std::exchange(other.deleted_, {})), silence_(other.silence_),
+      deleted_(std::exchange(other.deleted_, {})), transactions_(std::move(other.transactions_)),
+      transactions_edition_(other.transactions_edition_), silence_(other.silence_),
       edition_(std::exchange(other.edition_, 0)) {}
 
 producer_table& producer_table::operator=(producer_table other) noexcept {
   root_ = std::move(other.root_);
   size_ = other.size_;
   deleted_ = other.deleted_;
+  transactions_ = std::move(other.transactions_);
+  transactions_edition_ = other.transactions_edition_;
   silence_ = other.silence_;
   edition_ = other.edition_;
   return *this;
@@ -203,8 +239,13 @@ producer_table::stored_row& producer_table::row_of(std::uint64_t producer,
       if (now_ns && size_ >= rows_kept)
         forget_in(*at, *now_ns);
       if (now_ns && size_ >= rows_max && !at->rows.empty()) {
-        at->rows.erase(std::ranges::min_element(at->rows, {}, &stored_row::seen_ns));
-        --size_;
+        const auto oldest = std::ranges::min_element(at->rows, {}, [](const stored_row& row) {
+          return std::pair{row.open() != nullptr, row.seen_ns};
+        });
+        if (oldest->open() == nullptr) {
+          at->rows.erase(oldest);
+          --size_;
+        }
       }
       if (at->rows.size() < leaf_rows || level == levels_max) {
         ++size_;
@@ -224,7 +265,8 @@ producer_table::stored_row& producer_table::row_of(std::uint64_t producer,
 }
 
 bool producer_table::is_silent(const stored_row& row, std::uint64_t now_ns) const noexcept {
-  return now_ns - std::min(std::max(row.seen_ns, silence_.from_ns), now_ns) > keep_ns;
+  return now_ns - std::min(std::max(row.seen_ns, silence_.from_ns), now_ns) > keep_ns &&
+         (row.open() == nullptr || runtime::planted(runtime::plant::open_transaction_forgotten));
 }
 
 // Returns whether forget_in() would change a leaf below this node. Other nodes stay shared.
@@ -241,6 +283,10 @@ bool producer_table::changes_by(const node& below, std::uint64_t now_ns) const n
 void producer_table::forget_in(node& leaf, std::uint64_t now_ns) {
   for (auto& row : leaf.rows) // of a clock that was ahead: its silence counts from now on
     row.seen_ns = std::min(row.seen_ns, now_ns);
+  if (runtime::planted(runtime::plant::open_transaction_forgotten))
+    for (const auto& row : leaf.rows)
+      if (row.open() != nullptr && is_silent(row, now_ns))
+        own_transactions().end({row.open()->first, row.newest.number});
   size_ -= std::erase_if(leaf.rows, [&](const auto& row) { return is_silent(row, now_ns); });
   leaf.recount();
 }
@@ -293,6 +339,8 @@ producer_judgement producer_table::judge(const producer_stamp& stamp) const noex
     return {producer_verdict::stale, {}};
   if (stamp.epoch > row->epoch)
     return {begins ? producer_verdict::fresh : producer_verdict::gap, {}};
+  if (row->count == 0)
+    return {begins || !row->knows_sequence() ? producer_verdict::fresh : producer_verdict::gap, {}};
   if (counts_records)
     return judge_records(row->unpacked(), stamp);
   const auto newest = row->newest.last_sequence;
@@ -380,6 +428,8 @@ void producer_table::appended(const batch_header& header) {
   const auto by_elapsed = now.elapsed_ns - std::min(before.elapsed_ns, now.elapsed_ns);
   if (by_elapsed > leap_ns && by_elapsed - leap_ns > by_wall)
     silence_.from_ns = now.elapsed_ns;
+  if (header.has(batch_flag::transactional))
+    return appended_in_transaction(header, now.elapsed_ns);
   appended(stamp_of(header), header.number, now.elapsed_ns, header.first_record);
 }
 
@@ -390,8 +440,13 @@ void producer_table::restore(const producer_row& row) {
   stored.count = 0;
   for (auto i = row.count; i-- > 0;)
     stored.push(row.batches[i]);
-  if (row.newest().number >= silence_.last_batch) {
-    silence_.last_batch = row.newest().number;
+  if (row.open || row.marker)
+    stored.transactions =
+        std::make_unique<stored_transactions>(stored_transactions{row.open, row.marker});
+  if (row.open)
+    own_transactions().begin(*row.open);
+  if (row.last_batch() >= silence_.last_batch) {
+    silence_.last_batch = row.last_batch();
     silence_.last_ns = row.seen_ns;
   }
 }
@@ -406,16 +461,20 @@ producer_table producer_table::before(batch_number end) const {
     std::shift_left(row.batches.begin(), row.batches.begin() + row.count, gone);
     row.count -= static_cast<std::uint32_t>(gone);
     std::fill(row.batches.begin() + row.count, row.batches.end(), produced_batch{});
-    if (row.count > 0)
+    if (row.open && (row.open->first.number >= end ||
+                     runtime::planted(runtime::plant::open_transaction_forgotten)))
+      row.open.reset();
+    if (row.marker && row.marker->batch >= end)
+      row.marker.reset();
+    if (row.count > 0 || row.open || row.marker)
       table.restore(row);
   }
   return table;
 }
 
 bool producer_table::survives_cut(batch_number end) const {
-  return deleted_ == deleted_.before(end) && std::ranges::all_of(rows(), [end](const auto& each) {
-           return each.newest().number < end;
-         });
+  return deleted_ == deleted_.before(end) &&
+         std::ranges::all_of(rows(), [end](const auto& each) { return each.last_batch() < end; });
 }
 
 std::optional<producer_row> producer_table::find(std::uint64_t producer) const {
@@ -443,12 +502,121 @@ std::vector<producer_row> producer_table::rows() const {
   return all;
 }
 
+// -- transactions --------------------------------------------------------------------------------
+
+open_transactions& producer_table::own_transactions() {
+  if (edition_ == 0)
+    edition_ = next_edition();
+  if (transactions_ == nullptr)
+    transactions_ = std::make_shared<open_transactions>();
+  else if (transactions_edition_ != edition_)
+    transactions_ = std::make_shared<open_transactions>(*transactions_);
+  transactions_edition_ = edition_;
+  return *transactions_;
+}
+
+transaction_judgement producer_table::judge_transactional(const producer_stamp& stamp,
+                                                          std::optional<std::uint32_t> joined,
+                                                          bool from_zero) const noexcept {
+  const auto judged = judge(stamp);
+  if (judged.verdict != producer_verdict::fresh)
+    return {judged};
+  const auto* row = look_up(stamp.producer);
+  if (joined && row != nullptr && row->has_passed(*joined))
+    return {{producer_verdict::stale, {}}};
+  if (const auto* open = row == nullptr ? nullptr : row->open()) {
+    const bool same = open->epoch == stamp.epoch && joined.value_or(open->number) == open->number;
+    return {judged, same ? transaction_need::nothing : transaction_need::check, open->number};
+  }
+  if (from_zero && stamp.sequence != 0 && (row == nullptr || row->count == 0))
+    return {{producer_verdict::gap, {}}};
+  if (transactions_ != nullptr && transactions_->size() >= open_transactions::open_max)
+    return {{producer_verdict::no_room, {}}};
+  return {judged, joined ? transaction_need::nothing : transaction_need::join, joined.value_or(0)};
+}
+
+producer_judgement producer_table::judge_marker(std::uint64_t producer,
+                                                std::uint32_t number) const noexcept {
+  const auto* row = look_up(producer);
+  if (runtime::planted(runtime::plant::marker_needs_open) && !transaction_of(producer))
+    return {producer_verdict::duplicate, {}};
+  if (row == nullptr || !row->has_passed(number) ||
+      (row->open() != nullptr && runtime::planted(runtime::plant::repeated_marker_ends_next)))
+    return {};
+  return {producer_verdict::duplicate,
+          row->marker() != nullptr ? row->marker()->batch : row->open()->first.number};
+}
+
+// A batch of another transaction also ends the open one, whose marker is lost then.
+void producer_table::appended_in_transaction(const batch_header& header, std::uint64_t now_ns) {
+  const bool marker = header.has(batch_flag::marker);
+  auto& row = row_of(header.producer_id, now_ns);
+  const bool is_new = row.count == 0 && row.transactions == nullptr;
+  const bool any_sequence = is_new || (!row.knows_sequence() && header.producer_epoch <= row.epoch);
+  if (row.transactions == nullptr)
+    row.transactions = std::make_unique<stored_transactions>();
+  auto& open = row.transactions->open;
+  if (open && (marker || open->number != header.transaction())) {
+    own_transactions().end({open->first, header.number});
+    open.reset();
+  }
+  if (!marker) {
+    if (!open) {
+      open = {header.producer_id,
+              header.producer_epoch,
+              header.transaction(),
+              {header.number, header.offset, header.first_record},
+              header.append_time_ns};
+      own_transactions().begin(*open);
+    }
+    return appended(stamp_of(header), header.number, now_ns, header.first_record);
+  }
+  row.transactions->marker = {header.transaction(), header.number, any_sequence};
+  if (header.producer_epoch > row.epoch) {
+    row.epoch = header.producer_epoch;
+    row.count = 0;
+  }
+  row.seen_ns = silence_.last_ns = now_ns;
+  silence_.last_batch = header.number;
+  silence_.quiet_ns.reset();
+}
+
+std::optional<open_transaction>
+producer_table::transaction_of(std::uint64_t producer) const noexcept {
+  const auto* row = has_open_transactions() ? look_up(producer) : nullptr;
+  return row == nullptr || row->open() == nullptr ? std::nullopt : std::optional{*row->open()};
+}
+
+std::vector<open_transaction> producer_table::transactions() const {
+  return transactions_ == nullptr ? std::vector<open_transaction>{} : transactions_->list();
+}
+
+std::vector<ending_transaction> producer_table::ending_transactions() const {
+  if (transactions_ == nullptr)
+    return {};
+  return {transactions_->ending().begin(), transactions_->ending().end()};
+}
+
+log_place producer_table::stable_end(const log_place& committed) const noexcept {
+  if (transactions_ == nullptr)
+    return committed;
+  const auto oldest = transactions_->oldest(committed.number);
+  return oldest && oldest->number < committed.number ? *oldest : committed;
+}
+
+void producer_table::settle(batch_number committed_next) {
+  if (transactions_ != nullptr && !transactions_->ending().empty())
+    own_transactions().settle(committed_next);
+}
+
 // -- as bytes ------------------------------------------------------------------------------------
 
 namespace {
 
 /// Version of a file that also has deletions. Only logs of format level 3 have some.
 constexpr std::uint8_t with_deletions = 3;
+/// A file has this version if a row has a transaction or a marker, which need format level 4.
+constexpr std::uint8_t with_transactions = 4;
 
 struct producers_head {
   std::uint8_t version = 0;
@@ -457,7 +625,7 @@ struct producers_head {
   batch_number end;
   static constexpr void layout(auto& self, auto& io) {
     io.mark({"LNCPRD\0", 7});
-    io(self.version, {.least = 1, .most = with_deletions});
+    io(self.version, {.least = 1, .most = with_transactions});
     io(self.log);
     io(self.rows, {.most = producer_table::rows_max});
     io(self.end);
@@ -465,24 +633,28 @@ struct producers_head {
 };
 constexpr auto head_bytes = wire::fixed_bytes<producers_head>;
 
-static_assert(producer_snapshot_bytes_max ==
-              head_bytes +
-                  producer_table::rows_max *
-                      (24 + producer_row::batches_max *
-                                wire::fixed_bytes<produced_batch>)+wire::checksum_bytes +
-                  deleted_records::kept * wire::fixed_bytes<deletion> + sizeof(std::uint32_t));
+static_assert(
+    producer_snapshot_bytes_max ==
+    head_bytes +
+        producer_table::rows_max *
+            (24 + 1 + wire::fixed_bytes<open_transaction> + wire::fixed_bytes<last_marker> +
+             producer_row::batches_max * wire::fixed_bytes<produced_batch>)+wire::checksum_bytes +
+        deleted_records::kept * wire::fixed_bytes<deletion> +
+        open_transactions::ending_max * wire::fixed_bytes<ending_transaction> +
+        2 * sizeof(std::uint32_t));
 
 // Those that were heard of last, as many as have room; ascending by producer.
-std::vector<producer_row> rows_that_fit(const producer_table& table, unsigned version,
+std::vector<producer_row> rows_that_fit(std::vector<producer_row> rows, unsigned version,
                                         std::size_t room) {
-  auto rows = table.rows();
   const auto rows_most = version == 1 ? producer_table::rows_max_v1 : producer_table::rows_max;
   std::size_t all = 0;
   for (const auto& row : rows)
     all += wire::size_in_bytes(row, version);
   if (all <= room && rows.size() <= rows_most)
     return rows;
-  std::ranges::sort(rows, std::ranges::greater{}, &producer_row::seen_ns);
+  std::ranges::sort(rows, std::ranges::greater{}, [](const producer_row& row) {
+    return std::pair{row.open.has_value(), row.seen_ns};
+  });
   std::size_t bytes = 0;
   std::size_t fit = 0;
   while (fit < std::min(rows.size(), rows_most) &&
@@ -497,7 +669,7 @@ std::vector<producer_row> rows_that_fit(const producer_table& table, unsigned ve
 struct deletions_part {
   std::vector<deletion> list;
   static void layout(auto& self, auto& io) {
-    io.count(self.list, {.count_min = 1, .count_max = deleted_records::kept});
+    io.count(self.list, {.count_max = deleted_records::kept});
     io.elements(self.list);
   }
 };
@@ -508,8 +680,23 @@ bool holds(const deletions_part& deleted, batch_number end) noexcept {
          (deleted.list.empty() || deleted.list.back().at < end);
 }
 
+// Reads the transactions that have ended in the log below `found.end`.
+void read_ending(wire::byte_reader& io, producer_snapshot& found) {
+  std::vector<ending_transaction> ending;
+  io(ending, {.count_max = open_transactions::ending_max});
+  ending_transaction previous{{batch_number{}, {}, {}}, {}};
+  for (const auto& each : ending) {
+    if (each.first.number <= previous.first.number || each.marker <= previous.marker ||
+        each.marker <= each.first.number || each.marker >= found.end)
+      return io.refuse();
+    found.table.restore(each);
+    previous = each;
+  }
+}
+
 bool holds(const producer_row& row, batch_number end) noexcept {
-  return row.count > 0 &&
+  return (row.count > 0 || row.open || row.marker) && row.last_batch() < end &&
+         (!row.open || row.open->producer == row.producer) &&
          std::all_of(row.batches.begin(), row.batches.begin() + row.count, [=](const auto& each) {
            return each.number < end && each.first_sequence <= each.last_sequence;
          });
@@ -520,16 +707,25 @@ bool holds(const producer_row& row, batch_number end) noexcept {
 std::vector<std::byte> encode_producers(log_id log, batch_number end, const producer_table& table,
                                         std::uint32_t formats, std::size_t most_bytes) {
   const auto deleted = table.deleted().last();
-  const std::uint8_t version = !deleted.empty() ? with_deletions : formats < 2 ? 1 : 2;
-  const auto around = head_bytes + wire::checksum_bytes +
-                      (deleted.empty() ? 0 : sizeof(std::uint32_t) + deleted.size_bytes());
-  const auto rows = rows_that_fit(table, version, most_bytes - std::min(most_bytes, around));
+  const auto ending = table.ending_transactions();
+  auto rows = table.rows();
+  std::uint8_t version = !deleted.empty() ? with_deletions : formats < 2 ? 1 : 2;
+  if (!ending.empty() ||
+      std::ranges::any_of(rows, [](const auto& row) { return row.open || row.marker; }))
+    version = with_transactions;
+  const auto around =
+      head_bytes + wire::checksum_bytes +
+      (version < with_deletions ? 0 : sizeof(std::uint32_t) + deleted.size_bytes()) +
+      (version < with_transactions ? 0 : wire::size_in_bytes(ending));
+  rows = rows_that_fit(std::move(rows), version, most_bytes - std::min(most_bytes, around));
   auto bytes =
       wire::to_bytes(producers_head{version, log, static_cast<std::uint32_t>(rows.size()), end});
   for (const auto& row : rows)
     wire::append_bytes(bytes, row, unsigned{version});
-  if (!deleted.empty())
+  if (version >= with_deletions)
     wire::append_bytes(bytes, deletions_part{{deleted.rbegin(), deleted.rend()}});
+  if (version >= with_transactions)
+    wire::append_bytes(bytes, ending);
   wire::append_bytes(bytes, wire::castagnoli(bytes));
   return bytes;
 }
@@ -541,6 +737,7 @@ result<producer_snapshot> decode_producers(byte_view bytes) {
   io(head);
   producer_snapshot found{head.log, head.end, {}};
   std::uint64_t before = 0;
+  std::size_t open = 0;
   for (std::uint32_t i = 0; i < head.rows && io.good(); ++i) {
     producer_row row;
     io(row, {}, unsigned{head.version});
@@ -552,17 +749,22 @@ result<producer_snapshot> decode_producers(byte_view bytes) {
       return fail(errc::bad_format);
     found.table.restore(row);
     before = row.producer;
+    open += row.open ? 1U : 0U;
   }
-  if (head.version == with_deletions && io.good()) {
+  if (head.version >= with_deletions && io.good()) {
     deletions_part deleted;
     io(deleted);
-    if (!holds(deleted, found.end))
+    if (!holds(deleted, found.end) || (deleted.list.empty() && head.version == with_deletions))
       return fail(errc::bad_format);
     deleted_records kept;
     for (const auto& each : deleted.list)
       kept.appended(each);
     found.table.restore(kept);
   }
+  if (head.version >= with_transactions)
+    read_ending(io, found);
+  if (found.table.transactions().size() != open) // Two transactions begin with the same batch.
+    io.refuse();
   return io.whole() ? result<producer_snapshot>{std::move(found)} : fail(errc::bad_format);
 }
 

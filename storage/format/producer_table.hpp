@@ -7,6 +7,9 @@
 // A duplicate may be acknowledged when the producer's newest batch is safe: the one it repeats lies
 // at or before that.
 //
+// A row also has its producer's open transaction and last marker. A marker is none of the last five
+// batches, and the table never forgets a producer whose transaction is open.
+//
 // Deletions of records are kept along with it: they follow from headers, too, and are needed after
 // these are gone.
 //
@@ -22,6 +25,7 @@
 // copied from the leaf up, once. One owner; copies are made on its thread.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -35,6 +39,7 @@
 #include "runtime/working_set.hpp"
 #include "storage/format/batch_header.hpp"
 #include "storage/format/deleted_records.hpp"
+#include "storage/format/open_transactions.hpp"
 #include "storage/format/times.hpp"
 
 namespace lance::storage {
@@ -52,7 +57,7 @@ struct producer_stamp {
 };
 
 [[nodiscard]] inline producer_stamp stamp_of(const batch_header& header) noexcept {
-  return {header.producer_id, header.producer_epoch, header.producer_sequence,
+  return {header.producer_id, header.producer_epoch, header.sequence(),
           header.has(batch_flag::counts_records) ? header.record_count : 0};
 }
 
@@ -69,16 +74,34 @@ struct produced_batch {
   friend bool operator==(const produced_batch&, const produced_batch&) = default;
 };
 
+struct last_marker {
+  std::uint32_t number = 0;
+  batch_number batch{};
+  /// The log knew no batch of the producer, so the next batch of this epoch may have any sequence.
+  bool any_sequence = false;
+  static constexpr void layout(auto& self, auto& io) {
+    io.all(self.number, self.batch, self.any_sequence);
+  }
+  friend bool operator==(const last_marker&, const last_marker&) = default;
+};
+
 struct producer_row {
   static constexpr std::size_t batches_max = 5; ///< as many as Kafka's clients have under way
 
   std::uint64_t producer = 0;
   std::uint32_t epoch = 0;
-  std::uint32_t count = 0;                         ///< of `batches`, at least 1
+  std::uint32_t count = 0;                         ///< of `batches`; 0 only with `open` or `marker`
   std::uint64_t seen_ns = 0;                       ///< elapsed time of the newest batch
   std::array<produced_batch, batches_max> batches; ///< the newest first
+  std::optional<open_transaction> open{};
+  std::optional<last_marker> marker{};
 
   [[nodiscard]] const produced_batch& newest() const noexcept { return batches.front(); }
+  /// Returns the newest batch that the row names, which may be a marker.
+  [[nodiscard]] batch_number last_batch() const noexcept {
+    return std::max({newest().number, open ? open->first.number : batch_number{},
+                     marker ? marker->batch : batch_number{}});
+  }
   /// Version 1 of the file has the newest batch alone, by its last number.
   static void layout(auto& self, auto& io, unsigned version) {
     if (version == 1) {
@@ -90,6 +113,13 @@ struct producer_row {
     io(self.count, {.most = batches_max});
     for (std::size_t at = 0; at < self.count; ++at)
       io(self.batches[at]);
+    if (version < 4)
+      return;
+    io.flags({}, self.open, self.marker);
+    if (self.open)
+      io(*self.open);
+    if (self.marker)
+      io(*self.marker);
   }
   friend bool operator==(const producer_row&, const producer_row&) = default;
 };
@@ -108,6 +138,18 @@ struct producer_judgement {
   batch_number newest; ///< of a duplicate
   /// Where the duplicate's records begin, when it is one of the last batches.
   std::optional<record_number> first_record{};
+};
+
+/// A fresh transactional batch needs this step before the leader appends it.
+enum class transaction_need : std::uint8_t {
+  nothing, ///< The leader appends the batch with the judgement's number.
+  join,    ///< The leader asks the coordinator for the number, and judges the batch again.
+  check,   ///< An earlier transaction is open, whose marker the leader has to get and append.
+};
+
+struct transaction_judgement : producer_judgement {
+  transaction_need need = transaction_need::nothing;
+  std::uint32_t number = 0; ///< For a check this is the number of the open transaction.
 };
 
 class producer_table {
@@ -141,6 +183,36 @@ class producer_table {
   ~producer_table();
 
   [[nodiscard]] producer_judgement judge(const producer_stamp& stamp) const noexcept;
+
+  /// Judges a transactional batch. `joined` is the number that the coordinator has answered, and
+  /// the batch is stale if that transaction has ended here. With `from_zero`, as in version 2 of
+  /// the protocol, a producer without known batches must begin with sequence 0.
+  [[nodiscard]] transaction_judgement judge_transactional(const producer_stamp& stamp,
+                                                          std::optional<std::uint32_t> joined,
+                                                          bool from_zero) const noexcept;
+  /// A marker is fresh or a duplicate, whatever its epoch and however full the table is.
+  [[nodiscard]] producer_judgement judge_marker(std::uint64_t producer,
+                                                std::uint32_t number) const noexcept;
+
+  /// Returns the producer's open transaction. While there is one, a leader refuses its plain
+  /// batches.
+  [[nodiscard]] std::optional<open_transaction>
+  transaction_of(std::uint64_t producer) const noexcept;
+  [[nodiscard]] bool has_open_transactions() const noexcept {
+    return transactions_ != nullptr && transactions_->size() > 0;
+  }
+  /// Returns whether a transaction is open, or has a marker that settle() has not passed.
+  [[nodiscard]] bool holds_readers() const noexcept {
+    return transactions_ != nullptr && transactions_->oldest(batch_number{}).has_value();
+  }
+  /// Returns the open transactions, the oldest first, without a search through the rows.
+  [[nodiscard]] std::vector<open_transaction> transactions() const;
+  /// Returns where committed readers stop. The place may lie below the log's start.
+  [[nodiscard]] log_place stable_end(const log_place& committed) const noexcept;
+  /// Frees what stable_end() needs only for lower committed ends.
+  void settle(batch_number committed_next);
+  [[nodiscard]] std::vector<ending_transaction> ending_transactions() const;
+  void restore(const ending_transaction& which) { own_transactions().end(which); }
 
   /// Room for a producer that is not known, among `most`; forgets those that may be, looking for
   /// them once a second. exhausted: there is none, and the batch must not be taken.
@@ -195,6 +267,8 @@ class producer_table {
                                                         const producer_stamp& stamp) noexcept;
   [[nodiscard]] const stored_row* look_up(std::uint64_t producer) const noexcept;
   node& own(node_ptr& which) const;
+  open_transactions& own_transactions();
+  void appended_in_transaction(const batch_header& header, std::uint64_t now_ns);
   stored_row& row_of(std::uint64_t producer, std::optional<std::uint64_t> now_ns);
   [[nodiscard]] bool is_silent(const stored_row& row, std::uint64_t now_ns) const noexcept;
   [[nodiscard]] bool changes_by(const node& below, std::uint64_t now_ns) const noexcept;
@@ -204,6 +278,8 @@ class producer_table {
   node_ptr root_;
   std::size_t size_ = 0;
   deleted_records deleted_;
+  std::shared_ptr<open_transactions> transactions_; // Copies share it as they share nodes.
+  std::uint64_t transactions_edition_ = 0;
   struct silence {
     std::uint64_t looked_ns = 0;                         ///< for those that may be forgotten
     moment newest{~std::uint64_t{0}, ~std::uint64_t{0}}; ///< of all batches
@@ -227,14 +303,15 @@ struct producer_snapshot {
   producer_table table;
 };
 /// `formats`: which may be written. Of a table that does not fit into `most_bytes`, or into the
-/// older format, those that were silent for longest are left out.
+/// older format, those that were silent for longest are left out. Producers with an open
+/// transaction come first.
 [[nodiscard]] std::vector<std::byte>
 encode_producers(log_id log, batch_number end, const producer_table& table,
                  std::uint32_t formats = runtime::newest_formats,
                  std::size_t most_bytes = ~std::size_t{0});
 inline constexpr std::size_t producer_snapshot_bytes_max =
-    24 + producer_table::rows_max * (24 + producer_row::batches_max * 32) + 4 +
-    deleted_records::kept * 16 + 4;
+    24 + producer_table::rows_max * (24 + producer_row::batches_max * 32 + 62) + 4 + 4 +
+    open_transactions::ending_max * 32 + deleted_records::kept * 16 + 4;
 /// Errors: bad_format (length, magic, version, checksum, order, a row that lies behind `end`).
 [[nodiscard]] result<producer_snapshot> decode_producers(byte_view bytes);
 

@@ -26,8 +26,17 @@ bool flags_hold(const append_request& request) noexcept {
   using namespace batch_flag;
   constexpr auto of_kafka = record_batch | counts_records;
   const auto has = [&](std::uint32_t flag) { return (request.flags & flag) != 0; };
-  if (has(~std::uint32_t{control | source_compressed | of_kafka}))
+  if (has(~std::uint32_t{control | source_compressed | of_kafka | transactional | marker}))
     return false;
+  if (has(transactional | marker)) {
+    batch_header header;
+    header.flags = request.flags;
+    header.record_count = request.record_count;
+    header.record_time_ms = request.record_time_ms;
+    header.producer_id = request.producer_id;
+    header.producer_sequence = request.producer_sequence;
+    return is_valid_in_transaction(header);
+  }
   if (has(control))
     return request.record_count == 0 && request.record_time_ms == 0 && !has(of_kafka);
   return request.record_time_ms <= (has(record_batch) ? record_time_ms_max : 0) &&
@@ -61,7 +70,11 @@ result<sealed_batch> appender::append(const append_request& request) {
   if (request.formats < runtime::kafka_level &&
       (deletes || (request.flags & (batch_flag::record_batch | batch_flag::counts_records)) != 0))
     return fail(errc::unsupported);
-  const auto where = find_place(batch_header_bytes + length, rolling::when_ready);
+  if ((request.flags & batch_flag::transactional) != 0 &&
+      request.formats < runtime::transactions_level)
+    return fail(errc::unsupported);
+  const auto where = find_place(batch_header_bytes + length, rolling::when_ready,
+                                request.urgent || (request.flags & batch_flag::marker) != 0);
   if (!where)
     return tl::unexpected(where.error());
   if (!reserve(*where, batch_header_bytes + length))
@@ -75,7 +88,8 @@ result<sealed_batch> appender::append(const append_request& request) {
   return seal(*where, header, nullptr, request.payload);
 }
 
-result<sealed_batch> appender::append_copy(byte_view encoded, std::span<const byte_view> payload) {
+result<sealed_batch> appender::append_copy(byte_view encoded, std::span<const byte_view> payload,
+                                           bool urgent) {
   auto decoded = decode(encoded);
   if (!decoded)
     return tl::unexpected(decoded.error());
@@ -88,7 +102,8 @@ result<sealed_batch> appender::append_copy(byte_view encoded, std::span<const by
       length_of(payload) != header.payload_length || !chained(encoded, previous) ||
       (!rolls && at_.position + header.image_bytes() > max_segment_bytes))
     return fail(errc::bad_format);
-  const auto where = find_place(header.image_bytes(), rolls ? rolling::now : rolling::never);
+  const auto where = find_place(header.image_bytes(), rolls ? rolling::now : rolling::never,
+                                urgent || header.has(batch_flag::marker));
   if (!where)
     return tl::unexpected(where.error());
   if (!reserve(*where, header.image_bytes()))
@@ -114,6 +129,17 @@ producer_judgement appender::judge(const producer_stamp& stamp, std::uint64_t el
     judged.verdict = producer_verdict::fresh;
   if (judged.verdict == producer_verdict::gap && planted(plant::gap_taken))
     judged.verdict = producer_verdict::fresh;
+  return judged;
+}
+
+transaction_judgement appender::judge_transactional(const producer_stamp& stamp,
+                                                    std::optional<std::uint32_t> joined,
+                                                    bool from_zero, std::uint64_t elapsed_ns) {
+  if (!takes_batches())
+    return {};
+  auto judged = producers_.judge_transactional(stamp, joined, from_zero);
+  if (judged.verdict == producer_verdict::fresh && !producers_.knows(stamp.producer))
+    judged.verdict = judge(stamp, elapsed_ns).verdict;
   return judged;
 }
 
@@ -154,11 +180,13 @@ append_start appender::hand_over() {
 }
 
 // Where a batch of `image_bytes` goes, judged by the newest grant; nothing is changed.
-result<appender::place> appender::find_place(std::uint64_t image_bytes, rolling wish) const {
+// An urgent batch needs no granted space, because the log allocates what it accepted.
+result<appender::place> appender::find_place(std::uint64_t image_bytes, rolling wish,
+                                             bool urgent) const {
   if (!takes_batches() || grant_.state == log_state::stalled)
     return fail(errc::read_only);
   const auto no_more =
-      fail(grant_.state == log_state::no_space ? errc::read_only : errc::exhausted);
+      fail(grant_.state == log_state::no_space && !urgent ? errc::read_only : errc::exhausted);
   const bool ahead = at_.segments_begun > grant_.segment; // of what the grant knew
   const bool next_ready = !ahead && grant_.next_limit >= image_bytes && finished_.empty();
   const bool rolls = wish == rolling::now ||
@@ -167,11 +195,11 @@ result<appender::place> appender::find_place(std::uint64_t image_bytes, rolling 
   const auto longest = wish == rolling::never ? max_segment_bytes : options_.segment_bytes;
   if (at_.in_segment && !rolls && at_.position + image_bytes <= longest) {
     const auto limit = ahead ? grant_.next_limit : grant_.limit;
-    if (at_.position + image_bytes > limit)
+    if (at_.position + image_bytes > limit && !urgent)
       return no_more;
     return place{false, at_.position};
   }
-  if (ahead || grant_.next_limit < image_bytes)
+  if (ahead || (grant_.next_limit < image_bytes && !urgent))
     return no_more;
   if (!finished_.empty())
     return fail(errc::exhausted);
@@ -228,6 +256,8 @@ result<sealed_batch> appender::seal(const place& where, batch_header& header,
   LANCE_CHECK(filling_.chunks.back().file_end() == at_.position, at_.position);
   filling_.batches.push_back(batch);
   producers_.appended(header);
+  if (header.has(batch_flag::marker)) // Only the log's own table needs to know the stable end.
+    producers_.settle(batch_number{header.number.value + 1});
 
   at_.previous_crc = header.header_crc;
   at_.next_number = batch_number{header.number.value + 1};

@@ -31,8 +31,9 @@ struct append_request {
   std::uint64_t wall_ns = 0;           ///< now, as it is
   std::uint64_t elapsed_ns = 0;        ///< now
   /// What may be written: below level 2 append times never go back, below kafka_level there are no
-  /// record batches and no deletions of records.
+  /// record batches and no deletions of records. Transactions need transactions_level.
   std::uint32_t formats = runtime::newest_formats;
+  bool urgent = false; ///< The batch needs no granted space. A marker is always urgent.
 };
 
 /// Who stamps: the node and actor parts of sort keys.
@@ -60,8 +61,8 @@ class appender {
   /// (exhausted), ask the log with want_space() or want_segment(). Errors as append(), and
   /// bad_format when the header does not follow: number, offset, record, chain, log, time or
   /// segment rule.
-  [[nodiscard]] result<sealed_batch> append_copy(byte_view header,
-                                                 std::span<const byte_view> payload);
+  [[nodiscard]] result<sealed_batch>
+  append_copy(byte_view header, std::span<const byte_view> payload, bool urgent = false);
 
   /// Moves what was appended since the last call, of one segment, into `into` (whose memory is
   /// taken in exchange). False and `into` cleared when there is nothing. After a roll there are two
@@ -73,6 +74,18 @@ class appender {
   /// Forgets producers that have been silent for long when there is no room for another.
   [[nodiscard]] producer_judgement judge(const producer_stamp& stamp, std::uint64_t elapsed_ns,
                                          std::uint32_t formats = runtime::newest_formats);
+
+  /// Does the same for a transactional batch: see producer_table::judge_transactional().
+  [[nodiscard]] transaction_judgement judge_transactional(const producer_stamp& stamp,
+                                                          std::optional<std::uint32_t> joined,
+                                                          bool from_zero, std::uint64_t elapsed_ns);
+  /// Does the same for a marker. append() takes a marker also beyond the granted space.
+  [[nodiscard]] producer_judgement judge_marker(std::uint64_t producer,
+                                                std::uint32_t number) const noexcept {
+    return takes_batches() ? producers_.judge_marker(producer, number) : producer_judgement{};
+  }
+  /// Returns what all appended batches say of their producers and transactions.
+  [[nodiscard]] const producer_table& producers() const noexcept { return producers_; }
 
   /// See producer_table::forget_silent().
   void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
@@ -117,7 +130,8 @@ class appender {
   }
   struct place;                                                 // where the next batch would go
   enum class rolling : std::uint8_t { never, when_ready, now }; // before the segment is full
-  [[nodiscard]] result<place> find_place(std::uint64_t image_bytes, rolling wish) const;
+  [[nodiscard]] result<place> find_place(std::uint64_t image_bytes, rolling wish,
+                                         bool urgent) const;
   [[nodiscard]] bool reserve(const place& where, std::uint64_t image_bytes);
   void begin_segment(segment_id segment);
   void stamp(batch_header& header, const append_request& request);

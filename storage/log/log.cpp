@@ -20,7 +20,10 @@ struct log::core {
       : environment(around), report(opened.report), recovered_term(opened.start.last_term),
         start(std::make_unique<append_start>(opened.start)), segments(std::move(opened.segments)),
         kept_open(around.chosen.open_segments),
-        writer(environment, policy, opened, segments, kept_open, [this] { changed(); }) {}
+        writer(environment, policy, opened, segments, kept_open, [this] { changed(); }) {
+    for (const auto& each : opened.unreadable)
+      damage.note(each);
+  }
 
   void changed() {
     if (live && environment.owner != nullptr)
@@ -510,6 +513,34 @@ result<std::pair<located_batch, located_batch>> log::find_newest_records(batch_n
 
 moment log::now() const noexcept {
   return now_of(*core_->environment.clock);
+}
+
+// -- transactions --------------------------------------------------------------------------------
+
+log_place log::stable_end(const log_place& committed) {
+  core_->writer.settle(committed.number);
+  const auto stable = producers().stable_end(committed);
+  if (stable.number == committed.number || stable.number >= start_number())
+    return stable;
+  return start_number() < committed.number
+             ? log_place{start_number(), start_offset(), start_record()}
+             : committed;
+}
+
+// A batch below the stable end is still open only if its marker was lost after the table of
+// producers had seen it.
+result<bool> log::is_aborted(const located_batch& batch) {
+  if (!batch.entry.transactional || batch.entry.marker)
+    return false;
+  const auto in = segment_of(batch.number);
+  if (!in)
+    return tl::unexpected(in.error());
+  const auto outcome = core_->writer.find_outcome(*in, batch.number, core_->damage);
+  if (!outcome)
+    return tl::unexpected(outcome.error());
+  if (*outcome == batch_outcome::open || *outcome == batch_outcome::unknown)
+    return fail(errc::corrupt);
+  return *outcome == batch_outcome::aborted;
 }
 
 // -- bit rot -------------------------------------------------------------------------------------

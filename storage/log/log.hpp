@@ -194,6 +194,15 @@ class log {
   /// Of the clock that batches' times are compared with.
   [[nodiscard]] moment now() const noexcept;
 
+  // -- transactions ----------------------------------------------------------------------------
+  /// Returns where committed readers stop, between the log's start and `committed`. The owner calls
+  /// this whenever the committed end has moved, because the log then frees ended transactions.
+  [[nodiscard]] log_place stable_end(const log_place& committed);
+  /// Returns whether the transaction of a batch below the stable end has aborted. The first call
+  /// for a closed segment reads small files, and blocks briefly. The errors are those of finding,
+  /// log_opening (a file is being rebuilt, and the reader retries), and corrupt (a marker is lost).
+  [[nodiscard]] result<bool> is_aborted(const located_batch& batch);
+
   // -- retention -------------------------------------------------------------------------------
   /// What the log's policy asks for now.
   [[nodiscard]] retention_plan plan_retention(const moment& now);

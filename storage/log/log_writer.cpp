@@ -440,7 +440,8 @@ bool log_writer::at_rest() const noexcept {
 }
 
 bool log_writer::has_own_operation() const noexcept {
-  return busy_ || active_.busy() || space_.busy() || closer_.busy() || fence_.busy();
+  return busy_ || active_.busy() || space_.busy() || closer_.busy() || fence_.busy() ||
+         (outcomes_ != nullptr && outcomes_->busy());
 }
 
 log_state log_writer::state() const noexcept {

@@ -28,6 +28,7 @@
 #include "storage/log/log.hpp"
 #include "storage/log/log_fence.hpp"
 #include "storage/log/log_space.hpp"
+#include "storage/log/outcome_finder.hpp"
 #include "storage/log/segment_closer.hpp"
 #include "storage/recovery/open_log.hpp"
 
@@ -85,6 +86,10 @@ class log_writer final : private writer_host, private deferral_host {
   [[nodiscard]] byte_offset durable_end() const noexcept { return durable_.offset; }
   [[nodiscard]] record_number durable_records() const noexcept { return durable_.record; }
   [[nodiscard]] const producer_table& producers() const noexcept { return closer_.producers(); }
+  void settle(batch_number committed_next) { closer_.settle(committed_next); }
+  /// See outcome_finder::find().
+  [[nodiscard]] result<batch_outcome> find_outcome(const std::shared_ptr<segment>& in,
+                                                   batch_number batch, damage_list& damage);
   void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
     closer_.forget_silent_producers(steady_ns, rows_left);
   }
@@ -202,6 +207,7 @@ class log_writer final : private writer_host, private deferral_host {
 
   log_space space_;
   segment_closer closer_;
+  std::unique_ptr<outcome_finder> outcomes_; // The first reader of a transaction makes it.
   log_fence fence_;
 
   std::optional<segment_id> ending_; // takes no more batches, though none follows

@@ -82,6 +82,15 @@ void log_writer::close_next(bool again) {
     closer_.go_on(again);
 }
 
+// A log that ends starts no further job, because its owner may already count it as closed.
+result<batch_outcome> log_writer::find_outcome(const std::shared_ptr<segment>& in,
+                                               batch_number batch, damage_list& damage) {
+  if (outcomes_ == nullptr)
+    outcomes_ = std::make_unique<outcome_finder>(writer_context{*this, environment_, policy_},
+                                                 segments_, damage);
+  return outcomes_->find(in, batch, !closing_);
+}
+
 // -- the end -------------------------------------------------------------------------------------
 
 void log_writer::close() {
@@ -130,7 +139,7 @@ void log_writer::try_finish_close() {
 // not read it: its index is complete, and so is the file `producers`. False: not yet.
 bool log_writer::save_active() {
   if (!active_.index_lags())
-    return closer_.save_producers(durable_.next);
+    return closer_.save_producers(durable_.next, *active_.get());
   active_.write_index();
   return false;
 }

@@ -1,6 +1,7 @@
 #include "storage/log/segment_closer.hpp"
 
 #include "storage/recovery/producer_recovery.hpp"
+#include "storage/segments/outcomes_file.hpp"
 #include "storage/segments/segment_files.hpp"
 
 namespace lance::storage {
@@ -15,6 +16,17 @@ result<> note(const writer_context& shared, const producer_table& known, batch_n
       encode_producers(policy.log, end, known, runtime::level_of(environment.formats)));
 }
 
+std::vector<std::byte> encode_outcomes(log_id log, const segment& of) {
+  return of.outcomes == nullptr ? std::vector<std::byte>{}
+                                : of.outcomes->encode(outcomes_extent_of(log, of.facts()));
+}
+
+void save_outcomes(const writer_context& shared, const segment_facts& facts, byte_view encoded) {
+  const auto& [host, environment, policy] = shared;
+  if (!encoded.empty())
+    outcomes_file{*environment.door, policy.directory, policy.log, facts}.write(encoded);
+}
+
 } // namespace
 
 segment_closer::segment_closer(const writer_context& shared, open_segments& kept_open,
@@ -25,7 +37,10 @@ segment_closer::segment_closer(const writer_context& shared, open_segments& kept
 // -- segments ------------------------------------------------------------------------------------
 
 void segment_closer::push(std::shared_ptr<segment> which, std::size_t indexed) {
-  waiting_.push({std::move(which), indexed, producers_, stamped_});
+  if (producers_.has_open_transactions()) // Readers will search this segment for their markers.
+    which->make_outcomes();
+  auto outcomes = encode_outcomes(shared_.policy.log, *which);
+  waiting_.push({std::move(which), indexed, producers_, stamped_, std::move(outcomes)});
 }
 
 void segment_closer::go_on(bool again) {
@@ -35,6 +50,7 @@ void segment_closer::go_on(bool again) {
   const auto close = [this, closing = waiting_.front(), repeats = failed_] {
     const auto& environment = shared_.environment;
     const auto& policy = shared_.policy;
+    save_outcomes(shared_, closing.which->facts(), closing.outcomes);
     const auto noted = note(shared_, closing.producers, closing.which->facts().end_number());
     outcome_ =
         !noted
@@ -102,12 +118,16 @@ void segment_closer::write_owed() {
       });
 }
 
-bool segment_closer::save_producers(batch_number end) {
+bool segment_closer::save_producers(batch_number end, const segment& active) {
   if (std::exchange(saved_, true))
     return !producers_job_.busy();
   producers_job_.start(
       shared_.environment.helper,
-      [this, known = producers_, end] { (void)note(shared_, known, end); },
+      [this, known = producers_, end, facts = active.facts(),
+       outcomes = encode_outcomes(shared_.policy.log, active)] {
+        save_outcomes(shared_, facts, outcomes);
+        (void)note(shared_, known, end);
+      },
       [this] { shared_.host.go_on(); });
   return false;
 }

@@ -49,21 +49,24 @@ class segment_closer {
     if (producers_.forget_silent(steady_ns, rows_left))
       saved_ = false; // else the next start would load them again
   }
+  void settle(batch_number committed_next) { producers_.settle(committed_next); }
   /// What opening could not write is not written yet: no segment may be deleted.
   [[nodiscard]] bool owes_producers() const noexcept { return !owed_.empty(); }
   void write_owed();
   /// Before the log ends at `end` without closing its last segment: the next start need not read
-  /// that for them. False: it is being written. Best effort.
-  [[nodiscard]] bool save_producers(batch_number end);
+  /// that for them, nor for the outcomes of its transactions. False: it is being written. Best
+  /// effort.
+  [[nodiscard]] bool save_producers(batch_number end, const segment& active);
 
   [[nodiscard]] bool busy() const noexcept { return job_.busy() || producers_job_.busy(); }
 
  private:
   struct closing_segment {
     std::shared_ptr<segment> which;
-    std::size_t indexed = 0;   // entries already in its index file
-    producer_table producers;  // a copy costs nothing: the helper makes bytes of it
-    std::uint64_t stamped = 0; // batches of producers until then
+    std::size_t indexed = 0;         // entries already in its index file
+    producer_table producers;        // a copy costs nothing: the helper makes bytes of it
+    std::uint64_t stamped = 0;       // batches of producers until then
+    std::vector<std::byte> outcomes; // A segment without transactions gets no such file.
   };
   void ended();
 

@@ -8,6 +8,7 @@
 #include "storage/recovery/open_log.hpp"
 #include "storage/recovery/producer_recovery.hpp"
 #include "storage/recovery/recovery.hpp"
+#include "storage/segments/outcomes_file.hpp"
 
 namespace lance::storage {
 
@@ -29,6 +30,7 @@ class cutting {
 
  private:
   result<> judge();
+  result<> forget_outcomes();
   result<> remove_behind();
   result<> remove(const log_file& one);
   result<> keep_numbers();
@@ -61,6 +63,8 @@ result<cut_report> cutting::run() {
   auto done = judge();
   if (done)
     done = forget_producers_from(disk_, directory_, wish_.log, wish_.end);
+  if (done)
+    done = forget_outcomes();
   if (done && kept_ == 0 && !segments_.empty())
     done = keep_numbers();
   if (done)
@@ -111,6 +115,20 @@ result<> cutting::keep_numbers() {
   log_start numbers{wish_.log, wish_.end, facts.first_offset, facts.first_record, wish_.base_term,
                     {},        0};
   return write_log_start(disk_, directory_, numbers);
+}
+
+// The outcomes of a segment that changes are deleted first, and durably.
+result<> cutting::forget_outcomes() {
+  bool removed = false;
+  for (auto at = kept_ == 0 ? 0 : kept_ - 1; at < segments_.size(); ++at) {
+    const auto name = path(layout::outcomes_name(segments_[at].segment()));
+    if (!disk_.exists(name))
+      continue;
+    if (const auto gone = disk_.remove(name); !gone)
+      return gone;
+    removed = true;
+  }
+  return removed ? disk_.sync_directory(directory_) : result<>{};
 }
 
 // Newest first, each durably: after a crash at any moment the rest is a log.
@@ -206,6 +224,7 @@ result<> begin_log_at(disk& disk, const std::string& directory, const log_start&
     if (const auto gone = disk.remove(layout::join(directory, one.name)); !gone)
       return gone;
     (void)disk.remove(layout::join(directory, layout::index_name(one.segment())));
+    (void)remove_outcomes(disk, directory, one.segment());
   }
   return disk.sync_directory(directory);
 }

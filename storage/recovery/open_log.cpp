@@ -15,6 +15,7 @@
 #include "storage/recovery/opening_log.hpp"
 #include "storage/recovery/producer_recovery.hpp"
 #include "storage/recovery/segment_opening.hpp"
+#include "storage/segments/outcomes_file.hpp"
 
 namespace lance::storage {
 
@@ -184,6 +185,11 @@ result<> remove_leftovers(opening_log& log) {
       return removed;
   const auto end = log.made.segments.empty() ? log.made.start.next_number
                                              : log.made.segments.back()->facts().end_number();
+  for (const auto& each : log.files.outcomes)
+    if (!std::ranges::binary_search(log.files.segments, each.segment().first, {},
+                                    [](const auto& one) { return one.segment().first; }))
+      if (const auto removed = log.disk.remove(log.path(each.name)); !removed)
+        return removed;
   for (const auto& index : log.files.indexes) {
     const auto id = index.segment();
     const bool says_numbers = end < log.made.start.next_number && id.first >= end;
@@ -229,6 +235,7 @@ result<> recover_producer_table(opening_log& log) {
   log.made.start.producers = std::move(producers->table);
   log.made.producers_owed = std::move(producers->owed);
   log.made.producers_saved = producers->saved;
+  log.made.unreadable = std::move(producers->unreadable);
   return {};
 }
 
@@ -239,6 +246,28 @@ void find_deleted_records(opening_log& log) {
                               log.made.start.next_number);
   if (known)
     log.made.start.producers = std::move(*known);
+}
+
+// Readers load the outcomes of closed segments when they need them. A read-only log opens also if
+// the headers cannot be read, and then all outcomes of the segment are unknown.
+result<> recover_outcomes(opening_log& log, bool takes_writes) {
+  for (const auto& each : log.made.segments) {
+    if (each->growing() == nullptr)
+      continue;
+    const auto& facts = each->facts();
+    auto found =
+        outcomes_file{log.disk, log.policy.directory, log.policy.log, facts}.recover(each->index());
+    if (found) {
+      each->outcomes = std::move(*found);
+      continue;
+    }
+    if (takes_writes || passes(found.error()))
+      return tl::unexpected(found.error());
+    for (std::size_t at = 0; at < facts.batches; ++at)
+      each->make_outcomes().appended(header_of(each->index().entry(at), log.policy.log,
+                                               batch_number{facts.id.first.value + at}));
+  }
+  return {};
 }
 
 result<> prepare_for_writes(opening_log& log) {
@@ -291,6 +320,8 @@ result<opened_log> open_log_directory(const log_environment& environment,
     done = prepare_for_writes(log);
   else if (done && log.files.directory_exists)
     find_deleted_records(log);
+  if (done)
+    done = recover_outcomes(log, takes_writes);
   if (!done)
     return tl::unexpected(done.error());
   return std::move(log.made);

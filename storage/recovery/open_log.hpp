@@ -17,11 +17,13 @@
 // 4. The numbers continue behind the last batch. If another program deleted files of the log, that
 //    is reported, and their numbers are not used again (missing_files.hpp).
 // 5. If the log takes writes, leftovers are removed and the table of producers is recovered.
+// 6. The outcomes of the transactions in the active segment are recovered (outcomes_file.hpp).
 #pragma once
 
 #include <memory>
 #include <vector>
 
+#include "storage/segments/damage.hpp"
 #include "storage/segments/log_policy.hpp"
 #include "storage/segments/segment.hpp"
 
@@ -40,7 +42,8 @@ struct opened_log {
   std::vector<std::byte> last_block;
   /// Content of the file `producers` (producer_recovery.hpp) that the full disk did not take.
   std::vector<std::byte> producers_owed;
-  bool producers_saved = true; ///< what the log says of producers is in a file
+  bool producers_saved = true;           ///< what the log says of producers is in a file
+  std::vector<damaged_batch> unreadable; ///< See recovered_producers.
   bool damaged = false;
   recovery_report report;
 };

@@ -9,6 +9,7 @@
 #include "runtime/plant.hpp"
 #include "storage/disk/gap_file.hpp"
 #include "storage/disk/small_files.hpp"
+#include "storage/format/header_reader.hpp"
 #include "storage/format/index_file.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/recovery/open_log.hpp"
@@ -20,11 +21,6 @@ namespace {
 using runtime::log_level;
 using runtime::plant;
 using runtime::planted;
-
-// Small batches are read together with their neighbours, of large ones only the header.
-constexpr std::size_t read_at_once = 256 * KiB;
-constexpr std::size_t small_payload_bytes = 8 * KiB;
-constexpr unsigned reads_max = 3;
 
 std::string path_in(const std::string& directory, std::string_view name = layout::producers_name) {
   return layout::join(directory, name);
@@ -58,52 +54,6 @@ result<> remove_if_there(disk& door, const std::string& directory, std::string_v
   return gone ? door.sync_directory(directory) : gone;
 }
 
-class header_reader {
- public:
-  /// No read passes `end`, behind which the space of an active segment is only allocated.
-  header_reader(file& data, std::uint64_t end)
-      : data_(data), end_(end),
-        piece_(std::clamp<std::uint64_t>(end, batch_header_bytes, read_at_once)) {}
-
-  /// Errors: io_failed; corrupt: it is not what its place and its checksum say, however often it is
-  /// read (a bit may turn over on the way).
-  result<batch_header> read(const index_entry& entry, std::uint32_t previous_crc) {
-    for (unsigned tries = 0; tries < reads_max; ++tries) {
-      const auto bytes = bytes_of(entry);
-      if (!bytes)
-        return tl::unexpected(bytes.error());
-      auto header = decode(*bytes);
-      if (header && header->header_crc == entry.header_crc && chained(*bytes, previous_crc))
-        return header;
-      size_ = 0;
-    }
-    return fail(errc::corrupt);
-  }
-
- private:
-  result<byte_view> bytes_of(const index_entry& entry) {
-    if (entry.position < begin_ || entry.position + batch_header_bytes > begin_ + size_) {
-      const auto left = end_ - std::min<std::uint64_t>(end_, entry.position);
-      const auto wanted = entry.payload_length < small_payload_bytes
-                              ? std::clamp<std::uint64_t>(left, batch_header_bytes, piece_.size())
-                              : batch_header_bytes;
-      const auto got = data_.read_now(entry.position, {piece_.data(), wanted});
-      if (!got)
-        return tl::unexpected(got.error());
-      begin_ = entry.position;
-      size_ = *got;
-    }
-    const auto in_piece = entry.position - begin_;
-    return byte_view{piece_}.subspan(in_piece, std::min(batch_header_bytes, size_ - in_piece));
-  }
-
-  file& data_;
-  std::uint64_t end_;
-  std::vector<std::byte> piece_;
-  std::uint64_t begin_ = 0;
-  std::size_t size_ = 0;
-};
-
 class recovering {
  public:
   /// `formats`: none: no file is changed.
@@ -130,6 +80,7 @@ class recovering {
   producer_table table_;
   bool saved_ = true; // in the file that it began with, or that replaced it
   std::vector<std::byte> owed_;
+  std::vector<damaged_batch> unreadable_;
 };
 
 result<recovered_producers> recovering::run(std::span<const std::shared_ptr<segment>> segments,
@@ -165,7 +116,7 @@ result<recovered_producers> recovering::run(std::span<const std::shared_ptr<segm
   if (read_closed)
     if (const auto written = write_anew(end); !written)
       return tl::unexpected(written.error());
-  return recovered_producers{std::move(table_), std::move(owed_), saved_};
+  return recovered_producers{std::move(table_), std::move(owed_), saved_, std::move(unreadable_)};
 }
 
 result<> recovering::begin(batch_number end) {
@@ -250,6 +201,8 @@ result<> recovering::take(file& data, const segment_facts& facts, const index_vi
     if (!header) {
       runtime::log(log_level::warning, "producer_of_batch_not_readable",
                    {{"log", log_.value}, {"batch", first + at}});
+      if (entry.transactional && unreadable_.size() < damaged_batches_max)
+        unreadable_.push_back({batch_number{first + at}, entry.offset, entry.end_offset()});
       continue;
     }
     table_.appended(*header);

@@ -16,6 +16,7 @@
 
 #include "storage/disk/file.hpp"
 #include "storage/format/producer_table.hpp"
+#include "storage/segments/damage.hpp"
 #include "storage/segments/segment.hpp"
 
 namespace lance::storage {
@@ -24,6 +25,9 @@ struct recovered_producers {
   producer_table table;
   std::vector<std::byte> owed; ///< for write_producers(), once the disk has space for it
   bool saved = true; ///< a file has all of the table: the next start reads no headers for it
+  /// These transactional batches have corrupted headers, so a transaction may wrongly count as
+  /// open.
+  std::vector<damaged_batch> unreadable{};
 };
 
 /// Of the log that has these segments and ends at `end`. The segments are intact and durable; the

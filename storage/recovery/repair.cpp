@@ -198,9 +198,16 @@ bool planning::fill_up_to(const batch_header& next) {
     return false;
   auto bytes = next.offset.value - last.header.end_offset().value;
   auto records = next.first_record.value - last.header.end_record().value;
+  // In a log with transactions each lost batch may have been a marker.
+  const bool transactions = next.has(batch_flag::transactional) ||
+                            std::ranges::any_of(plan_.batches, [](const auto& each) {
+                              return each.batch.header.has(batch_flag::transactional);
+                            });
   while (last.header.number.value + 1 < next.number.value) {
     sealed_batch lost{{}, name_.segment, last.file_end()};
     auto& header = lost.header;
+    if (transactions)
+      header.flags = batch_flag::record_batch | batch_flag::transactional | batch_flag::marker;
     header.log = plan_.log;
     header.number = batch_number{last.header.number.value + 1};
     header.in_term = last.header.in_term;

@@ -39,6 +39,7 @@ result<std::unique_ptr<mapping>> segment::map_index(disk& door,
 result<> segment::reload_index(disk& door, const std::string& directory) {
   LANCE_CHECK(growing_ == nullptr);
   times = {}; // the previous index may have been corrupted
+  forget_outcomes();
   if (!is_open())
     return {};
   auto mapped = map_index(door, directory);
@@ -54,12 +55,26 @@ void segment::release() noexcept {
   index_ = nullptr;
   mapped_.reset();
   verified.clear(); // what is opened anew is verified anew
+  forget_outcomes();
+}
+
+segment_outcomes& segment::make_outcomes() {
+  if (outcomes == nullptr)
+    outcomes = std::make_unique<segment_outcomes>(facts_.id.first);
+  return *outcomes;
+}
+
+void segment::forget_outcomes() noexcept {
+  outcomes.reset();
+  outcomes_end = {};
 }
 
 void segment::add(const sealed_batch& batch) {
   LANCE_CHECK(growing_ != nullptr && batch.position == facts_.file_bytes, batch.position,
               facts_.file_bytes);
   growing_->add(entry_of(batch));
+  if (batch.header.has(batch_flag::transactional))
+    make_outcomes().appended(batch.header);
   if (facts_.batches == 0) {
     facts_.first_offset = batch.header.offset;
     facts_.first_record = batch.header.first_record;

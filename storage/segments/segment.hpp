@@ -12,6 +12,7 @@
 #include "storage/format/index.hpp"
 #include "storage/format/sealed_run.hpp"
 #include "storage/format/segment_facts.hpp"
+#include "storage/format/segment_outcomes.hpp"
 #include "storage/segments/batch_marks.hpp"
 #include "storage/segments/paged_index.hpp"
 #include "storage/segments/time_summary.hpp"
@@ -79,6 +80,14 @@ class segment {
   batch_marks verified; ///< the reader's: large batches whose payload has been verified
   seen_segment seen;    ///< retention's
   time_summary times;   ///< for lookups by the times of records
+
+  /// A growing segment has outcomes from its first transactional batch on. A closed one has them
+  /// from when a reader needs them until it is released.
+  std::unique_ptr<segment_outcomes> outcomes;
+  batch_number outcomes_end; ///< The outcomes include the later segments below this batch.
+  /// Returns the outcomes, which are empty if the segment had none.
+  segment_outcomes& make_outcomes();
+  void forget_outcomes() noexcept;
 
  private:
   [[nodiscard]] result<std::unique_ptr<mapping>> map_index(disk& door,

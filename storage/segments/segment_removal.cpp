@@ -4,6 +4,7 @@
 
 #include "runtime/plant.hpp"
 #include "storage/format/layout.hpp"
+#include "storage/segments/outcomes_file.hpp"
 
 namespace lance::storage {
 
@@ -19,6 +20,7 @@ result<> segment_removal::run(disk& door) {
     if (const auto gone = let_go(door, at); !gone)
       return gone;
     (void)door.remove(index);
+    (void)remove_outcomes(door, directory, facts.id);
     ++removed;
     removed_bytes += facts.file_bytes;
   }
