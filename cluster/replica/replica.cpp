@@ -95,8 +95,8 @@ void replica::tick(moment at) {
   go_on();
   // Without room for the batch that begins a term it does not campaign. The only replica needs
   // none, and leads so that it can be read.
-  if (!settled() ||
-      (core_->now() != role::leader && !core_->alone() && log_->state() != log_state::open))
+  if (!settled() || (core_->now() != role::leader && !core_->alone() &&
+                     log_->state() != log_state::open && !must_end_transaction()))
     return;
   core_->tick(at_, out_);
   begin_output();
@@ -498,6 +498,25 @@ void replica::look_at_committed() {
                   "them: it then drops what they lack"}});
 }
 
+// A marker needs a leader, so such a replica begins a term although it is out of disk space.
+bool replica::must_end_transaction() const noexcept {
+  return log_->state() == log_state::no_space && log_->producers().holds_readers();
+}
+
+bool replica::has_space_for(const append& sent) {
+  urgent_ = false;
+  if (!copies_)
+    return false;
+  if (copies_->state() == log_state::open) {
+    exception_ = {};
+    return true;
+  }
+  urgent_ = copies_->state() == log_state::no_space && sent.from <= copies_->next_number() &&
+            exception_.admits(incoming_.beside, copies_->next_number(), sent.committed_end,
+                              log_->producers().holds_readers(), at_.now_ns);
+  return urgent_;
+}
+
 // What a core is told of can be done: batches verify and there is room for them, a new start says
 // what it must.
 bool replica::usable() {
@@ -510,7 +529,7 @@ bool replica::usable() {
   const auto* sent = std::get_if<append>(&incoming_.what.body);
   if (sent == nullptr || sent->from == sent->end)
     return true;
-  if (!copies_ || copies_->state() != log_state::open) {
+  if (!has_space_for(*sent)) {
     // Who leads has an older term to be told about, batches or not.
     if (copies_ || incoming_.what.in_term < core_->current_term()) {
       ++counts_.messages_starved;

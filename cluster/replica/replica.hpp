@@ -24,6 +24,7 @@
 #include "cluster/replica/batch_copies.hpp"
 #include "cluster/replica/open_replica.hpp"
 #include "cluster/replica/replica_feed.hpp"
+#include "cluster/replica/space_exception.hpp"
 #include "storage/disk/ring.hpp"
 #include "storage/log/appender.hpp"
 
@@ -204,6 +205,8 @@ class replica final : private runtime::blocking_job {
   [[nodiscard]] bool take_message();
   void look_at_committed();
   [[nodiscard]] bool usable();
+  [[nodiscard]] bool has_space_for(const append& sent);
+  [[nodiscard]] bool must_end_transaction() const noexcept;
   [[nodiscard]] bool misplaced() const;
   [[nodiscard]] bool usable_rebase(const rebase& body);
   storage::log_progress look_at_progress();
@@ -258,6 +261,7 @@ class replica final : private runtime::blocking_job {
   bool told_fit_;
   bool told_writing_ = false; ///< The log was writing at the owner's last progressed().
   std::uint64_t flush_ns_ = 0;
+  space_exception exception_;
 
   // the output under way
   raft_output out_;
@@ -266,6 +270,7 @@ class replica final : private runtime::blocking_job {
   waiting_message incoming_;
   std::size_t written_ = 0;
   bool asked_ = false;
+  bool urgent_ = false;            ///< `exception_` has admitted the batches.
   std::optional<result<>> answer_; ///< of persist
   storage::log_start new_start_;   ///< that a rebase brought
   std::vector<std::byte> new_producers_;

@@ -112,7 +112,7 @@ bool replica::do_write() {
   const auto count = out_.write->end.value - out_.write->from.value;
   for (bool retried = false; written_ < count;) {
     const auto& batch = batches_[skipped + written_];
-    const auto sealed = copies_->append_copy(batch.header, {&batch.payload, 1});
+    const auto sealed = copies_->append_copy(batch.header, {&batch.payload, 1}, urgent_);
     if (sealed) {
       ++written_;
       retried = false;
@@ -230,6 +230,7 @@ bool replica::append_here(const control_batch& what) {
   request.payload = {&piece, 1};
   request.payload_crc = wire::checksum(request.payload_sum, payload);
   request.flags = storage::batch_flag::control;
+  request.urgent = must_end_transaction();
   request.wall_ns = shared_.environment->clock->wall_ns();
   request.elapsed_ns = storage::elapsed_ns(*shared_.environment->clock);
   request.formats = runtime::level_of(shared_.environment->formats);
