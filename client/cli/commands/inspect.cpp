@@ -142,7 +142,11 @@ json described(const storage::sealed_batch& batch) {
   if (header.producer_id != 0) {
     told["producer"] = header.producer_id;
     told["producer_epoch"] = header.producer_epoch;
-    told["producer_sequence"] = header.producer_sequence;
+    told["producer_sequence"] = header.has(storage::batch_flag::marker) ? 0 : header.sequence();
+    if (header.has(storage::batch_flag::transactional))
+      told["transaction"] = header.transaction();
+    if (header.has(storage::batch_flag::marker))
+      told["marker"] = header.commits() ? "commit" : "abort";
   }
   if (const auto first = header.deletes_before())
     told["deletes_before"] = first->value;
@@ -170,6 +174,12 @@ std::string line_of(const storage::sealed_batch& batch) {
     text += ": records before " + std::to_string(first->value) + " are deleted";
   if (header.has(storage::batch_flag::record_batch))
     text += "  record batch";
+  if (header.has(storage::batch_flag::transactional) && header.producer_id != 0) {
+    const std::string ends = header.commits() ? ": commits" : ": aborts";
+    text += (header.has(storage::batch_flag::marker) ? ends : ": in") + " transaction " +
+            std::to_string(header.transaction()) + " of producer " +
+            std::to_string(header.producer_id);
+  }
   return text + "\n";
 }
 
