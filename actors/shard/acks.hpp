@@ -53,33 +53,43 @@ class answer_sink {
 class ack_line {
  public:
   void wait(const pending_ack& ack) { waiting_.push(ack); }
-  [[nodiscard]] bool empty() const noexcept { return waiting_.empty(); }
+  [[nodiscard]] bool empty() const noexcept { return waiting_.empty() && uncommitted_.empty(); }
   /// The one that has waited longest; of a line that is not empty.
-  [[nodiscard]] const pending_ack& first() const noexcept { return waiting_.front(); }
+  [[nodiscard]] const pending_ack& first() const noexcept {
+    return uncommitted_.empty() ? waiting_.front() : uncommitted_.front();
+  }
 
   void list_memory(runtime::working_set& into) const noexcept { waiting_.list_front(into); }
 
-  /// All batches below `next` are as durable as the topic promises: they are acknowledged.
-  void durable(log_id log, batch_number next, answer_sink& to) {
+  /// All batches below `next` are as durable as the topic promises, and are acknowledged. Parts of
+  /// transactions must also lie below `committed`: in mode L1 a new leader could lack them.
+  void durable(log_id log, batch_number next, batch_number committed, answer_sink& to) {
     // record 8/9: durable, or committed on a majority
-    take_below(waiting_, next, [&](const auto& ack) { to.answer(ack, log, true, errc{}); });
+    take_below(uncommitted_, committed,
+               [&](const auto& ack) { to.answer(ack, log, true, errc{}); });
+    take_below(waiting_, next, [&](const pending_ack& ack) {
+      if (ack.needs_commit && ack.batch >= committed)
+        uncommitted_.push(ack);
+      else
+        to.answer(ack, log, true, errc{});
+    });
   }
   /// Batches below `end` that are still waiting will not become durable.
   void failed(log_id log, batch_number end, errc why, answer_sink& to) {
-    take_below(waiting_, end, [&](const auto& ack) { to.answer(ack, log, false, why); });
+    for (auto* line : {&uncommitted_, &waiting_})
+      take_below(*line, end, [&](const auto& ack) { to.answer(ack, log, false, why); });
   }
   /// The producers that have waited since `since_ns` or longer.
   void expire(log_id log, std::uint64_t since_ns, errc why, answer_sink& to) {
-    while (!waiting_.empty() && waiting_.front().since_ns <= since_ns)
-      to.answer(waiting_.pop(), log, false, why);
+    for (auto* line : {&uncommitted_, &waiting_})
+      while (!line->empty() && line->front().since_ns <= since_ns)
+        to.answer(line->pop(), log, false, why);
   }
-  void fail_all(log_id log, errc why, answer_sink& to) {
-    while (!waiting_.empty())
-      to.answer(waiting_.pop(), log, false, why);
-  }
+  void fail_all(log_id log, errc why, answer_sink& to) { expire(log, ~std::uint64_t{0}, why, to); }
 
  private:
   storage::ring<pending_ack> waiting_;
+  storage::ring<pending_ack> uncommitted_; // These are durable here, and hold up no plain batch.
 };
 
 } // namespace lance::actors

@@ -31,6 +31,9 @@ std::optional<std::uint32_t> records_of(const incoming_batch& batch,
 
 std::uint16_t flags_of(const incoming_batch& batch) noexcept {
   using namespace storage::batch_flag;
+  if (batch.transaction != transaction_part::none)
+    return static_cast<std::uint16_t>(record_batch | transactional |
+                                      (is_marker(batch.transaction) ? marker : counts_records));
   return static_cast<std::uint16_t>(
       (batch.control ? control : 0) | (batch.source_compressed ? source_compressed : 0) |
       (batch.record_batch ? record_batch : 0) | (batch.producer.records > 0 ? counts_records : 0));
@@ -60,6 +63,7 @@ caf::behavior ingestion_actor::make_behavior() {
       [this](runtime::message_ref<frames>& message) { waiting_.push(std::move(message)); },
       [this](shard_routes& routes) { routes_ = std::move(routes); },
       [this](append_entry& entry) { entries_.push_back(std::move(entry)); },
+      [this](const node_answers& answers) { take_answers(answers); },
       [this](const log_absent& what) { absent_[what.log.value] = {what.why}; },
       [this](const begin_leading& led) {
         blocked_ = false;
@@ -75,6 +79,7 @@ caf::behavior ingestion_actor::make_behavior() {
         slot.appender.set_term(led.in_term);
         slot.led_in = led.in_term;
         slot.alone = led.alone;
+        watch_inherited(slot);
       },
       [this](const leads_alone& what) {
         if (const auto found = logs_.find(what.log.value);
@@ -107,6 +112,7 @@ caf::behavior ingestion_actor::make_behavior() {
         stopped_ = what.level == storage::disk_level::stop_writes;
         blocked_ = false;
       },
+      [this](const control_request& request) { describe_producers(request); },
       [this](const shard_idle&) { make_room(); },
       [this](const enforce_retention&) {
         auto rows_left =
@@ -145,6 +151,8 @@ void ingestion_actor::forget(std::uint32_t log, errc why) {
   while (!slot.acks.empty())
     for (auto run = slot.acks.pop(); run.batches > 0; --run.batches, ++run.to.ticket)
       refuse(run.to, log_id{log}, why);
+  joining_.fail_log(log_id{log}, why);
+  checks_.forget_log(log_id{log});
   std::erase(touched_, &slot);
   if (slot.holds_buffer)
     std::erase(buffer_holders_, &slot);
@@ -153,6 +161,7 @@ void ingestion_actor::forget(std::uint32_t log, errc why) {
 
 void ingestion_actor::on_exit() {
   routes_ = {};
+  home_lane().forget(*this);
 }
 
 void ingestion_actor::feed(void* self) {
@@ -176,7 +185,11 @@ bool ingestion_actor::poll() {
     blocked_ = false;
   append_controls();
   append_entries();
+  if (joining_.next() != nullptr)
+    append_joined();
   append_waiting();
+  if (calls_due_ns() != never_ns)
+    call_coordinators();
   seal();
   refusals_.send(routes_.networks, 0, context());
   return true;
@@ -258,9 +271,14 @@ std::size_t ingestion_actor::append(std::span<const incoming_batch> run,
   }
   auto& slot = *found;
   slot.received_ns = received_ns;
-  for (std::size_t i = 0; i < run.size(); ++i)
-    if (!append(slot, run[i], pieces.subspan(run[i].first_piece, run[i].piece_count), now))
+  for (std::size_t i = 0; i < run.size(); ++i) {
+    const auto& batch = run[i];
+    const auto payload = pieces.subspan(batch.first_piece, batch.piece_count);
+    if (batch.transaction == transaction_part::none
+            ? !append(slot, batch, payload, now)
+            : !take_transactional(slot, batch, payload, now))
       return i;
+  }
   return run.size();
 }
 
@@ -285,11 +303,12 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
     refuse(batch.from, batch.log, errc::invalid_request);
     return true;
   }
-  if (batch.producer.producer != 0 && judge(slot, batch, now))
+  const bool in_transaction =
+      batch.transaction != transaction_part::none; // The caller has judged it.
+  if (batch.producer.producer != 0 && !in_transaction && judge(slot, batch, now))
     return true;
-  // Where there are other replicas, one of them leads soon whose disk takes it.
-  if (stopped_ && batch.from.network < reply_address::nobody) {
-    refuse(batch.from, batch.log, slot.alone ? errc::read_only : errc::not_leader);
+  if (stopped_ && batch.from.network < reply_address::nobody && !in_transaction) {
+    refuse_for_full_disk(slot, batch);
     return true;
   }
   // record 4/9: stamped, and copied once into the image of the segment
@@ -329,7 +348,8 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
   }
   if (batch.from.network != reply_address::nobody) {
     const auto& header = sealed_at->header;
-    const pending_ack ack{batch.from, header.number, 0, header.first_record, 1, *records};
+    const pending_ack ack{batch.from, header.number, 0, header.first_record, 1,
+                          *records,   in_transaction};
     if (!batch.in_runs || slot.acks.empty() || !extend(slot.acks.back(), ack))
       slot.acks.push(ack);
   }
@@ -343,18 +363,34 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
 
 bool ingestion_actor::judge(log_slot& slot, const incoming_batch& batch,
                             const storage::moment& now) {
-  using storage::producer_verdict;
   const auto judged =
       slot.appender.judge(batch.producer, now.elapsed_ns, runtime::level_of(options_.formats));
+  if (judged.verdict != storage::producer_verdict::fresh) {
+    answer_judged(slot, batch, judged);
+    return true;
+  }
+  const auto& known = slot.appender.producers();
+  if (!known.has_open_transactions() || !known.transaction_of(batch.producer.producer))
+    return false;
+  refuse(batch.from, batch.log, errc::transaction_open);
+  return true;
+}
+
+void ingestion_actor::answer_judged(log_slot& slot, const incoming_batch& batch,
+                                    const storage::producer_judgement& judged) {
+  using storage::producer_verdict;
+  LANCE_CHECK(judged.verdict != producer_verdict::fresh, batch.log.value);
   errc why{};
   switch (judged.verdict) {
   case producer_verdict::fresh:
-    return false;
   case producer_verdict::duplicate:
     metrics_.add(counter::producer_duplicates);
-    slot.acks.push({batch.from, judged.newest, 0, judged.first_record});
+    slot.acks.push({.to = batch.from,
+                    .batch = judged.newest,
+                    .first_record = judged.first_record,
+                    .needs_commit = batch.transaction != transaction_part::none});
     touch(slot);
-    return true;
+    return;
   case producer_verdict::gap:
     why = errc::out_of_sequence;
     break;
@@ -378,7 +414,11 @@ bool ingestion_actor::judge(log_slot& slot, const incoming_batch& batch,
   }
   metrics_.add(counter::producer_refusals);
   refuse(batch.from, batch.log, why);
-  return true;
+}
+
+// Where there are other replicas, one of them leads soon whose disk takes it.
+void ingestion_actor::refuse_for_full_disk(const log_slot& slot, const incoming_batch& batch) {
+  refuse(batch.from, batch.log, slot.alone ? errc::read_only : errc::not_leader);
 }
 
 void ingestion_actor::touch(log_slot& slot) {

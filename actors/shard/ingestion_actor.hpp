@@ -2,6 +2,7 @@
 // turn brought to the storage actor in one message. One per shard, on the ingest lane.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -14,8 +15,11 @@
 #include "actors/messages/cluster_messages.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "actors/messages/messages.hpp"
+#include "actors/messages/node_call_messages.hpp"
+#include "actors/shard/joining_batches.hpp"
 #include "actors/shard/log_finder.hpp"
 #include "actors/shard/outcome_post.hpp"
+#include "actors/shard/transaction_checks.hpp"
 #include "runtime/lane.hpp"
 #include "runtime/metrics.hpp"
 #include "storage/disk/ring.hpp"
@@ -23,6 +27,10 @@
 #include "storage/log/appender.hpp"
 
 namespace lance::actors {
+
+[[nodiscard]] constexpr bool is_marker(transaction_part part) noexcept {
+  return part == transaction_part::abort || part == transaction_part::commit;
+}
 
 struct ingestion_options {
   std::uint16_t shard = 0;
@@ -38,7 +46,7 @@ struct ingestion_memory {
   runtime::message_pool<outcomes> outcome_messages{messages_in_flight};
 };
 
-class ingestion_actor final : public runtime::resident_actor<> {
+class ingestion_actor final : public runtime::resident_actor<>, private runtime::lane_timer {
  public:
   ingestion_actor(caf::actor_config& config, const ingestion_options& options,
                   ingestion_memory& memory, runtime::metric_set& metrics);
@@ -89,6 +97,10 @@ class ingestion_actor final : public runtime::resident_actor<> {
               const storage::moment& now);
   /// True when a batch of an idempotent producer is done with: here already, or refused.
   bool judge(log_slot& slot, const incoming_batch& batch, const storage::moment& now);
+  /// Acknowledges or refuses a batch that is not fresh.
+  void answer_judged(log_slot& slot, const incoming_batch& batch,
+                     const storage::producer_judgement& judged);
+  void refuse_for_full_disk(const log_slot& slot, const incoming_batch& batch);
   void touch(log_slot& slot);
   void forget(std::uint32_t log, errc why);
   void seal();
@@ -102,6 +114,27 @@ class ingestion_actor final : public runtime::resident_actor<> {
   /// Stops filling all buffers, so that each returns to the pool with its last batch.
   void make_room();
   static void feed(void* self);
+
+  // -- transactions (ingestion_transactions.cpp)
+  enum class admission : std::uint8_t { done, blocked, needs_join };
+  /// Takes a marker or a transactional batch. Returns false if appends are blocked now.
+  bool take_transactional(log_slot& slot, const incoming_batch& batch,
+                          std::span<const byte_view> payload, const storage::moment& now);
+  /// `joined` is the number that the coordinator has answered for this batch.
+  admission append_in_transaction(log_slot& slot, incoming_batch batch,
+                                  std::span<const byte_view> payload,
+                                  std::optional<std::uint32_t> joined, const storage::moment& now);
+  bool append_marker(log_slot& slot, incoming_batch batch, std::span<const byte_view> payload,
+                     const storage::moment& now);
+  void append_joined();
+  void watch_inherited(const log_slot& slot);
+  [[nodiscard]] std::uint64_t calls_due_ns() const noexcept {
+    return std::min(joining_.due_ns(), checks_.due_ns());
+  }
+  void call_coordinators();
+  void take_answers(const node_answers& answers);
+  void describe_producers(const control_request& request);
+  void expired(std::uint64_t) override { feed(this); }
 
   const ingestion_options options_;
   ingestion_memory& memory_;
@@ -122,6 +155,9 @@ class ingestion_actor final : public runtime::resident_actor<> {
   std::vector<log_slot*> touched_;
   std::vector<log_slot*> buffer_holders_; // Only these logs may have a buffer of their own.
   outcome_post refusals_;
+  joining_batches joining_;
+  transaction_checks checks_;
+  event_limit missing_markers_;
   event_limit full_lines_; // of producers for which there is no room
   bool stopped_ = false;   // the disk is too full for clients' batches
   bool blocked_ = false;   // appends wait for buffers, messages or a grant

@@ -84,6 +84,7 @@ void log_replica::settle() {
   visible_.begin = seen.begin;
   visible_.first = seen.first;
   find_begin(files);
+  find_stable_end(files);
   if (log_.id == meta_log || is_group_log(log_.id))
     report_settled();
   if (!current_ && has_caught_up()) {
@@ -131,6 +132,17 @@ void log_replica::find_begin(storage::log& files) {
     visible_.begin = visible_.end;
   else if (const auto at = files.find_record(there); at)
     visible_.begin = at->entry.offset;
+}
+
+// The stable end moves only with the log's first record or its end, and both wake the readers.
+void log_replica::find_stable_end(storage::log& files) {
+  visible_.unstable.reset();
+  const auto stable = files.stable_end({visible_.next, visible_.end, visible_.records});
+  if (stable.record >= visible_.records)
+    return;
+  // DeleteRecords does not wait for a transaction, and no end may lie before the first record.
+  visible_.unstable = {stable.number, std::max(stable.offset, visible_.begin),
+                       std::max(stable.record, visible_.first)};
 }
 
 void log_replica::receive(peer_message& heard) {
@@ -189,7 +201,7 @@ void log_replica::submit(storage::sealed_run& run) {
     return replica_->submit(shard_.recent(), leads_->in_term, run);
   // Repeated batches: they are stored already, or about to be.
   if (const auto known = core().acks())
-    log_.acks.durable(log_.id, known->end(log_.config.group.mode), shard_.answers);
+    log_.acks.durable(log_.id, known->end(log_.config.group.mode), known->l2_end, shard_.answers);
   if (log_.files != nullptr)
     log_.files->submit(run); // which reports an earlier failure
 }
@@ -362,7 +374,7 @@ void log_replica::progressed(cluster::replica& who, const storage::log_progress&
   // Producers of a replicated log hear it when another node leads: the outcome is unknown.
   if (what.failed && leads_ && leads_->alone) {
     if (who.core().leads_alone()) // the commit before it may have ended in the same turn
-      log_.acks.durable(log_.id, what.durable_next, shard_.answers);
+      log_.acks.durable(log_.id, what.durable_next, what.durable_next, shard_.answers);
     log_.acks.failed(log_.id, what.failed_end, errc::io_failed, shard_.answers);
   }
   log_.retention.segments_closed = log_.retention.segments_closed || what.closed_segments > 0;
@@ -396,7 +408,7 @@ void log_replica::told(cluster::replica& who, const cluster::raft_output& out) {
       shard_.metrics.observe(runtime::histogram::replication_latency,
                              shard_.recent_ns() -
                                  std::min(shard_.recent_ns(), log_.acks.first().since_ns));
-    log_.acks.durable(log_.id, end, shard_.answers);
+    log_.acks.durable(log_.id, end, out.acks->l2_end, shard_.answers);
     if (const bool alone = who.core().alone(); std::exchange(leads_->alone, alone) != alone)
       shard_.send(shard_.routes.ingestion, leads_alone{log_.id, leads_->in_term, alone});
   }

@@ -162,6 +162,7 @@ class log_replica final : private cluster::replica_owner {
   [[nodiscard]] bool has_caught_up() const;
   void apply_losses();
   void find_begin(storage::log& files);
+  void find_stable_end(storage::log& files);
   void report_leader(const log_led& what);
   void report_settled();
   void report_confirmation();

@@ -36,13 +36,14 @@ TEST_CASE("only what is durable is acknowledged, in order", "[acks]") {
   CHECK(line.empty());
   for (std::uint64_t i = 10; i < 20; ++i)
     line.wait(ack(i));
-  line.durable(log_id{9}, batch_number{10}, told); // below the first: nothing of ours
+  line.durable(log_id{9}, batch_number{10}, batch_number{10},
+               told); // below the first: nothing of ours
   CHECK(told.list.empty());
-  line.durable(log_id{9}, batch_number{13}, told); // up to 13, exclusively
+  line.durable(log_id{9}, batch_number{13}, batch_number{13}, told); // up to 13, exclusively
   CHECK(told.list == std::vector<answered>{{110, batch_number{10}, true, {}},
                                            {111, batch_number{11}, true, {}},
                                            {112, batch_number{12}, true, {}}});
-  line.durable(log_id{9}, batch_number{13}, told); // said once
+  line.durable(log_id{9}, batch_number{13}, batch_number{13}, told); // said once
   CHECK(told.list.size() == 3);
   CHECK_FALSE(line.empty());
 
@@ -88,11 +89,30 @@ TEST_CASE("batches that follow each other wait as one run, and are answered as f
   } told;
   ack_line line;
   line.wait(run);
-  line.durable(log_id{9}, batch_number{10}, told);
-  line.durable(log_id{9}, batch_number{14}, told);
+  line.durable(log_id{9}, batch_number{10}, batch_number{10}, told);
+  line.durable(log_id{9}, batch_number{14}, batch_number{14}, told);
   line.failed(log_id{9}, batch_number{19}, errc::io_failed, told);
-  line.durable(log_id{9}, batch_number{20}, told);
+  line.durable(log_id{9}, batch_number{20}, batch_number{20}, told);
   CHECK(told.runs == decltype(told.runs){{110, 30, 4, 1}, {114, 42, 5, 0}, {119, 57, 1, 1}});
+  CHECK(line.empty());
+}
+
+TEST_CASE("a part of a transaction waits for its commit, and holds up no plain batch", "[acks]") {
+  ack_line line;
+  notebook told;
+  for (std::uint64_t number = 10; number < 13; ++number) {
+    auto one = ack(number);
+    one.needs_commit = number != 12;
+    line.wait(one);
+  }
+  line.durable(log_id{9}, batch_number{13}, batch_number{10}, told);
+  CHECK(std::exchange(told.list, {}) == std::vector<answered>{{112, batch_number{12}, true, {}}});
+  line.durable(log_id{9}, batch_number{13}, batch_number{11}, told);
+  CHECK(std::exchange(told.list, {}) == std::vector<answered>{{110, batch_number{10}, true, {}}});
+  REQUIRE_FALSE(line.empty());
+  CHECK(line.first().batch == batch_number{11});
+  line.fail_all(log_id{9}, errc::outcome_unknown, told);
+  CHECK(told.list == std::vector<answered>{{111, batch_number{11}, false, errc::outcome_unknown}});
   CHECK(line.empty());
 }
 
@@ -112,7 +132,7 @@ TEST_CASE("every waiting batch gets one answer", "[acks]") {
       if (random.up_to(50) == 0)
         line.failed(log_id{9}, batch_number{durable}, errc::io_failed, told);
       else
-        line.durable(log_id{9}, batch_number{durable}, told);
+        line.durable(log_id{9}, batch_number{durable}, batch_number{durable}, told);
       if (!told.list.empty())
         REQUIRE(told.list.back().batch.value < durable);
     }
