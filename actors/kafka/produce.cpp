@@ -9,6 +9,7 @@
 #include "actors/messages/requests.hpp"
 #include "actors/net/batch_timestamps.hpp"
 #include "wire/frame.hpp"
+#include "wire/transaction_commands.hpp"
 
 namespace lance::actors::kafka {
 
@@ -17,10 +18,18 @@ namespace {
 constexpr std::string_view batch_too_large =
     "the batch is larger than the topic's max.message.bytes or the node's network.max_frame_bytes";
 
+/// Clients know TRANSACTION_ABORTABLE from this version of Produce on.
+constexpr std::int16_t produce_abortable_version = 11;
+/// From this version on, a batch adds its partition to its transaction (KIP-890).
+constexpr std::int16_t produce_joining_version = 12;
+
+constexpr wire::kafka::refusal transactional_id_too_long{
+    error_code::invalid_producer_id_mapping, "a transactional id has at most 255 bytes"};
+
 // Clients send a batch again after these errors, with the same sequence number.
 bool is_retried(error_code error) noexcept {
   return error == error_code::not_leader_or_follower || error == error_code::request_timed_out ||
-         error == error_code::kafka_storage_error ||
+         error == error_code::kafka_storage_error || error == error_code::not_enough_replicas ||
          error == error_code::unknown_topic_or_partition;
 }
 
@@ -38,8 +47,12 @@ task<> session::produce() {
     co_await input_.again();
   connection_.begin_request(connection_.now_ns());
 
-  const auto transaction = co_await input_.length(flexible, sizeof(std::int16_t));
-  co_await input_.skip(transaction < 0 ? 0 : static_cast<std::size_t>(transaction));
+  const auto id_bytes = co_await input_.length(flexible, sizeof(std::int16_t));
+  std::string transactional_id; // It stays empty if the id is too long.
+  if (id_bytes > static_cast<std::int64_t>(wire::transactional_id_bytes_max))
+    co_await input_.skip(static_cast<std::size_t>(id_bytes));
+  else if (id_bytes > 0)
+    transactional_id = as_text(co_await input_.bytes(static_cast<std::size_t>(id_bytes)));
   const auto acks = wire::kafka::load_be<std::int16_t>((co_await input_.bytes(2)).data());
   const bool known_acks = acks >= -1 && acks <= 1; // all of them wait for what the topic promises
   co_await input_.skip(4); // how long it would wait: a batch is durable, or its outcome is unknown
@@ -51,6 +64,10 @@ task<> session::produce() {
   call.version = head_.version;
   call.correlation = head_.correlation;
   call.wants_answer = acks != 0;
+  if (!transactional_id.empty())
+    admit_transaction(call, transactional_id);
+  else if (id_bytes > 0)
+    call.transaction_refusal = transactional_id_too_long;
 
   const auto topics = co_await input_.length(flexible, sizeof(std::int32_t));
   for (std::int64_t i = 0; i < topics; ++i) {
@@ -129,6 +146,24 @@ task<> session::produce() {
   answer_if_done(call);
 }
 
+void session::admit_transaction(produce_calls::call& call, std::string_view id) {
+  const auto& right = cluster::rights::write_transaction;
+  const auto verdict = rights().check(right, id);
+  if (verdict == permission::not_yet) {
+    call.transaction_refusal = {error_code::not_leader_or_follower};
+  } else if (verdict != permission::allowed) {
+    audit_refusal("Produce", right, id, verdict);
+    call.transaction_refusal = {error_code::transactional_id_authorization_failed};
+  } else if (!has_transactions()) {
+    call.transaction_refusal = {
+        error_code::unsupported_for_message_format,
+        "transactions need a finished upgrade: lnc cluster upgrade --finish"};
+  } else {
+    call.transaction_refusal = {};
+    call.transactional_id_hash = wire::transactional_id_hash(id);
+  }
+}
+
 bool session::find_route(log_id log, error_code& fault) {
   if (run_ && run_->log == log)
     return true;
@@ -181,6 +216,10 @@ std::optional<wire::kafka::refusal> session::validate_batch(produce_calls::parti
                                     tools_->chosen.count_records || needs_keys || out_.has_quota);
   if (!judged)
     return judged.error();
+  if (judged->head.control || judged->head.is_blank())
+    return wire::kafka::refusal{error_code::invalid_record,
+                                judged->head.control ? "clients may not write control records"
+                                                     : "the record batch has no records"};
   out_.growth = judged->growth(bytes);
   if (out_.has_quota && out_.growth > 0)
     host_.count_produced(connection_, log, out_.growth);
@@ -210,6 +249,18 @@ std::optional<wire::kafka::refusal> session::validate_batch(produce_calls::parti
   header.format = wire::payload_format::produced_batch;
   header.payload_length = static_cast<std::uint32_t>(bytes);
   header.payload_crc = judged->payload_crc;
+  if (judged->head.transactional) {
+    const auto& call = calls_.of(out_.number);
+    if (call.transaction_refusal.code != error_code::none)
+      return call.transaction_refusal;
+    header.batch_id = call.transactional_id_hash;
+    if (call.version >= produce_joining_version) {
+      header.format = wire::payload_format::joining_batch;
+      // Each such transaction begins with sequence 0, and the log takes no other batch first. So
+      // the next batches need not wait for the outcome of this one.
+      partition.is_first = false;
+    }
+  }
   out_.batch = batch_of(header, sums, {}, connection_.address(out_.number));
   take_record_batch(out_.batch, header.format, judged->head);
   return std::nullopt;
@@ -286,6 +337,14 @@ void session::settled(std::span<const ingest_outcome> outcomes) {
 void session::reject_partition(std::uint64_t number, errc why) {
   if (why == errc::throttled)
     complete_partition(number, error_code::policy_violation, -1, too_many_producers);
+  else if (why == errc::not_in_transaction)
+    complete_partition(number,
+                       calls_.of(number).version < produce_abortable_version
+                           ? error_code::invalid_txn_state
+                           : error_code::transaction_abortable,
+                       -1, describe(why));
+  else if (why == errc::transaction_busy) // The name of Kafka's code alone would mislead.
+    complete_partition(number, wire::kafka::code_of_batch(why), -1, describe(why));
   else
     complete_partition(number, wire::kafka::code_of_batch(why), -1);
 }

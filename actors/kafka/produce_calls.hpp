@@ -48,6 +48,11 @@ class produce_calls {
     std::int32_t correlation = 0;
     bool wants_answer = true;
     bool has_quota = false;
+    std::uint64_t transactional_id_hash = 0;
+    /// Transactional batches of the request get this error, unless its code is `none`.
+    wire::kafka::refusal transaction_refusal{
+        wire::kafka::error_code::transactional_id_authorization_failed,
+        "a transactional batch needs a request with a transactional id"};
     std::int32_t throttle_ms = 0; ///< how long the client is to pause
     bool whole = false;           ///< all of its bytes have come
     std::size_t open = 0;         ///< batches without an outcome

@@ -135,6 +135,8 @@ class session final : public client_protocol, private request_context, private c
     bool has_quota = false;
     std::size_t growth = 0; ///< bytes that decompression added
   };
+  /// Decides whether the request may have transactional batches.
+  void admit_transaction(produce_calls::call& call, std::string_view id);
   /// Both return false if the batch has to wait, and set `fault` if it is rejected.
   [[nodiscard]] bool find_route(log_id log, error_code& fault);
   [[nodiscard]] bool admit_batch(produce_calls::call& call, log_id log, std::size_t bytes,

@@ -20,10 +20,17 @@ using wire::frame_kind;
 
 std::unique_ptr<client_protocol> begin_lwp(std::byte first, connection& on, protocol_host& host,
                                            assembly_budget& budget) {
+  return begin_lwp_with_formats(first, on, host, budget, nullptr);
+}
+
+std::unique_ptr<client_protocol> begin_lwp_with_formats(std::byte first, connection& on,
+                                                        protocol_host& host,
+                                                        assembly_budget& budget,
+                                                        const runtime::formats_in_use* formats) {
   if (wire::judge_header({&first, 1}, {}, wire::payload_bytes_max).outcome ==
       wire::verdict::bad_magic)
     return nullptr;
-  return std::make_unique<lwp_protocol>(on, host, budget);
+  return std::make_unique<lwp_protocol>(on, host, budget, formats);
 }
 
 // -- in --------------------------------------------------------------------------------------
@@ -286,6 +293,14 @@ lwp_protocol::judge_records(const wire::frame_header& header) {
   const auto judged = host_.judge_records(assembler_.pieces(), true);
   if (!judged || !accepts_copied_timestamps(host_.view().topics, run_->log, *judged))
     return fail(errc::invalid_request);
+  // A copy of a log stores what transactions have left as plain batches. An LWP client takes no
+  // part in a transaction, because its frame names no transactional id whose ACL could be checked.
+  if (judged->head.transactional || judged->head.is_blank()) {
+    if (header.format != payload_format::record_batch)
+      return fail(errc::invalid_request);
+    if (runtime::level_of(formats_) < runtime::transactions_level)
+      return fail(errc::unsupported);
+  }
   if (const auto growth = judged->growth(header.payload_length);
       growth > 0 && run_->route.has_quota)
     host_.count_produced(line_, run_->log, growth);
@@ -365,7 +380,7 @@ void lwp_protocol::answer(fetched_partitions what) {
   const auto reply = std::make_shared<const partitions_body>(std::move(what), assembler_.kind());
   for (const auto& entry : reply->entries())
     if (entry.outcome == wire::partition_outcome::batches &&
-        entry.length > wire::batches_head_bytes)
+        entry.length > wire::partition_front_bytes(true))
       host_.count_fetched(line_, asked[entry.partition].log, entry.length);
   if (const auto bytes = reply->relayed_bytes();
       bytes > send_buffer_bytes && !line_.keep_answer(bytes))

@@ -11,13 +11,16 @@
 #include "actors/net/forwarded_batches.hpp"
 #include "actors/net/frame_assembler.hpp"
 #include "actors/net/protocol.hpp"
+#include "runtime/formats_in_use.hpp"
 
 namespace lance::actors {
 
 class lwp_protocol final : public client_protocol {
  public:
-  lwp_protocol(connection& on, protocol_host& host, assembly_budget& budget)
-      : line_(on), host_(host), assembler_(on.client.payload_limit, budget) {}
+  /// `formats` outlives the protocol. Without it the newest formats may be written.
+  lwp_protocol(connection& on, protocol_host& host, assembly_budget& budget,
+               const runtime::formats_in_use* formats)
+      : line_(on), host_(host), formats_(formats), assembler_(on.client.payload_limit, budget) {}
 
   bool read(received_bytes& from) override;
   [[nodiscard]] torn torn_request() const noexcept override;
@@ -50,6 +53,7 @@ class lwp_protocol final : public client_protocol {
 
   connection& line_;
   protocol_host& host_;
+  const runtime::formats_in_use* formats_;
   frame_assembler assembler_;
   /// Batches for one log that follow each other within a read().
   struct batch_run {
@@ -68,6 +72,10 @@ class lwp_protocol final : public client_protocol {
   forwarded_batches forwarded_;
 };
 
+/// Returns null if no frame of LWP begins with this byte.
+[[nodiscard]] std::unique_ptr<client_protocol>
+begin_lwp_with_formats(std::byte first, connection& on, protocol_host& host,
+                       assembly_budget& budget, const runtime::formats_in_use* formats);
 /// The protocol_factory of a node that speaks LWP alone.
 [[nodiscard]] std::unique_ptr<client_protocol>
 begin_lwp(std::byte first, connection& on, protocol_host& host, assembly_budget& budget);

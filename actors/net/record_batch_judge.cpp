@@ -33,10 +33,12 @@ record_batch_judge::judge(std::span<const byte_view> pieces, std::uint64_t wall_
     payload = joined_;
   }
   auto head = wire::kafka::judge_batch_head(payload, payload.size());
-  if (!head)
-    return tl::unexpected{head.error()};
-  if (head->transactional)
-    return refuse(error_code::invalid_record, "transactions are not supported yet");
+  if (!head) {
+    const auto placeholder = wire::kafka::placeholder_head(payload);
+    if (!placeholder)
+      return tl::unexpected{head.error()};
+    head = *placeholder;
+  }
   const auto sum = wire::kafka::batch_checksum(payload);
   if (sum != head->checksum)
     return refuse(error_code::corrupt_message,
@@ -44,7 +46,7 @@ record_batch_judge::judge(std::span<const byte_view> pieces, std::uint64_t wall_
   bool keyless = false;
   byte_view records;
   auto oldest_ms = head->first_timestamp;
-  if (head->compression == wire::kafka::codec::none || count_compressed) {
+  if (!head->is_blank() && (head->compression == wire::kafka::codec::none || count_compressed)) {
     const auto facts = judge_records(*head, payload, *expander_);
     expanded_much_ = expanded_much_ || !facts || facts->records.size() > usual_batch_bytes;
     if (!facts)

@@ -5,6 +5,7 @@
 
 #include "wire/checksum.hpp"
 #include "wire/kafka/codec.hpp"
+#include "wire/kafka/marker_batch.hpp"
 
 namespace lance::wire::kafka {
 
@@ -154,9 +155,26 @@ judged<batch_head> judge_batch_head(byte_view payload, std::size_t payload_bytes
   if (head.producer >= 0 && (head.producer_epoch < 0 || head.first_sequence < 0))
     return refuse(error_code::invalid_record,
                   "the record batch of an idempotent producer has no epoch or no sequence");
-  if (head.producer < 0 && head.transactional)
+  if (head.producer <= 0 && head.transactional)
     return refuse(error_code::invalid_record, "a transactional record batch needs a producer id");
   return head;
+}
+
+std::optional<batch_head> placeholder_head(byte_view payload) noexcept {
+  if (payload.size() < batch_head_bytes ||
+      load_be<std::int8_t>(payload.data() + version_byte) != batch_version)
+    return std::nullopt;
+  const auto head = read_batch_head(payload.data());
+  if (head.length != static_cast<std::int64_t>(payload.size() - length_end_byte))
+    return std::nullopt;
+  if (head.control)
+    return marker_commits(payload).has_value() ? std::optional{head} : std::nullopt;
+  const auto is_zero = [](std::byte each) { return each == std::byte{0}; };
+  const bool blank = head.is_blank() && head.compression == codec::none &&
+                     head.last_offset_delta >= 0 &&
+                     head.last_offset_delta < std::numeric_limits<std::int32_t>::max() &&
+                     std::ranges::all_of(payload.subspan(batch_head_bytes), is_zero);
+  return blank ? std::optional{head} : std::nullopt;
 }
 
 std::uint32_t batch_checksum(byte_view payload) noexcept {

@@ -59,6 +59,8 @@ struct batch_head {
   [[nodiscard]] std::int64_t last_offset() const noexcept {
     return base_offset + last_offset_delta;
   }
+  /// A reader gets a blank batch in place of an aborted one: it has offsets, but no records.
+  [[nodiscard]] bool is_blank() const noexcept { return records == 0; }
   friend bool operator==(const batch_head&, const batch_head&) = default;
 };
 
@@ -70,6 +72,10 @@ void write_batch_head(std::byte* to, const batch_head& head) noexcept;
 /// is there is in `payload`, batch_head_bytes at least if it is so long. Judges everything but the
 /// checksum and the records.
 [[nodiscard]] judged<batch_head> judge_batch_head(byte_view payload, std::size_t payload_bytes);
+
+/// Returns the head of a well-formed marker or blank batch, and nothing for any other payload. A
+/// copy of a log needs these batches to keep its offsets. The checksum is not verified.
+[[nodiscard]] std::optional<batch_head> placeholder_head(byte_view payload) noexcept;
 
 /// The sum that `head.checksum` must have.
 [[nodiscard]] std::uint32_t batch_checksum(byte_view payload) noexcept;
