@@ -52,6 +52,9 @@ struct memory_shares {
     return limit_bytes / 8;
   }
 
+  /// Returns the share of transactional ids, which cluster::transaction_table counts.
+  [[nodiscard]] std::uint64_t of_transactions() const noexcept { return groups.limit() / 2; }
+
   memory_share groups;          ///< consumer groups: members, their metadata, committed offsets
   memory_share fetch_sessions;  ///< the partitions that connections have in their fetches
   memory_share relayed_answers; ///< fetched records of other nodes that wait for their readers

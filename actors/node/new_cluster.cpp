@@ -15,6 +15,7 @@
 #include "cluster/groups/group_table.hpp"
 #include "cluster/metadata/cluster_notes.hpp"
 #include "cluster/metadata/own_cluster.hpp"
+#include "cluster/transactions/transaction.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/metrics.hpp"
 #include "storage/disk/posix_disk.hpp"
@@ -148,7 +149,8 @@ result<> left_node::read_groups() {
     const auto read = storage::read_stored_batches(
         door_, directory, group_log_at(number), [&table](byte_view entry) -> result<> {
           if (std::ranges::equal(entry, cluster::encode_summary_begins()) ||
-              std::ranges::equal(entry, cluster::encode_summary_ends()))
+              std::ranges::equal(entry, cluster::encode_summary_ends()) ||
+              cluster::is_transaction_entry(entry))
             return {};
           const auto decoded = cluster::decode_group(entry);
           if (!decoded)
