@@ -14,6 +14,8 @@ bool confirmed_reads::reads_table(const control_request& request) {
   case wire::command::get_group_positions:
   case wire::command::describe_group:
   case wire::command::list_groups:
+  case wire::command::list_transactions:
+  case wire::command::describe_transaction:
   // The next three are refused without a write if the table lacks the group.
   case wire::command::delete_group:
   case wire::command::delete_group_positions:
@@ -37,14 +39,14 @@ std::optional<std::uint64_t> confirmed_reads::ask(std::uint64_t now_ns) {
   return ++cookie_;
 }
 
-std::vector<control_request> confirmed_reads::answered(std::uint64_t cookie, bool leads) {
+std::vector<confirmed_reads::waiter> confirmed_reads::answered(std::uint64_t cookie, bool leads) {
   if (cookie != cookie_ || asked_.empty())
     return {};
   confirmed_ns_ = leads ? asked_ns_ : 0;
   return std::exchange(asked_, {});
 }
 
-std::vector<control_request> confirmed_reads::abandon() {
+std::vector<confirmed_reads::waiter> confirmed_reads::abandon() {
   confirmed_ns_ = 0;
   auto all = std::exchange(asked_, {});
   std::ranges::move(next_, std::back_inserter(all));

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <variant>
 #include <vector>
 
 #include "actors/messages/messages.hpp"
@@ -18,6 +19,10 @@ namespace lance::actors {
 
 class confirmed_reads {
  public:
+  /// The coordinator of transactions holds its answers itself, and waits here with a cookie. It
+  /// cannot ask the shard directly, which keeps only one confirmation for a log.
+  using waiter = std::variant<control_request, std::uint64_t>;
+
   /// Returns whether the answer to a request may come from the table without a write to the log.
   [[nodiscard]] static bool reads_table(const control_request& request);
 
@@ -25,20 +30,21 @@ class confirmed_reads {
   [[nodiscard]] bool is_confirmed(const control_request& request) const noexcept {
     return request.since_ns < confirmed_ns_;
   }
-  void add(control_request request) { next_.push_back(std::move(request)); }
+  void add(control_request request) { next_.emplace_back(std::move(request)); }
+  void add(std::uint64_t cookie) { next_.emplace_back(cookie); }
   /// Returns the cookie of a confirmation that the owner has to ask for now, if there is one.
   [[nodiscard]] std::optional<std::uint64_t> ask(std::uint64_t now_ns);
   /// Returns the requests that waited for this confirmation.
-  [[nodiscard]] std::vector<control_request> answered(std::uint64_t cookie, bool leads);
+  [[nodiscard]] std::vector<waiter> answered(std::uint64_t cookie, bool leads);
   /// Returns all requests, because this node coordinates no longer. Late answers are ignored.
-  [[nodiscard]] std::vector<control_request> abandon();
+  [[nodiscard]] std::vector<waiter> abandon();
 
  private:
   std::uint64_t cookie_ = 0;
   std::uint64_t asked_ns_ = 0;     // The newest confirmation began at this time.
   std::uint64_t confirmed_ns_ = 0; // The newest one that succeeded began at this time.
-  std::vector<control_request> asked_;
-  std::vector<control_request> next_;
+  std::vector<waiter> asked_;
+  std::vector<waiter> next_;
 };
 
 } // namespace lance::actors

@@ -6,7 +6,8 @@
 
 #include "actors/auth/gate.hpp"
 #include "actors/journal/committed_reads.hpp"
-#include "actors/messages/replies.hpp"
+#include "actors/messages/node_call_messages.hpp"
+#include "actors/messages/requests.hpp"
 #include "runtime/log.hpp"
 #include "wire/control_json.hpp"
 #include "wire/error_reply.hpp"
@@ -32,8 +33,23 @@ constexpr std::uint64_t first_election_ns = 2 * s_in_ns;
 bool may_be_first(command code) noexcept {
   return code == command::join_group || code == command::set_group_offsets ||
          code == command::set_group_positions || code == command::classic_group ||
-         code == command::commit_classic_group || code == command::get_group_positions;
+         code == command::commit_classic_group || code == command::get_group_positions ||
+         code == command::transaction_request;
 }
+
+bool needs_transactions(command code) noexcept {
+  return transaction_log::serves(code) || code == command::commit_in_transaction ||
+         code == command::settle_offsets;
+}
+
+std::string not_ready_for(command code) {
+  return std::string{transaction_log::serves(code) ? "the transaction's" : "the group's"} +
+         " coordinator is not ready yet, or has just changed; try again";
+}
+
+/// Above a state machine's own cookie, a call has the number of the log and a bit for the machine.
+constexpr unsigned call_cookie_bits = 48;
+constexpr std::uint64_t call_of_transaction = std::uint64_t{1} << 63U;
 
 } // namespace
 
@@ -55,9 +71,12 @@ caf::behavior group_actor::make_behavior() {
       [this](const leadership_confirmed& what) { confirmed(what); },
       [this](const control_request& request) { handle(request); },
       [this](const appended& what) {
-        if (auto* one = find(what.log))
+        if (auto* one = find(what.log)) {
           one->log.appended(what.cookie, what.batch, what.done, what.refusal);
+          run(*one);
+        }
       },
+      [this](node_answers& answers) { answered(answers.list); },
       [this](const log_described& what) {
         if (auto* one = find(what.log))
           one->log.segments_counted(what.done ? what.facts.segments : 0);
@@ -78,15 +97,24 @@ caf::behavior group_actor::make_behavior() {
           look(what.log);
         }
       },
-      [this](const coordinator_tick&) {
-        delayed_send(this, look_every, coordinator_tick{});
-        look_at_topics();
-        for (const auto& one : logs_)
-          one->log.tick(clock_.steady_ns());
-        look_at_early();
-        look_at_lags();
-      },
+      [this](const coordinator_tick&) { tick(); },
   };
+}
+
+void group_actor::tick() {
+  delayed_send(this, look_every, coordinator_tick{});
+  look_at_topics();
+  for (const auto& one : logs_)
+    one->log.tick(clock_.steady_ns());
+  send_calls();
+  look_at_early();
+  look_at_lags();
+  if (const auto now_ns = clock_.steady_ns(); now_ns >= report_due_ns_) {
+    report_due_ns_ = now_ns + s_in_ns;
+    for (const auto& one : logs_)
+      one->transactions.report(*options_.watch);
+    options_.watch->publish(*options_.metrics);
+  }
 }
 
 void group_actor::on_exit() {
@@ -103,6 +131,8 @@ group_actor::open_group_log* group_actor::find(log_id log) {
 
 void group_actor::place(const groups_placed& what) {
   logs_known_ = true;
+  transaction_settings_.logs = std::max(1U, static_cast<std::uint32_t>(what.starts.size()));
+  transaction_settings_.cluster = what.cluster;
   if (logs_.empty())
     first_placed_ns_ = clock_.steady_ns();
   for (std::uint32_t number = 0; number < what.starts.size(); ++number) {
@@ -181,7 +211,9 @@ void group_actor::read(read_reply& reply) {
 void group_actor::look(log_id log) {
   auto& one = *find(log);
   one.log.complete(); // Only the leader serves from these tables, once it has read its whole log.
-  if (!one.log.check_leadership(clock_.steady_ns()))
+  const bool changed = one.log.check_leadership(clock_.steady_ns());
+  run(one);
+  if (!changed)
     return;
   runtime::log(log_level::info, "group_coordination_changed",
                {{"coordinator", one.log.leads()},
@@ -190,7 +222,8 @@ void group_actor::look(log_id log) {
   if (one.log.leads())
     return;
   for (const auto& each : one.reads.abandon())
-    refuse_unconfirmed(each);
+    if (const auto* request = std::get_if<control_request>(&each))
+      refuse_unconfirmed(*request);
 }
 
 void group_actor::write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) {
@@ -205,10 +238,52 @@ void group_actor::snapshot_written(log_id log, batch_number first) {
   send(routes_.storage[shard_of(log)], drop_before{log, first, true});
 }
 
+// -- calls to other logs ---------------------------------------------------------------------
+
+void group_actor::call_coordinator(log_id log, node_call call) {
+  call.cookie |= std::uint64_t{log.value - cluster::internal_logs} << call_cookie_bits;
+  calls_.push_back(std::move(call));
+}
+
+void group_actor::call_for_transaction(log_id log, node_call call) {
+  call.cookie |= call_of_transaction;
+  call_coordinator(log, std::move(call));
+}
+
+void group_actor::answered(std::vector<node_answer>& answers) {
+  std::vector<open_group_log*> affected;
+  for (auto& each : answers) {
+    const bool of_transaction = (each.cookie & call_of_transaction) != 0;
+    auto& one = *logs_.at((each.cookie & ~call_of_transaction) >> call_cookie_bits);
+    each.cookie &= (std::uint64_t{1} << call_cookie_bits) - 1;
+    if (of_transaction)
+      one.transactions.answered(each);
+    else
+      one.core.answered(each, clock_.steady_ns());
+    if (std::ranges::find(affected, &one) == affected.end())
+      affected.push_back(&one);
+  }
+  for (auto* one : affected)
+    run(*one);
+}
+
+// The coordinator of transactions acts once on all that a message has brought.
+void group_actor::run(open_group_log& one) {
+  one.transactions.run();
+  send_calls();
+}
+
+void group_actor::send_calls() {
+  if (!calls_.empty())
+    send(routes_.networks.back(),
+         node_calls{caf::actor_cast<caf::actor>(this), std::exchange(calls_, {})});
+}
+
 // -- topics ----------------------------------------------------------------------------------
 
 void group_actor::see(const topics_seen& what) {
   topics_.take(what);
+  partitions_.invalidate();
   topics_changed_ = true;
 }
 
@@ -248,25 +323,64 @@ void group_actor::handle(const control_request& request) {
                   "may be out of date; try again");
   if (request.code == command::list_groups)
     return list(request);
-  const auto group = wire::group_of(request.payload);
-  if (!group)
-    return refuse(request.from, group.error().code,
-                  "the request does not begin with the name of a consumer group");
-  if (logs_.empty()) {
-    if (!may_be_first(request.code))
-      return refuse(request.from, errc::unknown_member, "there are no consumer groups");
-    send(routes_.metadata, groups_wanted{});
-    return refuse_or_hold(request,
-                          "the internal logs of consumer groups are being created; try again");
+  if (needs_transactions(request.code) && home_.formats().level() < runtime::transactions_level)
+    return refuse(request.from, errc::unsupported,
+                  "transactions need the new formats: finish the upgrade first (lnc cluster "
+                  "upgrade --finish)");
+  if (request.code != command::list_transactions && request.code != command::join_transaction)
+    if (const auto name = wire::group_of(request.payload); !name)
+      return refuse(request.from, name.error().code,
+                    transaction_log::serves(request.code)
+                        ? "the request does not begin with a transactional id"
+                        : "the request does not begin with the name of a consumer group");
+  if (logs_.empty())
+    return handle_without_logs(request);
+  auto* one = log_for(request);
+  if (one == nullptr)
+    return refuse(request.from, errc::invalid_request,
+                  "the request names no internal log that exists");
+  if (!one->log.leads())
+    return refuse_or_hold(request, not_ready_for(request.code));
+  if (confirmed_reads::reads_table(request) && !one->reads.is_confirmed(request)) {
+    one->reads.add(request);
+    return confirm(one->log.id());
   }
-  const auto log = log_of_group(*group, static_cast<std::uint32_t>(logs_.size()));
-  auto& one = *find(log);
-  if (!one.log.leads())
-    return refuse_or_hold(
-        request, "the group's coordinator is not ready yet, or has just changed; try again");
-  if (!confirmed_reads::reads_table(request) || one.reads.is_confirmed(request))
-    return one.core.handle(request, clock_.steady_ns());
-  one.reads.add(request);
+  serve(*one, request);
+  run(*one);
+}
+
+void group_actor::handle_without_logs(const control_request& request) {
+  if (request.code == command::list_transactions || request.code == command::describe_transaction)
+    return reply(request.from, command::transaction_reply,
+                 wire::to_bytes(wire::transaction_list{}));
+  if (request.code == command::abort_transaction)
+    return reply(request.from, command::transaction_reply,
+                 wire::to_bytes(wire::transaction_reply{
+                     .error = wire::kafka::error_code::transactional_id_not_found}));
+  // A partition may have an open transaction whose logs were lost. Only a coordinator can end it.
+  if (!may_be_first(request.code) && !needs_transactions(request.code))
+    return refuse(request.from, errc::unknown_member, "there are no consumer groups");
+  send(routes_.metadata, groups_wanted{});
+  refuse_or_hold(request, "the internal logs of consumer groups are being created; try again");
+}
+
+group_actor::open_group_log* group_actor::log_for(const control_request& request) {
+  const auto log = log_of(wire::control_header(request.code), request.payload,
+                          static_cast<std::uint32_t>(logs_.size()));
+  return log ? find(*log) : nullptr;
+}
+
+void group_actor::serve(open_group_log& one, const control_request& request) {
+  if (transaction_log::serves(request.code))
+    one.transactions.handle(request);
+  else if (request.code == command::list_groups)
+    list_groups_of(one.core, request);
+  else
+    one.core.handle(request, clock_.steady_ns());
+}
+
+void group_actor::confirm_for_transaction(log_id log, std::uint64_t cookie) {
+  find(log)->reads.add(cookie);
   confirm(log);
 }
 
@@ -280,12 +394,13 @@ void group_actor::confirmed(const leadership_confirmed& what) {
   if (one == nullptr)
     return;
   for (const auto& each : one->reads.answered(what.cookie, what.leads))
-    if (!what.leads || !one->log.leads())
-      refuse_unconfirmed(each);
-    else if (each.code == command::list_groups)
-      list_groups_of(one->core, each);
+    if (const auto* cookie = std::get_if<std::uint64_t>(&each))
+      one->transactions.confirmed(*cookie, what.leads);
+    else if (what.leads && one->log.leads())
+      serve(*one, std::get<control_request>(each));
     else
-      one->core.handle(each, clock_.steady_ns());
+      refuse_unconfirmed(std::get<control_request>(each));
+  run(*one);
   confirm(what.log);
 }
 
@@ -297,10 +412,12 @@ void group_actor::refuse_unconfirmed(const control_request& request) {
 }
 
 // librdkafka never repeats an OffsetFetch that the coordinator it knows has answered with
-// NOT_COORDINATOR, so a consumer with assign() would not start. Such a request waits instead.
+// NOT_COORDINATOR, so a consumer with assign() would not start. Such a request waits instead, and
+// so does a transactional producer, which would otherwise pause before it retries.
 void group_actor::refuse_or_hold(const control_request& request, const std::string& sentence) {
-  if (request.code != command::get_group_positions || early_.size() >= early_requests_max ||
-      request.payload.size() > wire::json_request_bytes_max)
+  if ((request.code != command::get_group_positions &&
+       request.code != command::transaction_request) ||
+      early_.size() >= early_requests_max || request.payload.size() > wire::json_request_bytes_max)
     return refuse(request.from, errc::forward_failed, sentence);
   early_.push_back({request, clock_.steady_ns()});
 }
@@ -309,16 +426,13 @@ void group_actor::refuse_or_hold(const control_request& request, const std::stri
 void group_actor::look_at_early() {
   const auto now_ns = clock_.steady_ns();
   for (auto& each : std::exchange(early_, {})) {
-    const auto count = static_cast<std::uint32_t>(logs_.size());
-    const auto* one =
-        count == 0 ? nullptr : find(log_of_group(*wire::group_of(each.request.payload), count));
+    const auto* one = log_for(each.request);
     const bool elsewhere = one != nullptr && !one->log.progress().leader() &&
                            now_ns - first_placed_ns_ >= first_election_ns;
     if (one != nullptr && one->log.leads())
       handle(each.request);
     else if (elsewhere || now_ns - each.since_ns >= early_wait_ns)
-      refuse(each.request.from, errc::log_opening,
-             "the group's coordinator is not ready yet, or has just changed; try again");
+      refuse(each.request.from, errc::log_opening, not_ready_for(each.request.code));
     else
       early_.push_back(std::move(each));
   }

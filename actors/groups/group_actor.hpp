@@ -1,6 +1,6 @@
-// Carries the logs of consumer groups on this node: opens them, reads them as far as they are
-// committed, and hands requests to the one a group belongs to. What is coordinated how is
-// group_log's and cluster/groups/group_coordinator's. One per node, on the default workers.
+// This actor runs the `__groups` logs of a node. It opens and reads them, and passes requests to
+// their two state machines: group_log for consumer groups, transaction_log for transactions. A node
+// has one such actor, on the default workers.
 #pragma once
 
 #include <map>
@@ -20,6 +20,7 @@
 #include "actors/messages/group_messages.hpp"
 #include "actors/messages/state_messages.hpp"
 #include "actors/messages/topic_directory.hpp"
+#include "actors/transactions/transaction_log.hpp"
 #include "runtime/clock.hpp"
 #include "storage/node/data_dir.hpp"
 
@@ -34,11 +35,14 @@ struct group_actor_options {
   runtime::message_pool<read_request>* reads = nullptr;
   lag_watch* lags = nullptr;              ///< outlives the actor
   runtime::metric_set* metrics = nullptr; ///< of its own
+  transaction_settings transactions{};
+  transaction_watch* watch = nullptr; ///< The watch outlives the actor.
 };
 
 class group_actor final : public caf::event_based_actor,
                           private journal_host,
-                          private group_log_host {
+                          private group_log_host,
+                          private transaction_log_host {
  public:
   /// `home` outlives the actor.
   group_actor(caf::actor_config& config, const group_actor_options& options,
@@ -51,15 +55,18 @@ class group_actor final : public caf::event_based_actor,
  private:
   struct open_group_log {
     open_group_log(log_id id, const group_settings& settings, group_actor& actor)
-        : log(id, settings.node, actor), core(log, settings, actor, actor.topics_) {}
+        : log(id, settings.node, actor), core(log, settings, actor, actor.topics_),
+          transactions(log, actor.transaction_settings_, actor, actor.partitions_, actor.clock_,
+                       *actor.options_.metrics) {}
     internal_log log;
     group_log core;
+    transaction_log transactions;
     std::vector<node_id> wanted; ///< replicas, as told last
     std::vector<node_id> mute;   ///< those of them without a vote
     confirmed_reads reads;
   };
 
-  /// Asks for committed offsets at a coordinator that will be ready in a moment.
+  /// The request waits at a coordinator that will be ready in a moment.
   struct early_request {
     control_request request;
     std::uint64_t since_ns = 0;
@@ -74,13 +81,25 @@ class group_actor final : public caf::event_based_actor,
   void reply(const reply_address& to, wire::command code, byte_view payload) override;
   void refuse(const reply_address& to, errc code, const std::string& sentence) override;
   void rebalanced(const std::string& group, const cluster::rebalance_event& what) override;
+  void call_coordinator(log_id log, node_call call) override;
 
+  // -- transaction_log_host
+  void call_for_transaction(log_id log, node_call call) override;
+  void confirm_for_transaction(log_id log, std::uint64_t cookie) override;
+
+  void answered(std::vector<node_answer>& answers);
+  void run(open_group_log& one);
+  void send_calls();
+  void tick();
   void place(const groups_placed& what);
   void open(std::uint32_t number, const groups_placed& what);
   void read_on(log_id log);
   void read(read_reply& reply);
   void look(log_id log);
   void handle(const control_request& request);
+  void handle_without_logs(const control_request& request);
+  void serve(open_group_log& one, const control_request& request);
+  [[nodiscard]] open_group_log* log_for(const control_request& request);
   void refuse_or_hold(const control_request& request, const std::string& sentence);
   void look_at_early();
   void list(const control_request& request);
@@ -101,6 +120,10 @@ class group_actor final : public caf::event_based_actor,
   runtime::real_clock clock_;
   coordinator_routes routes_;
   topic_directory topics_;
+  partition_index partitions_{topics_};
+  transaction_settings transaction_settings_ = options_.transactions;
+  std::vector<node_call> calls_; ///< The calls of one message leave together.
+  std::uint64_t report_due_ns_ = 0;
   bool logs_known_ = false;                           ///< also where there are none
   bool topics_changed_ = false;                       ///< the next tick tells the groups
   std::vector<std::unique_ptr<open_group_log>> logs_; ///< by number

@@ -91,7 +91,7 @@ void group_log::count_memory() {
   constexpr std::size_t set_node_bytes = 48;
   auto bytes = table_.memory_bytes();
   if (journal_.leads())
-    bytes += writing_bytes_ + classic_.uncommitted_bytes();
+    bytes += writing_bytes_ + transactional_.writing_bytes() + classic_.uncommitted_bytes();
   for (const auto& [name, one] : led_) {
     bytes += sizeof one + one.joining_bytes + one.topics.size() * set_node_bytes;
     for (const auto& event : one.core.recent())

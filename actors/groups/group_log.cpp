@@ -67,6 +67,13 @@ group_log::group_log(internal_log& log, const group_settings& settings, group_lo
     : settings_(settings), host_(host), topics_(topics), journal_(log),
       classic_(table_, journal_, now_ns_,
                [this](const auto& group, const auto& what) { host_.rebalanced(group, what); }),
+      transactional_(
+          table_, journal_,
+          {[this](const auto& to, command code, byte_view payload) {
+             host_.reply(to, code, payload);
+           },
+           [this](node_call call) { host_.call_coordinator(journal_.id(), std::move(call)); },
+           [this](const auto& asked, std::size_t bytes) { return admit_pending(asked, bytes); }}),
       memory_(settings.memory) {
   journal_.attach(*this);
 }
@@ -120,6 +127,7 @@ void group_log::lost_leadership() {
   for (const auto& each : std::exchange(early_, {}))
     refuse(each.request.from, errc::forward_failed);
   classic_.give_up_charge();
+  transactional_.lost_leadership();
   forgetting_.clear();
   unused_since_ns_.clear();
   committed_by_kafka_.clear();
@@ -263,10 +271,14 @@ void group_log::look_at_early() {
 
 void group_log::forget_deleted_topics() {
   std::set<topic_id> gone;
-  for (const auto& [name, group] : table_.groups())
-    for (const auto topic : committed_topics(group))
+  for (const auto& [name, group] : table_.groups()) {
+    auto topics = committed_topics(group);
+    for (const auto at : group.pending.partitions())
+      topics.push_back(at.topic);
+    for (const auto topic : topics)
       if (topics_.deleted(topic) && !forgetting_.contains(topic))
         gone.insert(topic);
+  }
   for (const auto topic : gone) {
     forgetting_.insert(topic);
     journal_.append(encode(group_entry{cluster::topic_forgotten{topic}}),
@@ -289,7 +301,7 @@ void group_log::forget_unused_groups() {
     const auto led = led_.find(name);
     const bool wanted =
         (led != led_.end() && (!led->second.joining.empty() || !led->second.consumers.empty())) ||
-        classic_.has_members(name);
+        classic_.has_members(name) || transactional_.is_writing(name);
     if (wanted || now_ns_ - since_ns < unused_ns)
       continue;
     since_ns = now_ns_; // tried again if it does not work
@@ -319,6 +331,7 @@ void group_log::tick(std::uint64_t now_ns) {
     look_at_unused_ns_ = now_ns + s_in_ns;
     forget_silent_consumers();
     forget_unused_groups();
+    transactional_.check_old_offsets(now_ns);
     count_memory();
   } else if (memory_.has_estimates()) {
     count_memory();
@@ -380,9 +393,19 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
     return tell_positions(request);
   case command::delete_group_positions:
     return delete_positions(to, payload);
+  case command::commit_in_transaction:
+  case command::settle_offsets:
+    if (const auto served = transactional_.handle(request); !served)
+      refuse(to, served.error().code);
+    return;
   default:
     return refuse(to, errc::invalid_request);
   }
+}
+
+void group_log::answered(const node_answer& answer, std::uint64_t now_ns) {
+  now_ns_ = now_ns;
+  transactional_.answered(answer);
 }
 
 void group_log::refuse(const reply_address& to, errc code) {
@@ -721,6 +744,9 @@ void group_log::tell_positions(const control_request& request) {
       for (const auto& [at, offset] : state->offsets)
         add(offset);
   }
+  if (asked->require_stable)
+    transactional_.mark_unstable(*asked, told);
+  std::erase_if(told.unstable, [&](const auto& each) { return is_hidden(each.topic); });
   std::erase_if(told.offsets, [&](const auto& each) { return is_hidden(each.at.topic); });
   host_.reply(to, command::group_reply, encode(told));
 }

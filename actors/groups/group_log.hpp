@@ -22,6 +22,7 @@
 #include "actors/groups/group_answers.hpp"
 #include "actors/groups/group_memory.hpp"
 #include "actors/groups/lag_slice.hpp"
+#include "actors/groups/transactional_offsets.hpp"
 #include "actors/journal/internal_log.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/messages/topic_directory.hpp"
@@ -45,6 +46,8 @@ class group_log_host {
  public:
   virtual void reply(const reply_address& to, wire::command code, byte_view payload) = 0;
   virtual void refuse(const reply_address& to, errc code, const std::string& sentence) = 0;
+  /// Sends a call to the coordinator of a transaction. group_log::answered() gets the answer.
+  virtual void call_coordinator(log_id log, node_call call) = 0;
   /// A group's partitions were shared out anew.
   virtual void rebalanced(const std::string& group, const cluster::rebalance_event& what) = 0;
 
@@ -73,6 +76,7 @@ class group_log final : public state_machine {
   /// Topics have changed.
   void look_at_topics(std::uint64_t now_ns);
   void handle(const control_request& request, std::uint64_t now_ns);
+  void answered(const node_answer& answer, std::uint64_t now_ns);
   /// Not of one group.
   [[nodiscard]] std::vector<wire::group_summary> list() const;
   /// Adds the groups whose names follow `last_group`, and moves that name on. Returns false if the
@@ -90,6 +94,11 @@ class group_log final : public state_machine {
     member_number number;
     reply_address to;
     std::string consumer{}; ///< its member id, if it speaks Kafka's consumer protocol
+  };
+  struct commit_verdict {
+    cluster::error_code error{};              ///< This error rejects the whole request.
+    std::vector<cluster::error_code> codes{}; ///< Otherwise each offset has a code.
+    member_number owner{}; ///< This member, if any, owns all partitions of the request.
   };
   struct led_group {
     cluster::group_coordinator core;
@@ -181,7 +190,10 @@ class group_log final : public state_machine {
   // Commits of Kafka's clients: kafka_commits.cpp.
   void commit_classic(const reply_address& to,
                       const result<wire::commit_classic_group_request>& asked);
-  void commit_consumer(const reply_address& to, const wire::commit_classic_group_request& asked);
+  [[nodiscard]] commit_verdict validate_commit(const wire::commit_classic_group_request& asked);
+  [[nodiscard]] commit_verdict validate_consumer(const wire::commit_classic_group_request& asked);
+  [[nodiscard]] cluster::error_code admit_pending(const wire::commit_classic_group_request& asked,
+                                                  std::size_t bytes);
   void store_commit(const reply_address& to, const wire::commit_classic_group_request& asked,
                     std::vector<cluster::error_code> codes, member_number owner);
   void reply_codes(const reply_address& to, const std::vector<cluster::error_code>& codes);
@@ -206,6 +218,7 @@ class group_log final : public state_machine {
   std::uint64_t now_ns_ = 0; ///< of the call that is under way
   std::uint64_t charge_ = 0; ///< counts the times this node took charge
   classic_groups classic_;
+  transactional_offsets transactional_;
   std::map<std::string, led_group, std::less<>> led_;
   std::vector<early_join> early_;
   std::set<topic_id> forgetting_;                                     ///< entries are under way

@@ -34,18 +34,14 @@ void group_log::commit_classic(const reply_address& to,
                                const result<wire::commit_classic_group_request>& asked) {
   if (!asked)
     return refuse(to, asked.error().code);
-  if (find_seat(asked->group, asked->member) != nullptr)
-    return commit_consumer(to, *asked);
-  const auto why = has_assigned_members(asked->group) ? error_code::unknown_member_id
-                                                      : classic_.judge_commit(asked->group, *asked);
-  if (why != error_code::none)
-    return reply_code(to, why);
-  const std::vector codes(asked->offsets.size(), error_code::none);
+  auto verdict = validate_commit(*asked);
+  if (verdict.error != error_code::none)
+    return reply_code(to, verdict.error);
   if (table_.find(asked->group) != nullptr)
-    return store_commit(to, *asked, codes, cluster::nobody);
+    return store_commit(to, *asked, std::move(verdict.codes), verdict.owner);
   if (!admit(asked->group, cluster::group_memory_bytes, memory_claim::newcomer))
     return reply_code(to, error_code::policy_violation);
-  make_group(asked->group, [this, to, asked, codes](const auto& what) {
+  make_group(asked->group, [this, to, asked, codes = std::move(verdict.codes)](const auto& what) {
     if (!what.made && what.refusal == errc::throttled)
       reply_code(to, error_code::policy_violation);
     else if (!what.made)
@@ -55,19 +51,51 @@ void group_log::commit_classic(const reply_address& to,
   });
 }
 
+group_log::commit_verdict
+group_log::validate_commit(const wire::commit_classic_group_request& asked) {
+  if (find_seat(asked.group, asked.member) != nullptr)
+    return validate_consumer(asked);
+  return {has_assigned_members(asked.group) ? error_code::unknown_member_id
+                                            : classic_.judge_commit(asked.group, asked),
+          std::vector(asked.offsets.size(), error_code::none)};
+}
+
+// A commit in a transaction succeeds or fails as a whole. As in Kafka it need not name a member,
+// and it is accepted while the leader of a classic group assigns the partitions.
+error_code group_log::admit_pending(const wire::commit_classic_group_request& asked,
+                                    std::size_t bytes) {
+  if (!asked.member.empty() || !asked.instance.empty() ||
+      static_cast<std::int32_t>(asked.generation) >= 0) {
+    const auto why = validate_commit(asked).error;
+    if (why != error_code::none && why != error_code::rebalance_in_progress)
+      return why == error_code::stale_member_epoch ? error_code::illegal_generation : why;
+  }
+  const auto* group = table_.find(asked.group);
+  if (const auto led = led_.find(asked.group); group != nullptr && led != led_.end())
+    for (const auto& each : asked.offsets) {
+      const auto* place = group->row.find(each.at);
+      const auto* owner = place == nullptr ? nullptr : group->row.find(place->owner);
+      if (owner != nullptr && owner->process != process_of(asked.member) &&
+          !is_kafka_member(*owner, led->second.consumers))
+        return error_code::unknown_member_id;
+    }
+  const auto claim = group == nullptr ? memory_claim::newcomer : memory_claim::member;
+  return admit(asked.group, bytes, claim) ? error_code::none : error_code::policy_violation;
+}
+
 // Kafka lets a member with its current epoch commit any partition, and programs rely on it: they
 // commit one map of all that they have ever read. Only LWP's members keep their promise that no
 // other member commits their partitions.
-void group_log::commit_consumer(const reply_address& to,
-                                const wire::commit_classic_group_request& asked) {
+group_log::commit_verdict
+group_log::validate_consumer(const wire::commit_classic_group_request& asked) {
   const auto led = led_.find(asked.group);
   if (led == led_.end())
-    return reply_code(to, error_code::not_coordinator);
+    return {error_code::not_coordinator};
   const auto& consumers = led->second.consumers;
   const auto& row = table_.find(asked.group)->row;
   const auto number = find_seat(asked.group, asked.member)->number;
   if (!led->second.core.alive(number, now_ns_))
-    return reply_code(to, error_code::unknown_member_id);
+    return {error_code::unknown_member_id};
   const auto member = consumers.find(asked.member);
   const auto epoch = member == consumers.end() ? row.generation : member->second.epoch;
   std::vector<error_code> codes;
@@ -79,14 +107,14 @@ void group_log::commit_consumer(const reply_address& to,
     const bool owns = owner != nullptr && owner->number == number;
     // After this code the client tries again with its newest epoch.
     if (asked.generation > row.generation || asked.generation < (owns ? place->since : epoch))
-      return reply_code(to, error_code::stale_member_epoch);
+      return {error_code::stale_member_epoch};
     const bool allowed = owns || owner == nullptr || is_kafka_member(*owner, consumers);
     codes.push_back(allowed ? error_code::none : error_code::unknown_member_id);
     owns_all = owns_all && owns;
   }
   // A member whose topics change gets a new number. The table would then refuse the former one.
   const bool keeps_number = member == consumers.end() || member->second.number == number;
-  store_commit(to, asked, std::move(codes), owns_all && keeps_number ? number : cluster::nobody);
+  return {error_code::none, std::move(codes), owns_all && keeps_number ? number : cluster::nobody};
 }
 
 // Stores the offsets whose code is none. `owner` is the member that owns all of them, if there is

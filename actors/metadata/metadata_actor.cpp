@@ -351,7 +351,8 @@ void metadata_actor::handle(control_request& request) {
     const auto visible = visible_names::in_cluster_lists(options_.access, request.who.get());
     const auto& health = cluster_->judged(visible.has_all_topics());
     auto now = status();
-    now.findings = health.findings;
+    now.findings = cluster::findings_for(
+        health, [&](std::string_view id) { return visible.has_transaction(id); });
     if (const auto answer = health.stops.find(now.node); now.standalone)
       now.stop = answer->second;
     return reply(to, command::cluster_status_response, as_bytes(wire::encode(now)));

@@ -76,6 +76,10 @@ struct metadata_options {
   std::function<std::optional<wire::unready_reason>()> unready = [] { return std::nullopt; };
   /// Why requests on this node stall; none: they do not.
   std::function<std::optional<wire::stall_cause>()> stall = [] { return std::nullopt; };
+  /// Returns the transaction of this node for which readers wait. Any thread may call it.
+  std::function<std::optional<wire::held_transaction>()> held_transaction = [] {
+    return std::nullopt;
+  };
   std::uint64_t max_frame_bytes = 16 * MiB;
   std::uint64_t linger_ns = 0;
   bool direct = true;

@@ -361,7 +361,8 @@ void metadata_actor::admin_part::describe(const control_request& request,
   all.leader = journal_.leader();
   all.current_term = journal_.current_term();
   const auto& health = health_.judged(visible.has_all_topics());
-  all.findings = health.findings;
+  all.findings = cluster::findings_for(
+      health, [&](std::string_view id) { return visible.has_transaction(id); });
   all.journal = health_.internal_row(meta_log, meta_name, 0);
   for (const auto& [id, node] : tables.places.nodes()) {
     auto& row = all.nodes.emplace_back(health_.row_of(node));

@@ -304,7 +304,8 @@ std::vector<node_id> metadata_actor::node_part::present() const {
 
 wire::node_condition metadata_actor::node_part::own_condition() const {
   const auto& all = actor_.options_;
-  return {all.version, all.commit, all.unready(), actor_.disk_full_, all.stall()};
+  return {all.version,       all.commit,  all.unready(),
+          actor_.disk_full_, all.stall(), all.held_transaction()};
 }
 
 std::uint32_t metadata_actor::node_part::formats_of(node_id node) const {

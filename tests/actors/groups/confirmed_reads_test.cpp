@@ -20,7 +20,7 @@ TEST_CASE("a confirmation counts only for the reads that came before it was aske
   CHECK_FALSE(reads.ask(1));
   const auto ready = reads.answered(*first, true);
   REQUIRE(ready.size() == 1);
-  CHECK(ready[0].from.ticket == 1);
+  CHECK(std::get<control_request>(ready[0]).from.ticket == 1);
 
   const auto second = reads.ask(1);
   REQUIRE(second);
@@ -57,6 +57,16 @@ TEST_CASE("a confirmation counts for later commands of the requests that came be
     CHECK(reads.answered(cookie, true).empty());
   }
   CHECK_FALSE(reads.is_confirmed(read(10)));
+}
+
+TEST_CASE("the coordinator of transactions waits for a confirmation that began after it asked") {
+  confirmed_reads reads;
+  reads.add(control_request{});
+  const auto first = reads.ask(20).value_or(0);
+  reads.add(std::uint64_t{7});
+  CHECK_FALSE(reads.ask(21));
+  CHECK(reads.answered(first, true).size() == 1);
+  CHECK(std::get<std::uint64_t>(reads.answered(reads.ask(22).value_or(0), true).at(0)) == 7);
 }
 
 TEST_CASE("descriptions of groups wait for a confirmation, heartbeats and commits do not") {

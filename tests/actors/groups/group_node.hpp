@@ -58,6 +58,9 @@ struct group_node final : journal_host, group_log_host {
     reply(to, command::error_response, as_bytes(wire::error_text(code, sentence)));
   }
 
+  void call_coordinator(log_id, node_call call) override { calls.push_back(std::move(call)); }
+  std::vector<node_call> calls;
+
   void rebalanced(const std::string&, const cluster::rebalance_event& what) override {
     causes.push_back(what.cause);
   }
