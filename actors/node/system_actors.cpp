@@ -172,6 +172,7 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
   options.version = LANCE_VERSION;
   options.commit = build_commit();
   options.unready = [&state = with_.state] { return state.why_unready(); };
+  options.held_transaction = [this] { return transactions_.held(); };
   options.stall = [this] { return stalls_.cause(); };
   options.max_frame_bytes = values.network.max_frame_bytes;
   options.linger_ns = values.io.linger_us * us_in_ns;
@@ -212,6 +213,11 @@ void node_actors::spawn_groups(const config::config& values) {
   options.direct = values.io.o_direct;
   options.access = &with_.access;
   options.settings.memory = &with_.memory.shares.groups;
+  options.transactions = {
+      .timeout_max_ms = static_cast<std::int32_t>(values.kafka.transaction_timeout_max_s * 1000),
+      .memory_bytes = with_.memory.shares.of_transactions(),
+      .access = &with_.access};
+  options.watch = &transactions_;
   options.reads = &group_reads_;
   options.lags = lag_watch_.get();
   options.metrics = &with_.metrics.make_set();

@@ -32,6 +32,7 @@
 #include "actors/node/system_memory.hpp"
 #include "actors/ops/health.hpp"
 #include "actors/ops/stall_watch.hpp"
+#include "actors/transactions/transaction_watch.hpp"
 #include "config/config.hpp"
 #include "runtime/metrics.hpp"
 
@@ -104,6 +105,7 @@ class node_actors {
   const actor_surroundings with_;
   lag_book lags_;
   stall_watch stalls_;
+  transaction_watch transactions_;
   /// What the coordinator of consumer groups reads its logs with.
   runtime::message_pool<read_request> group_reads_{group_logs_max};
   caf::actor_system_config config_;
