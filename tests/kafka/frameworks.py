@@ -1,6 +1,6 @@
 """What people run around Kafka, against LANCE: Kafka Streams, Kafka Connect, MirrorMaker 2, a
-schema registry, Debezium and Spring. Each must continue its work while one node after the other
-dies, and after it was killed itself."""
+schema registry, Debezium, Spring and Flink. Each must continue its work while one node after the
+other dies, and after it was killed itself."""
 
 import glob
 import json
@@ -17,8 +17,10 @@ import topic_requests
 from every_setting import EVERY_SETTING
 from frameworks_base import HERE, LOG, SECONDS, Framework, answer, jars, java
 from frameworks_debezium import Debezium
+from frameworks_exactly_once import (ExactSource, ExactStreams, Flink, FlinkPooling,
+                                     SpringTransactions)
 from frameworks_spring import Spring
-from frameworks_worker import Worker, worker_jars
+from frameworks_worker import Worker
 
 MIRROR = "4.3.2"
 MIRROR_CLASSES = "org.apache.kafka.connect.mirror"
@@ -57,19 +59,7 @@ class Connect(Worker):
     """A distributed worker with a source and a sink."""
 
     def begin(self):
-        plugins = self.path("plugins")
-        if self.process is None:
-            tools.run("javac", "-cp", f"{worker_jars()}/*", "-d", plugins,
-                      os.path.join(HERE, "Lines.java"))
-            services = os.path.join(plugins, "META-INF", "services")
-            os.makedirs(services)
-            for kind in ("Source", "Sink"):
-                name = f"org.apache.kafka.connect.{kind.lower()}.{kind}Connector"
-                with open(os.path.join(services, name), "w", encoding="ascii") as file:
-                    file.write(f"Lines${kind}\n")
-        self.start_worker("key.converter=org.apache.kafka.connect.storage.StringConverter",
-                          "value.converter=org.apache.kafka.connect.storage.StringConverter",
-                          class_path=[plugins])
+        self.start_lines_worker()
 
     def piped(self, lines):
         with open(self.path("in"), "a", encoding="ascii") as file:
@@ -242,7 +232,9 @@ class Registry(Framework):
 
 
 ALL = {"streams": Streams, "connect": Connect, "mirror": Mirror, "registry": Registry,
-       "debezium": Debezium, "spring": Spring}
+       "debezium": Debezium, "spring": Spring, "streams-exact": ExactStreams,
+       "spring-exact": SpringTransactions, "connect-exact": ExactSource, "flink": Flink,
+       "flink-pooling": FlinkPooling}
 
 
 def run(nodes, names):

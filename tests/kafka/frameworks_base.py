@@ -99,6 +99,9 @@ class Framework(abc.ABC):
         """Waits until a restarted node has caught up."""
         self.broker.cluster.wait_whole()
 
+    def judge(self) -> None:  # noqa: B027  (most frameworks are judged in each turn)
+        """Checks the results after the last turn, while the program still runs."""
+
     def close(self) -> None:  # noqa: B027  (most frameworks start one program only)
         """Ends the other programs that the framework started."""
 
@@ -118,6 +121,7 @@ class Framework(abc.ABC):
             self.kill()
             self.begin()
             self.work(next(turns))
+            self.judge()
         finally:
             self.kill()
             self.close()

@@ -1,11 +1,12 @@
 """This module runs a distributed Connect worker, for the frameworks that are connectors."""
 
+import os
 from collections.abc import Sequence
 
 import brokers
 import clusters
 import tools
-from frameworks_base import LOG, Framework, answer, jars, java
+from frameworks_base import HERE, LOG, Framework, answer, jars, java
 
 
 def worker_jars() -> str:
@@ -36,6 +37,22 @@ class Worker(Framework):
         self.start([java(), "-cp", ":".join([f"{place}/*", place, *class_path]),
                     "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"])
         self.until("the worker answers", lambda: answer(self.url) is not None)
+
+    def start_lines_worker(self, *properties: str) -> None:
+        """Starts a worker that has the connectors of frameworks/Lines.java."""
+        plugins = self.path("plugins")
+        if self.process is None:
+            tools.run("javac", "-cp", f"{worker_jars()}/*", "-d", plugins,
+                      os.path.join(HERE, "Lines.java"))
+            services = os.path.join(plugins, "META-INF", "services")
+            os.makedirs(services)
+            for kind in ("Source", "Sink"):
+                name = f"org.apache.kafka.connect.{kind.lower()}.{kind}Connector"
+                with open(os.path.join(services, name), "w", encoding="ascii") as file:
+                    file.write(f"Lines${kind}\n")
+        self.start_worker("key.converter=org.apache.kafka.connect.storage.StringConverter",
+                          "value.converter=org.apache.kafka.connect.storage.StringConverter",
+                          *properties, class_path=[plugins])
 
     def add_connector(self, name: str, settings: dict[str, str]) -> None:
         self.until(f"the worker accepts {name}",

@@ -12,6 +12,7 @@ import org.apache.kafka.connect.data.Schema;
 import org.apache.kafka.connect.sink.SinkConnector;
 import org.apache.kafka.connect.sink.SinkRecord;
 import org.apache.kafka.connect.sink.SinkTask;
+import org.apache.kafka.connect.source.ExactlyOnceSupport;
 import org.apache.kafka.connect.source.SourceConnector;
 import org.apache.kafka.connect.source.SourceRecord;
 import org.apache.kafka.connect.source.SourceTask;
@@ -32,6 +33,10 @@ public class Lines {
     public void stop() {}
     public ConfigDef config() { return SETTINGS; }
     public String version() { return "1"; }
+
+    public ExactlyOnceSupport exactlyOnceSupport(Map<String, String> given) {
+      return ExactlyOnceSupport.SUPPORTED;
+    }
   }
 
   public static class Reader extends SourceTask {
@@ -49,7 +54,9 @@ public class Lines {
     public List<SourceRecord> poll() throws InterruptedException {
       var records = new ArrayList<SourceRecord>();
       try {
-        var lines = Files.readAllLines(Path.of(file.get("file")));
+        // The last line may still be incomplete.
+        var text = Files.readString(Path.of(file.get("file")));
+        var lines = text.substring(0, text.lastIndexOf('\n') + 1).lines().toList();
         while (next < lines.size()) {
           var line = lines.get((int) next++);
           var place = Map.of("line", next);
