@@ -11,6 +11,7 @@ import harness
 
 sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import raw  # noqa: E402  (the path first)
+import raw_transactions  # noqa: E402
 import topic_requests as kafka  # noqa: E402
 from differ.records import batch  # noqa: E402
 
@@ -68,9 +69,16 @@ def newest_record(address):
     return error, offset
 
 
+def newest_produce(address):
+    """Returns the newest version of Produce that the node offers."""
+    answer = raw.ask(address, 18, 0, b"")
+    answer.take("h")
+    return next(newest for key, _, newest in answer.listed(lambda: answer.take("hhh")) if key == 0)
+
+
 class Level4Features:
-    def __init__(self, test):
-        self.test = test
+    def __init__(self, test, released_lnc):
+        self.test, self.released_lnc = test, released_lnc
         self.addresses = [node.client_address for node in test.cluster]
         self.address = self.addresses[0]
         self.lines = []  # TOPIC has these records.
@@ -125,6 +133,40 @@ class Level4Features:
         only_the_leader = [(0, len(self.lines) - 1), (NOT_LEADER, -1), (NOT_LEADER, -1)]
         test.assertTrue(harness.wait_until(
             lambda: sorted(map(newest_record, self.addresses)) == only_the_leader, SECONDS, 0.2))
+        self.check_transactions_refused()
+
+    def check_transactions_refused(self):
+        for address in self.addresses:
+            answer = raw.ask(address, 10, 2, raw.text("upgraded") + b"\1")
+            self.test.assertNotIn(answer.take("ih")[1], (0, *RETRIED))
+            self.test.assertIn(ADVICE, answer.text())
+            producer = raw_transactions.Producer(address, "upgraded", node=address, seconds=0)
+            self.test.assertNotIn(producer.init(), (0, *RETRIED))
+            producer.close()
+            self.test.assertEqual(newest_produce(address), 11)
+
+    def check_transactions(self):
+        """The topic and the group date from before the upgrade. The released `lnc` must read
+        committed records only."""
+        test, servers = self.test, self.test.cluster.servers
+        test.assertEqual([newest_produce(each) for each in self.addresses], [12] * 3)
+        for protocol, commit in ((1, False), (1, True), (2, True), (2, False)):
+            producer = raw_transactions.Producer(servers, "upgraded", protocol).start()
+            line = f"protocol {protocol}, committed: {commit}"
+            test.assertEqual((producer.send(TOPIC, [line.encode()]),
+                              producer.send_offset(GROUP, TOPIC, len(self.lines) + 1),
+                              producer.end(commit)), (0, 0, 0))
+            producer.close()
+            self.lines += [line] * commit
+        test.assertEqual(self.produce(TOPIC, 0)[0], 0)
+        reader = raw_transactions.Reader(servers)
+        test.assertTrue(harness.wait_until(
+            lambda: [each.decode() for each in reader.values(TOPIC)] == self.lines and
+            reader.group_offset(GROUP, TOPIC) == (0, len(self.lines) - 1)))
+        reader.close()
+        for tool in (self.released_lnc, harness.program("lnc")):
+            read = harness.run(tool, "consume", "--topic", TOPIC, env={"LANCE_SERVER": servers})
+            test.assertEqual((read.code, read.lines()), (0, self.lines), read)
 
     def check_stored(self):
         """The nodes run either version."""
@@ -152,3 +194,4 @@ class Level4Features:
             test.assertEqual(settled(lambda each=subscription: join(self.address, *each))[0], 0)
         test.assertEqual(self.commit(-2), 0)
         test.assertEqual(raw.committed(self.address, GROUP, TOPIC)[0], -2)
+        self.check_transactions()

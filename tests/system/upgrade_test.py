@@ -170,7 +170,8 @@ class Upgrade(clusters.Test):
             if self.level >= KAFKA_LEVEL:
                 self.kafka = attached_clients.AttachedClients(self.cluster.servers)
                 self.addCleanup(self.kafka.kill)
-            self.features = level_4_features.Level4Features(self) if self.level == 3 else None
+            self.features = (level_4_features.Level4Features(self, released("lnc"))
+                             if self.level == 3 else None)
             tools = {"old": released("lnc"), "new": harness.program("lnc")}
             producers = [Producer(tool, self.cluster.servers, name) for name, tool in tools.items()]
             members = [group_test.Member(self.cluster.servers, TOPIC, GROUP, binary=tool)
