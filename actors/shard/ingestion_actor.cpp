@@ -8,6 +8,7 @@
 #include "actors/shard/acks.hpp"
 #include "actors/shard/record_count.hpp"
 #include "cluster/replica/control_entry.hpp"
+#include "cluster/transactions/ending_entries.hpp"
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 
@@ -325,6 +326,9 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
   request.wall_ns = now.wall_ns;
   request.elapsed_ns = now.elapsed_ns;
   request.formats = runtime::level_of(options_.formats);
+  if (slot.appender.state() == storage::log_state::no_space && is_group_log(batch.log) &&
+      !batch.control)
+    request.urgent = cluster::ends_transaction(payload.front());
   auto sealed_at = slot.appender.append(request);
   if (!sealed_at && sealed_at.error().code == errc::exhausted) {
     // Either the last runs are not collected, or the pool is dry, or a grant is under way.
