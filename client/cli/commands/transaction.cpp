@@ -10,7 +10,6 @@
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/table.hpp"
-#include "cluster/health/wording.hpp"
 
 namespace lance::client::cli {
 
@@ -25,7 +24,13 @@ bool has_open_transaction(const transaction_info& info) {
 }
 
 std::string names_cell(const std::vector<std::string>& names) {
-  return names.empty() ? "-" : cluster::some_of(names);
+  constexpr std::size_t shown_max = 4;
+  std::string cell = names.empty() ? "-" : names.front();
+  for (std::size_t at = 1; at < names.size() && at < shown_max; ++at)
+    cell += "," + names[at];
+  if (names.size() > shown_max)
+    cell += " and " + std::to_string(names.size() - shown_max) + " more";
+  return cell;
 }
 
 std::string transaction_table(const std::vector<transaction_info>& all) {
@@ -40,7 +45,7 @@ std::string transaction_table(const std::vector<transaction_info>& all) {
     std::vector<std::string> names;
     for (const auto& topic : info.topics)
       for (const auto partition : topic.partitions)
-        names.push_back(cluster::name_of(topic.name, partition));
+        names.push_back(topic.name + "/" + std::to_string(partition));
     return names_cell(names);
   };
   return table_of(all, {{"ID", &transaction_info::id},
