@@ -195,14 +195,20 @@ transaction_verdict transaction_draft::end_transaction(const wire::transaction_r
   if (row().is_ongoing())
     return end_ongoing(request);
 
-  // A client of version 2 aborts without knowing whether a batch has begun a transaction. The next
-  // epoch stops a batch that is still under way.
-  const bool aborts_blindly = request.bumps_epoch && !request.commit;
-  if (repeats && (!aborts_blindly || row().last_step->kind == producer_step_kind::committed))
+  if (repeats) {
+    // An older version has ended the transaction, and kept the epoch. After version 5 the client
+    // restarts its sequences, so in that epoch its next batches would count as duplicates.
+    if (request.bumps_epoch &&
+        request.commit == (row().last_step->kind == producer_step_kind::committed))
+      bump_epoch();
     return repeat_end(request.commit);
+  }
   if (row().is_decided())
     return failure(error_code::concurrent_transactions, timing::blocked);
-  if (!aborts_blindly)
+
+  // A client of version 2 aborts without knowing whether a batch has begun a transaction. The next
+  // epoch stops a batch that is still under way.
+  if (request.commit || !request.bumps_epoch)
     return failure(error_code::invalid_txn_state);
   edit().last_step = {request.producer, request.epoch, producer_step_kind::aborted};
   edit().state = wire::transaction_state::aborted;
