@@ -45,14 +45,21 @@ target_link_libraries(lance_cluster_sim PRIVATE lance_planted lance_sim_disk)
 add_executable(lance_group_sim group_main.cpp group_world.cpp)
 target_link_libraries(lance_group_sim PRIVATE lance_planted)
 
+# The simulator of transactions has a folder of its own.
+file(GLOB transaction_sim_sources CONFIGURE_DEPENDS transactions/*.cpp)
+add_executable(lance_transaction_sim ${transaction_sim_sources})
+target_link_libraries(lance_transaction_sim PRIVATE lance_planted lance_sim_disk)
+
 # Short forms of ./dev sim. One thread, so that there is nothing for ThreadSanitizer.
 if(NOT LANCE_SANITIZE MATCHES "thread")
-  add_dependencies(unit_tests lance_sim lance_cluster_sim lance_group_sim)
+  add_dependencies(unit_tests lance_sim lance_cluster_sim lance_group_sim lance_transaction_sim)
   if(LANCE_SANITIZE) # a hundred times slower
     add_test(NAME "sim: one seed" COMMAND lance_sim --seed 1)
     add_test(NAME "sim: a few clusters" COMMAND lance_cluster_sim --seeds 10)
     add_test(NAME "sim: a few consumer groups" COMMAND lance_group_sim --seeds 20)
+    add_test(NAME "sim: a few transactions" COMMAND lance_transaction_sim --seeds 60)
     set_tests_properties("sim: one seed" "sim: a few clusters" "sim: a few consumer groups"
+      "sim: a few transactions"
       PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS} COST 100) # first, or the others end and wait for it
   else()
     add_test(NAME "sim: a few seeds" COMMAND lance_sim --seeds 60)
@@ -65,6 +72,10 @@ if(NOT LANCE_SANITIZE MATCHES "thread")
     set_tests_properties("sim: some clusters" PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS})
     add_test(NAME "sim: consumer groups, and their planted bugs are found" COMMAND lance_group_sim)
     set_tests_properties("sim: consumer groups, and their planted bugs are found"
+      PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS})
+    add_test(NAME "sim: transactions, and their planted bugs are found"
+      COMMAND lance_transaction_sim)
+    set_tests_properties("sim: transactions, and their planted bugs are found"
       PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS})
     add_test(NAME "sim: planted bugs of replication are found"
       COMMAND lance_cluster_sim --plants)
