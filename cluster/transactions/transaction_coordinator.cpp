@@ -88,7 +88,10 @@ void transaction_coordinator::entry_settled(std::uint64_t cookie, bool applied) 
     if (applied)
       removal_pause_ends_ns_ = 0;
   } else if (const auto found = by_serial_.extract(cookie)) {
-    found.mapped()->entry->applied = applied;
+    auto& entry = *found.mapped()->entry;
+    entry.applied = applied;
+    reserved_ids_ -= entry.adds_id ? 1 : 0;
+    reserved_bytes_ -= entry.reserved_bytes;
     wake(*found.mapped());
   }
 }
@@ -207,8 +210,6 @@ void transaction_coordinator::advance(active_id& active) {
 
 void transaction_coordinator::finish_entry(active_id& active) {
   const auto entry = *std::exchange(active.entry, std::nullopt);
-  reserved_ids_ -= entry.adds_id ? 1 : 0;
-  reserved_bytes_ -= entry.reserved_bytes;
   if (!*entry.applied) {
     constexpr auto error = wire::kafka::error_code::coordinator_not_available;
     refuse(active.after_entry, error);
