@@ -15,6 +15,10 @@ using wire::frame_header_bytes;
 
 namespace {
 
+constexpr std::string_view reader_too_old =
+    "the partition has transactions, whose markers this client would take for records: use version "
+    "0.3.0 or later";
+
 errc told_as(errc code) noexcept {
   return code == errc::not_leader ? errc::forward_failed : code;
 }
@@ -162,6 +166,8 @@ std::string refusal_text(const read_reply& reply) {
   if (reply.refusal == errc::corrupt)
     return wire::error_text(errc::corrupt,
                             damage_sentence(reply.log, reply.damaged, reply.damaged_end));
+  if (reply.refusal == errc::unsupported && reply.kind != read_kind::bytes)
+    return wire::error_text(errc::unsupported, reader_too_old);
   if (reply.refusal == errc::unsupported)
     return wire::error_text(errc::unsupported,
                             "the records of topic " + std::to_string(reply.log.value) +
@@ -174,6 +180,8 @@ std::string refusal_text(const read_reply& reply) {
 std::string refusal_text(const read_part& part, log_id log) {
   if (part.refusal == errc::corrupt)
     return wire::error_text(errc::corrupt, damage_sentence(log, part.damaged, part.damaged_end));
+  if (part.refusal == errc::unsupported)
+    return wire::error_text(errc::unsupported, reader_too_old);
   return refusal_text(part.refusal, log.value);
 }
 

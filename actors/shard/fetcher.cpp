@@ -347,6 +347,10 @@ result<> fetcher::note_if_aborted(const storage::located_batch& batch, byte_offs
     reply_->damaged_end = entry.end_offset();
     return tl::unexpected{aborted.error()};
   }
+  // A client that knows no record batches would deliver a marker or a blank batch as a record, and
+  // would take a missing one for lost data.
+  if (!fetch().formats && (*aborted || entry.marker))
+    return fail(errc::unsupported);
   if (*aborted)
     aborted_.push_back({entry.offset.value - begin.value, entry.payload_length});
   return {};

@@ -157,11 +157,11 @@ def fetch_batches_payload(topic_id, start, max_bytes, min_bytes=0, max_wait_ms=0
 
 
 def fetch_partitions_payload(partitions, max_bytes=1 << 20, min_bytes=1, max_wait_ms=0, first=0,
-                             goes_on=False):
+                             goes_on=False, formats=False):
     """partitions: (log, start) or (log, start, max_bytes) of each; of a request that goes on, the
     numbers of partitions stand for the logs."""
     wanted = [(*each, 1 << 20)[:3] for each in partitions]
-    return struct.pack("<IIIIII", max_bytes, max_wait_ms, min_bytes, first, goes_on,
+    return struct.pack("<IIIIII", max_bytes, max_wait_ms, min_bytes, first, goes_on | formats << 1,
                        len(wanted)) + b"".join(
         struct.pack("<IIQ", log, most, start) for log, start, most in wanted)
 
@@ -175,6 +175,7 @@ class Batches:
         at, self.payloads, self.places = 32 * (count + 1), [], []
         for i in range(count):
             offset, record, _, records, length = struct.unpack_from("<QQQII", payload, 32 * (i + 1))
+            length &= 0x7FFFFFFF  # The highest bit marks a Kafka record batch.
             self.places.append((offset, record, records))
             self.payloads.append(payload[at:at + length])
             at += length

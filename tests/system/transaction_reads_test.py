@@ -20,7 +20,7 @@ from raw_transactions import Producer, Reader, decode_batches  # noqa: E402
 SECONDS = 30.0
 OFFSET_OUT_OF_RANGE = 1
 EARLIEST = -2
-FETCH_BATCHES, BATCHES_REPLY, UNCOMMITTED = 0x36, 0x37, 2
+FETCH_BATCHES, BATCHES_REPLY, RECORD_BATCHES, UNCOMMITTED = 0x36, 0x37, 1, 2
 BATCH_HEAD_BYTES = 61
 
 
@@ -190,11 +190,14 @@ class OneNode(harness.Test):
             committed, uncommitted = (
                 lwp.Batches(client.expect(client.command(FETCH_BATCHES, struct.pack(
                     "<IIQI12x", log, flags, 0, 1 << 20)), BATCHES_REPLY).payload)
-                for flags in (0, UNCOMMITTED))
+                for flags in (RECORD_BATCHES, UNCOMMITTED))
             self.assertEqual(committed.places, uncommitted.places[:2])
             self.assertIn(secret, uncommitted.payloads[0])
             self.assertEqual(set(committed.payloads[0][BATCH_HEAD_BYTES - 4:]), {0})
-            self.assertEqual(client.fetch_partitions([(log, 0)])[0].payloads, committed.payloads)
+            self.assertEqual(client.fetch_partitions([(log, 0)], formats=True)[0].payloads,
+                             committed.payloads)
+            for start, _, _ in committed.places:  # A client of 0.1.0 would deliver both as records.
+                self.assertIn("has transactions", str(client.fetch_partitions([(log, start)])[0]))
             stable = uncommitted.places[2][0]
             self.assertEqual((committed.end, client.end(log)), (stable, stable))
             self.assertEqual(client.fetch(log, uncommitted.end), (uncommitted.end, b""))
