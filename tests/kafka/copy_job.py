@@ -91,7 +91,8 @@ class CommittedReader:
 class CopyJob:
     """The caller creates topics_of(name) with PARTITIONS each. `client` has librdkafka's settings for
     a connection. Groups and transactional ids begin with `name`. An instance stays `open_ms` in each
-    transaction, so that most faults meet an open one."""
+    transaction, so that most faults meet an open one. `timeout_ms` must be above `session_ms`: franz-go
+    keeps its transaction open while a rebalance waits for a dead member."""
 
     def __init__(self, library, name, client, session_ms, timeout_ms, open_ms=30):
         sys.path.insert(0, tools.python_packages())

@@ -19,7 +19,7 @@ import tools
 from raw_transactions import UNSTABLE_OFFSET_COMMIT, Producer, Reader
 
 CYCLES = int(os.environ.get("LANCE_CYCLES", "1"))
-SESSION_MS, TIMEOUT_MS = 6000, 5000
+SESSION_MS, TIMEOUT_MS = 6000, 8000
 
 
 class Verdict(harness.Test):

@@ -37,7 +37,7 @@ CODECS = ("none", "lz4", "zstd", "gzip")
 # One copy job with transactions runs for each library, at every scale.
 COPY_USER = "copier"
 COPY_JOBS = {library: f"{COPY_USER}.{library}" for library in copy_job.PROGRAMS}
-TRANSACTION_SECONDS = 10  # The broker aborts a transaction after this time.
+TRANSACTION_SECONDS = 15  # The broker aborts a transaction after this time.
 TRANSACTION_OPEN_MS = 300
 
 

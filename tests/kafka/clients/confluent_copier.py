@@ -1,5 +1,6 @@
 """An instance of the copy job (copy_job.py) with librdkafka, which speaks the older protocol."""
 
+import contextlib
 import itertools
 import json
 import os
@@ -79,7 +80,9 @@ def main():
     given = json.loads(sys.stdin.readline())
     threading.Thread(target=lambda: (sys.stdin.read(), os._exit(0)), daemon=True).start()
     try:
-        Copier(given).run()
+        copier = Copier(given)
+        with contextlib.closing(copier.consumer):
+            copier.run()
     except (KafkaException, SystemError) as failure:  # flush() wraps a fatal error in a SystemError.
         print("failed", failure.__cause__ or failure, flush=True)
         os._exit(1)

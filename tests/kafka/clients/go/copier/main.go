@@ -36,7 +36,7 @@ type settings struct {
 
 func check(err error) {
 	if err != nil {
-		fmt.Println("failed", err)
+		fmt.Printf("failed %q\n", err)
 		os.Exit(1)
 	}
 }
@@ -97,6 +97,9 @@ func main() {
 		written := session.ProduceSync(ctx, copies...).FirstErr() == nil
 		time.Sleep(ms(given.OpenMs))
 		committed, err := session.End(ctx, kgo.TransactionEndTry(written && number%given.AbortEvery != 0))
+		if err != nil {
+			session.Close() // The group need not wait for this member's session to end.
+		}
 		check(err)
 		if !committed {
 			records = nil
