@@ -75,14 +75,14 @@ def arguments(words):
     return given
 
 
-def broker_of(given):
+def broker_of(given, nodes=None):
     if given.bootstrap:
         return brokers.Given(given.bootstrap)
     partitions = suites.PARTITIONS.get(given.suite, 1)
     if given.reference is not None:
         return brokers.Reference(tools.kafka_jars(given.reference or None), given.secure,
                                  partitions=partitions)
-    return brokers.Lance(given.nodes, given.secure,
+    return brokers.Lance(nodes or given.nodes, given.secure,
                          more=f"[kafka]\nnum_partitions = {partitions}\n")
 
 
@@ -169,7 +169,9 @@ def run_differences(given):
 
 def run_suite(given):
     with broker_of(given) as broker:
-        return 1 if suites.run(given.suite, broker.servers, given.reference is not None) else 0
+        faults = suites.run(given.suite, broker.servers, given.reference is not None,
+                            lambda: broker_of(given, nodes=3))
+    return 1 if faults else 0
 
 
 def main(words):

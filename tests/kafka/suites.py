@@ -1,6 +1,7 @@
 """The test suites of three clients, run against a broker. The commands are the same for LANCE and
 for Apache Kafka; suite_list.py judges the results."""
 
+import glob
 import os
 import re
 import subprocess
@@ -77,11 +78,29 @@ def install_librdkafka(place):
     source = os.path.join(place, "package", "deps", "librdkafka")
     tools.run("./configure", cwd=source)
     tools.run("make", "-j2", "libs", cwd=source)
-    tools.run("make", "-j2", "-C", "tests", "build", cwd=source)
+    build_librdkafka_tests(place, os.path.join(source, "tests"))
+
+
+def build_librdkafka_tests(place, tests):
+    """Test 0098 skips itself without RapidJSON, which is unpacked from Debian's package."""
+    tools.run("apt-get", "-qq", "download", "rapidjson-dev", cwd=place)
+    tools.run("dpkg-deb", "--extract", *glob.glob(os.path.join(place, "*.deb")), place)
+    tools.run("make", f"CXX=g++ -DWITH_RAPIDJSON=1 -isystem {place}/usr/include",
+              "0098-consumer-txn.o", cwd=tests)
+    tools.run("make", "-j2", "build", cwd=tests)
+
+
+def install_kafka_path(place):
+    """Test 0098 runs a producer in Java, and expects these parts of Kafka's distribution."""
+    tools.jars(os.path.join(place, "libs"), f"org.apache.kafka:kafka-clients:{tools.KAFKA}")
+    os.mkdir(os.path.join(place, "bin"))
+    with open(os.path.join(place, "bin", "kafka-run-class.sh"), "w", encoding="ascii") as file:
+        file.write('#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -cp "$CLASSPATH:$KAFKA_PATH/libs/*" "$@"\n')
+    os.chmod(file.name, 0o755)
 
 
 def librdkafka(servers, left_out):
-    place = tools.installed("librdkafka", CONFLUENT, install_librdkafka)
+    place = tools.installed("librdkafka", f"{CONFLUENT} with RapidJSON", install_librdkafka)
     tests = os.path.join(place, "package", "deps", "librdkafka", "tests")
     with open(os.path.join(tests, "test.c"), encoding="utf-8") as file:
         declared = re.findall(r"_TEST\((\d{4}_\w+),\s*([^,)]*)", file.read())
@@ -94,10 +113,15 @@ def librdkafka(servers, left_out):
         settings.flush()
 
         def run_number(number):
-            return output_of(["./test-runner", "-p1", "-Q", "-L"], tests,
+            flags, more, seconds = ["-Q"], {}, 240
+            if number == "0098":  # It skips itself in the quick mode.
+                flags, seconds = [], 900
+                more = {"KAFKA_PATH": tools.installed("kafka-path", f"kafka-clients {tools.KAFKA}",
+                                                      install_kafka_path)}
+            return output_of(["./test-runner", "-p1", "-L", *flags], tests,
                              {"TESTS": number, "RDKAFKA_TEST_CONF": settings.name,
                               "TEST_KAFKA_VERSION": tools.KAFKA,
-                              "LD_LIBRARY_PATH": "../src:../src-cpp"}, 240)
+                              "LD_LIBRARY_PATH": "../src:../src-cpp"} | more, seconds)
 
         with ThreadPoolExecutor(4) as pool:  # they wait more than they work
             output = "".join(pool.map(run_number, sorted({name[:4] for name in names})))
@@ -136,10 +160,14 @@ def kafka_python(servers, left_out):
 ALL = {"kgo": kgo, "librdkafka": librdkafka, "kafka-python": kafka_python}
 
 
-def run(name, servers, reference):
-    """The faults, which are printed, too."""
+def run(name, servers, reference, three_nodes):
+    """Returns the faults, and prints them. `three_nodes` makes the broker for tests that need three."""
     listed = SuiteList.read(name)
-    output, results = ALL[name](servers, listed.tests("feature"))
+    output, results = ALL[name](servers, listed.tests("feature", "cluster"))
+    if not reference and (wanted := listed.tests("cluster")):
+        with three_nodes() as cluster:
+            more_output, more = ALL[name](cluster.servers, sorted(set(listed.standings) - set(wanted)))
+        output, results = output + more_output, results | more
     kept = os.path.abspath(os.path.join(tools.PLACE, f"{name}-{'kafka' if reference else 'lance'}.log"))
     with open(kept, "w", encoding="utf-8") as file:
         file.write(output)
