@@ -44,8 +44,8 @@ result<std::uint32_t> joined_number_of(const node_answer& answer) {
 } // namespace
 
 bool joining_batches::add(const incoming_batch& batch, std::span<const byte_view> payload,
-                          std::uint64_t now_ns) {
-  if (bytes_ > 0 && bytes_ + batch.payload_bytes + overhead_bytes > bytes_max)
+                          std::uint64_t now_ns, std::size_t limit) {
+  if (bytes_ > 0 && bytes_ + batch.payload_bytes + overhead_bytes > std::min(limit, bytes_max))
     return false;
   held_batch held{.batch = batch, .deadline_ns = now_ns + wait_ns_max};
   held.payload.reserve(batch.payload_bytes);

@@ -28,7 +28,7 @@ namespace lance::actors {
 
 class joining_batches {
  public:
-  /// All batches together take so much memory. A larger batch may wait alone.
+  /// All batches together take at most so much memory. A larger batch may wait alone.
   static constexpr std::size_t bytes_max = 32 * MiB;
   /// A batch counts so much beside its payload.
   static constexpr std::size_t overhead_bytes = 512;
@@ -49,9 +49,10 @@ class joining_batches {
   };
 
   [[nodiscard]] bool holds(const partition_producer& key) const { return queues_.contains(key); }
-  /// Copies the batch to the end of its producer's queue. Returns false if there is no room.
+  /// Copies the batch to the end of its producer's queue. Returns false if there is no room
+  /// within `limit`.
   [[nodiscard]] bool add(const incoming_batch& batch, std::span<const byte_view> payload,
-                         std::uint64_t now_ns);
+                         std::uint64_t now_ns, std::size_t limit = bytes_max);
 
   /// Returns a batch that waits no longer, or null. It stays the same until pop() or ask_again().
   [[nodiscard]] const held_batch* next() const {

@@ -111,6 +111,7 @@ TEST_CASE_METHOD(joining_bench, "joining: memory is bounded, and a large batch m
   CHECK(tick(joining_batches::wait_ns_max).empty());
   waiting.pop();
   CHECK(add("more", {8, 0}));
+  CHECK_FALSE(waiting.add({}, {}, 0, 2 * joining_batches::overhead_bytes));
 }
 
 } // namespace lance::actors::coordinator_calls
