@@ -14,6 +14,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "system"))
 
 import lwp  # noqa: E402
+import transaction_seeds  # noqa: E402
 
 
 def write(root, target, name, data):
@@ -114,6 +115,8 @@ def partitions():
     entries = b"".join(struct.pack("<IIII", *entry) for entry in (
         (0, 1, len(refusal), len(batches)), (2, 2, 0, len(refusal))))
     yield "reply", b"\1" + struct.pack("<II", 2, 0) + entries + refusal + batches
+    with_ends = struct.pack("<QQ", 101, 100) + batches
+    yield "reply-both-ends", b"\1" + struct.pack("<IIIIII", 1, 0, 0, 1, 0, len(with_ends)) + with_ends
     yield "reply-torn", b"\1" + struct.pack("<II", 2, 0) + entries + refusal + batches[:-1]
 
 
@@ -405,7 +408,10 @@ def main():
                          ("peer_assembler", peer_streams()), ("config", configs()),
                          ("http", https()), ("backup_state", backup_states()),
                          ("kafka", kafka_messages()), ("wal", wals()),
-                         ("deferred", deferred_files())):
+                         ("deferred", deferred_files()),
+                         ("transaction_command", transaction_seeds.commands()),
+                         ("transaction_entry", transaction_seeds.entries()),
+                         ("transaction_file", transaction_seeds.files())):
         for name, data in made:
             write(root, target, name, data)
     for number, payload in enumerate(control_payloads()):

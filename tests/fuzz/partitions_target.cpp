@@ -34,9 +34,10 @@ void partitions_reply(byte_view payload) {
     LANCE_CHECK(answer.payload.size() == entries.back().length, answer.payload.size());
     if (answer.outcome != wire::partition_outcome::batches)
       continue;
-    if (auto batches = wire::batches_view::decode(answer.payload))
-      while (const auto batch = batches->next())
-        LANCE_CHECK(batch->payload.size() <= answer.payload.size(), batch->payload.size());
+    for (const bool both_ends : {false, true})
+      if (auto parts = wire::decode_batches(answer, both_ends))
+        while (const auto batch = parts->batches.next())
+          LANCE_CHECK(batch->payload.size() <= parts->data.size(), batch->payload.size());
   }
   const auto head = wire::partitions_head_bytes + entries.size() * wire::partition_entry_bytes;
   LANCE_CHECK(head + reply->data().size() == payload.size(), head);
