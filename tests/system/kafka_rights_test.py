@@ -16,11 +16,13 @@ sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import brokers  # noqa: E402  (the path first)
 import raw_line  # noqa: E402
 import tools  # noqa: E402
+from differ.records import batch  # noqa: E402
 from raw import listed, one_partition, text  # noqa: E402
 from raw_line import CLUSTER, GROUP, LITERAL, PREFIXED, TOPIC, after, few, pack, short  # noqa: E402
 
 RESOURCES = {"topic": (TOPIC, "t", PREFIXED), "group": (GROUP, "g", PREFIXED),
-             "cluster": (CLUSTER, "kafka-cluster", LITERAL)}
+             "cluster": (CLUSTER, "kafka-cluster", LITERAL),
+             "id": (raw_line.TRANSACTIONAL_ID, "p", PREFIXED)}
 RIGHTS = [f"{kind}.{operation}" for kind in RESOURCES for operation in raw_line.OPERATIONS]
 END = b"\0"  # A structure of a flexible version ends with its tagged fields.
 
@@ -54,11 +56,15 @@ def requests(own_topic):
     request changes anything, except that DeleteTopics deletes `own_topic`."""
     member = text("g") + pack("i", 1) + text("nobody")
     no_acl = raw_line.encoded(raw_line.acl("nobody", "Read", TOPIC, ""))
+    producer = pack("qh", 5, 0)  # No transactional id has this producer.
+    transactional = batch([b"a"], 1, producer=(5, 0, 0), attributes=16)
     retention = text("retention.ms")
     return {
         "Produce": (0, 3, pack("hhi", -1, 1, 1000) + listed([text("t") + listed(
             [pack("iiqiibI", 7, 61, 0, 49, -1, 2, 0) + pack("hiqqqhii", 0, 0, 0, 0, -1, -1, -1, 1)])]),
             "isii", needs("topic.Write")),
+        "Produce in a transaction": (0, 3, text("p") + pack("hi", -1, 1000) + listed([text("t") + listed(
+            [pack("ii", 0, len(transactional)) + transactional])]), "isii", needs("id.Write", "topic.Write")),
         "Fetch": (1, 4, pack("iiiib", -1, 0, 0, 1000, 0) + one_partition("t", "qi", 0, 1000),
                   "iisii", needs("topic.Read")),
         "ListOffsets": (2, 1, pack("i", -1) + one_partition("t", "q", -1), "isii",
@@ -75,6 +81,7 @@ def requests(own_topic):
         "FindCoordinator": (10, 0, text("g"), "", needs("group.Describe")),
         "FindCoordinator of many": (10, 4, b"\0" + few([short("g")]), "ibSiSi",
                                     needs("group.Describe")),
+        "FindCoordinator of a transaction": (10, 1, text("p") + b"\1", "i", needs("id.Describe")),
         "JoinGroup": (11, 2, text("g") + pack("ii", 10_000, 10_000) + text("nobody") +
                       text("consumer") + listed([text("range") + pack("i", 0)]), "i",
                       needs("group.Read")),
@@ -93,6 +100,14 @@ def requests(own_topic):
                            either("topic.Write", "cluster.IdempotentWrite")),
         "OffsetForLeaderEpoch": (23, 2, one_partition("t", "ii", -1, 0), "iisi",
                                  either("topic.Describe", "cluster.ClusterAction")),
+        "InitProducerId with an id": (22, 0, text("p") + pack("i", 0), "i", needs("id.Write")),
+        "AddPartitionsToTxn": (24, 0, text("p") + producer + one_partition("t", ""), "iisii",
+                               needs("id.Write", "topic.Write")),
+        "AddOffsetsToTxn": (25, 0, text("p") + producer + text("g"), "i",
+                            needs("id.Write", "group.Read")),
+        "EndTxn": (26, 0, text("p") + producer + b"\0", "i", needs("id.Write")),
+        "TxnOffsetCommit": (28, 0, text("p") + text("g") + producer + one_partition("t", "qh", 0, 0),
+                            "iisii", needs("id.Write", "group.Read", "topic.Read")),
         "DescribeAcls": (29, 1, no_acl, "i", needs("cluster.Describe")),
         "CreateAcls": (30, 1, listed([no_acl]), "ii", needs("cluster.Alter")),
         "DeleteAcls": (31, 1, listed([no_acl]), "ii", needs("cluster.Alter")),
@@ -132,6 +147,10 @@ def requests(own_topic):
         "DescribeQuorum": (55, 0, few([short("__cluster_metadata") + few([pack("i", 0) + END]) + END]),
                            "", needs("cluster.Describe")),
         "DescribeCluster": (60, 0, b"\0", "i", FREE),
+        "DescribeProducers": (61, 0, few([short("t") + few([pack("i", 0)]) + END]), "ibSbi",
+                              needs("topic.Read")),
+        "DescribeTransactions": (65, 0, few([short("p")]), "ib", needs("id.Describe")),
+        "ListTransactions": (66, 0, few([]) + few([]), "i", FREE),
         "ConsumerGroupHeartbeat": (
             68, 0, short("g") + short("nobody") + pack("i", 5) + b"\0\0" + pack("i", -1) +
             few([short("t")]) + b"\0\0", "i", needs("group.Read", "topic.Describe")),
@@ -162,7 +181,7 @@ class Rights(harness.Test):
         cls.root = cls.start_kafka() if os.environ.get("KAFKA_REFERENCE") else cls.start_lance()
         cls.addClassCleanup(cls.root.close)
         acls = [raw_line.acl("root", "All", kind, "kafka-cluster" if kind == CLUSTER else "*")
-                for kind in (CLUSTER, TOPIC, GROUP)]
+                for kind in (CLUSTER, TOPIC, GROUP, raw_line.TRANSACTIONAL_ID)]
         for right in RIGHTS:
             kind, operation = right.split(".")
             acls += [raw_line.acl(f"only.{right}", operation, *RESOURCES[kind]),
@@ -207,6 +226,7 @@ org.apache.kafka.common.security.scram.ScramLoginModule required;
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:ANONYMOUS
 offsets.topic.num.partitions=1
+transaction.state.log.num.partitions=1
 """)
         cls.addClassCleanup(kafka.kill)
         kafka.start()
@@ -252,6 +272,25 @@ offsets.topic.num.partitions=1
         offsets = self.line("without.cluster.All").ask(9, 2, text("g-old") + pack("i", -1)).read()
         self.assertIn(b"t.kept", offsets)
         self.assertNotIn(b"hidden", offsets)
+
+    def test_transactions_show_what_the_client_may_describe(self):
+        def begins():
+            self.root.ask(10, 1, text("p-open") + b"\1")
+            _, error, *producer = self.root.ask(22, 0, text("p-open") + pack("i", 600_000)).take("ihqh")
+            body = text("p-open") + pack("qh", *producer)
+            return error == 0 and all(
+                after(self.root.ask(24, 0, body + one_partition(topic, "")), "iisii") == 0
+                for topic in ("hidden", "t.kept"))
+
+        self.assertTrue(harness.wait_until(begins, 60, 0.2))
+        for user, shown in (("only.id.Describe", True), ("only.cluster.All", False),
+                            ("without.id.Describe", False)):
+            with self.subTest(user):
+                ids = self.line(user).ask(66, 0, few([]) + few([])).read()
+                self.assertEqual(b"p-open" in ids, shown)
+        described = self.line("without.group.All").ask(65, 0, few([short("p-open")])).read()
+        self.assertIn(b"t.kept", described)
+        self.assertNotIn(b"hidden", described)
 
     def test_authorized_operations(self):
         def last_number(user, key, version, body, behind):

@@ -10,7 +10,11 @@ ACCEPTED = [
     ("settings: (validate: )?(broker|group|loggers)$", r"INVALID_REQUEST \| NONE", "nodes have their settings in their files, groups have none; the client is told"),
     ("access: no authorizer", r"NONE \| SECURITY_DISABLED", "there are no rules to show or delete"),
     ("ScramCredentials access", r"(SECURITY_DISABLED|RESOURCE_NOT_FOUND) \| ", "users need a node with authentication; the client is told"),
+    ("EndTxn transaction_fencing: commit after the timeout", r"PRODUCER_FENCED \| INVALID_TXN_STATE", "both refuse, LANCE as Kafka before version 5; Streams recovers from this code"),
+    ("ListTransactions transaction_tools: longer than a moment", r"/(done|idle) - \|", "the filter asks for running transactions; Kafka adds ids that have none"),
     # the same to every client
+    ("OffsetFetch transaction_offsets: the first one is pending, all stable", r"topics .* \| \[\]$", "the client retries until the group's first offset is stable, as for later ones"),
+    ("^DescribeProducers", r"coordinator_epoch -1 ", "only shown; tools need it for WriteTxnMarkers, which is not offered"),
     ("^Fetch", r"aborted_transactions \[\] \| None", "null and empty both mean none"),
     ("^Produce", r"log_start_offset -1 \| \d", "clients read it only beside UNKNOWN_PRODUCER_ID, which LANCE does not send"),
     ("Produce idempotence: .*again", r"log_append_time_ms -1 \| \d", "Kafka repeats the batch's own time; -1 makes the client use the same"),

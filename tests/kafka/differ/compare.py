@@ -5,7 +5,7 @@ import concurrent.futures
 import os
 import re
 
-from . import admin_scenes, group_scenes, record_scenes  # noqa: F401  (They fill SCENES.)
+from . import admin_scenes, group_scenes, record_scenes, transaction_scenes  # noqa: F401  (They fill SCENES.)
 from .accepted import ACCEPTED
 from .codec import Connection, definition, within
 from .side import APIS, SCENES, Side

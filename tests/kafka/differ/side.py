@@ -16,11 +16,13 @@ NOT_ENOUGH_REPLICAS_AFTER_APPEND INVALID_REQUIRED_ACKS ILLEGAL_GENERATION INCONS
 INVALID_SESSION_TIMEOUT REBALANCE_IN_PROGRESS INVALID_COMMIT_OFFSET_SIZE TOPIC_AUTHORIZATION_FAILED GROUP_AUTHORIZATION_FAILED CLUSTER_AUTHORIZATION_FAILED
 INVALID_TIMESTAMP UNSUPPORTED_SASL_MECHANISM ILLEGAL_SASL_STATE UNSUPPORTED_VERSION TOPIC_ALREADY_EXISTS INVALID_PARTITIONS INVALID_REPLICATION_FACTOR
 INVALID_REPLICA_ASSIGNMENT INVALID_CONFIG NOT_CONTROLLER INVALID_REQUEST UNSUPPORTED_FOR_MESSAGE_FORMAT POLICY_VIOLATION OUT_OF_ORDER_SEQUENCE_NUMBER
-DUPLICATE_SEQUENCE_NUMBER INVALID_PRODUCER_EPOCH""".split(),
+DUPLICATE_SEQUENCE_NUMBER INVALID_PRODUCER_EPOCH INVALID_TXN_STATE INVALID_PRODUCER_ID_MAPPING INVALID_TRANSACTION_TIMEOUT
+CONCURRENT_TRANSACTIONS""".split(),
         -1,
     )
 ) | {
     54: "SECURITY_DISABLED",
+    55: "OPERATION_NOT_ATTEMPTED",
     56: "KAFKA_STORAGE_ERROR",
     57: "LOG_DIR_NOT_FOUND",
     58: "SASL_AUTHENTICATION_FAILED",
@@ -39,23 +41,28 @@ DUPLICATE_SEQUENCE_NUMBER INVALID_PRODUCER_EPOCH""".split(),
     85: "NO_REASSIGNMENT_IN_PROGRESS",
     86: "GROUP_SUBSCRIBED_TO_TOPIC",
     87: "INVALID_RECORD",
+    88: "UNSTABLE_OFFSET_COMMIT",
+    90: "PRODUCER_FENCED",
     91: "RESOURCE_NOT_FOUND",
     92: "DUPLICATE_RESOURCE",
     93: "UNACCEPTABLE_CREDENTIAL",
     100: "UNKNOWN_TOPIC_ID",
+    105: "TRANSACTIONAL_ID_NOT_FOUND",
     110: "FENCED_MEMBER_EPOCH",
     111: "UNRELEASED_INSTANCE_ID",
     112: "UNSUPPORTED_ASSIGNOR",
     113: "STALE_MEMBER_EPOCH",
     114: "MISMATCHED_ENDPOINT_TYPE",
     115: "UNSUPPORTED_ENDPOINT_TYPE",
+    120: "TRANSACTION_ABORTABLE",
     128: "INVALID_REGULAR_EXPRESSION",
 }
 APIS = """Produce Fetch ListOffsets Metadata OffsetCommit OffsetFetch FindCoordinator JoinGroup Heartbeat LeaveGroup SyncGroup DescribeGroups ListGroups
 SaslHandshake ApiVersions CreateTopics DeleteTopics DeleteRecords InitProducerId OffsetForLeaderEpoch DescribeConfigs SaslAuthenticate CreatePartitions
 DeleteGroups AlterConfigs IncrementalAlterConfigs DescribeCluster DescribeAcls CreateAcls DeleteAcls DescribeLogDirs OffsetDelete DescribeClientQuotas
 AlterClientQuotas ConsumerGroupHeartbeat ConsumerGroupDescribe DescribeUserScramCredentials AlterUserScramCredentials AlterReplicaLogDirs ElectLeaders
-AlterPartitionReassignments ListPartitionReassignments DescribeQuorum ListConfigResources DescribeTopicPartitions""".split()
+AlterPartitionReassignments ListPartitionReassignments DescribeQuorum ListConfigResources DescribeTopicPartitions AddPartitionsToTxn
+AddOffsetsToTxn EndTxn TxnOffsetCommit DescribeProducers DescribeTransactions ListTransactions""".split()
 PASSED_OVER = {"error_message", "batch_index_error_message", "throttle_time_ms", "documentation"}
 ONLY_THERE = {
     "cluster_id",
@@ -65,6 +72,8 @@ ONLY_THERE = {
     "partition_size",
     "heartbeat_interval_ms",
     "session_id",
+    "transaction_start_time_ms",
+    "last_timestamp",
 }
 NODES = {
     "node_id",
@@ -90,6 +99,8 @@ NAMES = (
     "index",
     "partition",
     "base_offset",
+    "transactional_id",
+    "producer_id",
 )
 T0 = int(time.time() - 7200) * 1000  # the time of records
 NO_ID = b"\x12" * 16
