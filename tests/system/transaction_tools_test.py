@@ -1,0 +1,243 @@
+"""Checks what lnc, tees, backups, the health report and the metrics make of transactions.
+
+    transaction_tools_test.py <bindir> [TestClass[.test_name] ...]"""
+
+import os
+import shlex
+import socket
+import sys
+
+import auth_test
+import harness
+
+sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
+import brokers  # noqa: E402  (the path first)
+from raw_line import Line  # noqa: E402
+from raw_transactions import PRODUCER_FENCED, Producer, Reader  # noqa: E402
+
+SECONDS = 60
+COMMITTED = [(0, "a"), (1, "b"), (5, "c")]  # Reading.setUp() commits these numbers and values.
+
+
+class Tools(harness.Test):
+    def lnc(self, *words, code=0, server=None):
+        outcome = harness.lnc(*words, server=server or self.broker.servers)
+        self.assertEqual(outcome.code, code, outcome)
+        return outcome
+
+    def json(self, *words, **options):
+        return self.lnc("--json", *words, **options).json_lines()
+
+    def producer(self, name, **options):
+        producer = Producer(self.broker.servers, name, **options).start()
+        self.addCleanup(producer.close)
+        return producer
+
+    def consumed(self, topic, *words):
+        outcome = self.lnc("--json", "consume", "-t", topic, *words)
+        self.assertEqual(outcome.errors, "")
+        return [(each["record"], each["value"]) for each in outcome.json_lines()]
+
+    def eventually(self, wanted, ask):
+        harness.wait_until(lambda: ask() == wanted, SECONDS, 0.2)
+        self.assertEqual(ask(), wanted)
+
+
+class Reading(Tools):
+    def setUp(self):
+        """Writes a, b, marker, aborted, marker, c, marker, 3 aborted, marker, and an open record."""
+        self.broker = brokers.Lance().start()
+        self.addCleanup(self.broker.kill)
+        self.lnc("topic", "create", "t")
+        self.writer = self.producer("writer")
+        for batches, commit in (([[b"a", b"b"]], True), ([[b"secret"]], False), ([[b"c"]], True),
+                                ([[b"secret" * 500]] * 3, False)):
+            for values in batches:
+                self.assertEqual(self.writer.send("t", values), 0)
+            self.assertEqual(self.writer.end(commit), 0)
+        self.assertEqual(self.writer.send("t", [b"open"]), 0)
+        self.reader = Reader(self.broker.servers)
+        self.addCleanup(self.reader.close)
+
+    def commit_writer(self):
+        self.assertEqual(self.writer.commit(), 0)
+        self.eventually(13, lambda: self.reader.end("t"))
+
+    def commit_offset(self, group, offset):
+        producer = self.producer("offsets")
+        self.assertEqual(producer.send_offset(group, "t", offset), 0)
+        self.assertEqual(producer.commit(), 0)
+        self.eventually((0, offset), lambda: self.reader.group_offset(group, "t"))
+
+    def test_consume_prints_committed_records(self):
+        self.assertEqual(self.consumed("t"), COMMITTED)
+        self.assertEqual(self.consumed("t", "--offset", "record:2"), COMMITTED[2:])
+        self.assertEqual(self.consumed("t", "--offset", "record:6"), [])
+        self.assertEqual(self.lnc("consume", "-t", "t", "--raw", "--offset", "record:6").out, b"")
+        self.commit_writer()
+        self.lnc("topic", "add-partitions", "t", "1")
+        self.assertEqual(self.consumed("t"), [*COMMITTED, (11, "open")])
+
+    def test_a_member_commits_past_markers(self):
+        member = ("--group", "g", "--commit")
+        self.assertEqual(self.consumed("t", *member), COMMITTED)
+        self.assertEqual(self.reader.group_offset("g", "t"), (0, 11))
+        self.assertEqual(self.writer.abort(), 0)
+        self.eventually(13, lambda: self.reader.end("t"))
+        self.assertEqual(self.consumed("t", *member), [])
+        self.assertEqual(self.reader.group_offset("g", "t"), (0, 13))
+
+    def test_a_member_keeps_an_offset_inside_an_open_transaction(self):
+        self.commit_offset("g", 12)
+        self.assertEqual(self.consumed("t", "--group", "g", "--commit"), [])
+        self.assertEqual(self.reader.group_offset("g", "t"), (0, 12))
+
+    def test_markers_and_aborted_records_are_no_lag(self):
+        lags = {"1": 10, "2": 6, "6": 0, "8": 0, "10": 0, "11": 0, "12": 0}
+        for group in lags:
+            self.commit_offset(group, int(group))
+        self.assertEqual({each["name"]: (each["lag_records"], each["lag_bytes"] > 0)
+                          for each in self.json("group", "list")},
+                         {group: (lag, lag > 0) for group, lag in lags.items()})
+        series = {f'lance_consumer_group_total_lag_records{{group="{group}"}} {lag}'
+                  for group, lag in lags.items()}
+        self.eventually(set(), lambda: series - set(
+            self.broker.cluster[1].http("/metrics/groups")[2].splitlines()))
+
+    def test_a_reset_to_a_marker_moves_to_the_next_record(self):
+        for marker, record in ((2, 5), (6, 11)):
+            (moved,) = self.json("group", "reset", "g", "--create", "-t", "t", "--to", f"record:{marker}")
+            self.assertEqual(moved["to_record"], record)
+
+    def test_export_and_import_keep_offsets(self):
+        path = os.path.join(harness.temp_dir(), "t.lnct")
+        self.assertEqual(self.json("export", "t", "-o", path)[0]["records"], 3)
+        with open(path, "rb") as file:
+            self.assertNotIn(b"secret", file.read())
+        self.assertEqual(self.json("import", path, "--topic", "copy")[0]["records"], 3)
+        self.assertEqual(self.consumed("copy"), COMMITTED)
+        self.assertEqual(self.reader.records("copy"), [(0, b"a"), (1, b"b"), (5, b"c")])
+
+    def test_a_backup_ends_before_an_open_transaction_and_continues_there(self):
+        directory = os.path.join(harness.temp_dir(), "backup")
+        self.assertEqual(self.json("backup", directory, "--strict")[0]["new_records"], 3)
+        self.commit_writer()
+        self.assertEqual(self.json("backup", directory, "--strict")[0]["new_records"], 1)
+        self.lnc("topic", "delete", "t", "--yes")
+        self.assertEqual(self.json("restore", directory, "--topic", "t", "--strict")[-1]["records"], 4)
+        self.assertEqual(self.consumed("t"), [*COMMITTED, (11, "open")])
+        self.assertEqual(self.reader.end("t"), 13)
+
+    def test_tees_copy_committed_records(self):
+        sink = socket.create_server(("127.0.0.1", 0))
+        self.addCleanup(sink.close)
+        sink.settimeout(SECONDS)
+        for target in ("copy", f"tcp://127.0.0.1:{sink.getsockname()[1]}?answers=no"):
+            self.lnc("tee", "create", "t", "--to", target, "--offset", "earliest")
+        self.eventually(COMMITTED, lambda: self.consumed("copy"))
+        self.commit_writer()
+        self.eventually([*COMMITTED, (11, "open")], lambda: self.consumed("copy"))
+        with sink.accept()[0] as connection, connection.makefile() as lines:
+            connection.settimeout(SECONDS)
+            for value in ("a", "b", "c", "open"):
+                self.assertIn(f'"value":"{value}"', lines.readline())
+        self.assertEqual(self.broker.cluster[1].metrics().value("lance_tee_passed_over_bytes_total"), 0)
+
+
+class Operating(Tools):
+    def total(self, name, **labels):
+        return sum(node.metrics().value(name, **labels) for node in self.broker.cluster)
+
+    def findings(self, kind):
+        answers = harness.lnc("--json", "cluster", "health", server=self.broker.servers).json_lines()
+        return [each for answer in answers for each in answer["findings"] if each["kind"] == kind]
+
+    def test_the_command_of_a_finding_ends_the_transaction(self):
+        self.broker = brokers.Lance(3, patient=True).start()
+        self.addCleanup(self.broker.kill)
+        self.assertEqual(self.json("transaction", "list"), [])
+        self.lnc("topic", "create", "t", "--partitions", "2")
+        name = "-it's $(mine)"
+        gone, late, quick = self.producer(name), self.producer("late", timeout_ms=1), self.producer("quick")
+        self.assertEqual([gone.send("t", [b"x"]), gone.send("t", [b"y"], 1), gone.send_offset("g", "t", 0),
+                          quick.send("t", [b"behind"]), quick.commit(), late.add_partition("t", 1)], [0] * 6)
+
+        self.eventually([[name]], lambda: [each["concerns"] for each in self.findings("transaction_open")])
+        for node in self.broker.cluster:
+            (listed,) = self.json("transaction", "list", server=node.server)
+            self.assertGreaterEqual(listed.pop("age_ms"), 10_000)
+            self.assertEqual(listed, {"id": name, "state": "ongoing", "timeout_ms": 600_000,
+                                      "producer_id": str(gone.producer_id), "epoch": gone.epoch,
+                                      "topics": [{"name": "t", "partitions": [0, 1]}], "groups": ["g"]})
+        self.assertRegex(self.lnc("transaction", "list").text, r"mine\) +ongoing +\w+ +10m +t/0,t/1 +g\n")
+        self.assertEqual([each["id"] for each in self.json("transaction", "list", "--all")],
+                         [name, "late", "quick"])
+        self.assertEqual(self.total("lance_transactions_open"), 1)
+        self.assertGreaterEqual(self.total("lance_transaction_oldest_age_seconds"), 10)
+        self.assertEqual(self.consumed("t"), [])
+
+        report = harness.lnc("cluster", "health", server=self.broker.servers).text
+        self.lnc(*shlex.split(report.split("or run: lnc ")[1].splitlines()[0]))
+        self.eventually([(1, "behind")], lambda: self.consumed("t"))
+        self.assertEqual(gone.commit(), PRODUCER_FENCED)
+        self.eventually([], lambda: self.findings("transaction_open"))
+        self.eventually(0, lambda: self.total("lance_transactions_open"))
+        for outcome in ("committed", "aborted", "timed_out"):
+            self.assertEqual(self.total("lance_transactions_total", outcome=outcome), 1, outcome)
+        self.assertIn("no open transaction", self.lnc("transaction", "abort", "quick", code=1).errors)
+        self.lnc("transaction", "abort", "unknown", code=3)
+        self.lnc("transaction", "abort", "x" * 256, code=1)
+
+    def test_a_transaction_whose_partition_is_offline_is_stuck(self):
+        self.broker = brokers.Lance(3).start()
+        self.addCleanup(self.broker.kill)
+        self.lnc("topic", "create", "t", "--replicas", "1", "--mode", "L1")
+        producer = self.producer("writer")
+        self.assertEqual(producer.send("t", [b"x"]), 0)
+        leader = producer.find_leader("t")[1]
+        offline = [node.number for node in self.broker.cluster if node.address() == leader]
+        self.broker.kill(offline)
+        self.assertEqual(producer.commit(), 0)
+        self.eventually([(["writer"], True)], lambda: [
+            (each["concerns"], each["degraded"]) for each in self.findings("transaction_stuck")])
+        self.assertEqual(self.json("transaction", "list")[0]["state"], "committing")
+        self.assertIn("already decided", self.lnc("transaction", "abort", "writer", code=1).errors)
+        self.broker.start(offline)
+        self.eventually([(0, "x")], lambda: self.consumed("t"))
+        self.eventually([], lambda: self.findings("transaction_stuck"))
+
+
+class Rights(auth_test.Auth):
+    def prepare(self):
+        self.tokens = {"root": self.root_token, "guest": self.access.token("guest")}
+        self.access.allow("token:guest", "consume", "t")
+
+    def run_as(self, user, *words, code=0):
+        path = os.path.join(self.root, user + ".token")
+        with open(path, "w", encoding="ascii") as file:
+            file.write(self.tokens[user])
+        outcome = self.broker.lnc("--token-file", path, *words)
+        self.assertEqual(outcome.code, code, outcome)
+        return outcome.text
+
+    def connect(self, address):
+        line = Line(address)
+        self.assertTrue(line.log_in("root", self.root_token))
+        return line
+
+    def test_an_acl_shows_a_transactional_id(self):
+        self.run_as("root", "topic", "create", "t")
+        producer = Producer(self.broker.address(), "payroll", connect=self.connect).start()
+        self.addCleanup(producer.close)
+        self.assertEqual(producer.send("t", [b"x"]), 0)
+        self.assertNotIn("payroll", self.run_as("guest", "transaction", "list"))
+        acl = "User:guest describe transactional-id pay --prefixed"
+        self.run_as("root", "acl", "add", *acl.split())
+        self.assertIn(acl, self.run_as("root", "acl", "list", "--cluster"))
+        self.assertIn("payroll", self.run_as("guest", "transaction", "list"))
+        self.run_as("guest", "transaction", "abort", "payroll", code=4)
+        self.run_as("root", "transaction", "abort", "payroll")
+
+
+if __name__ == "__main__":
+    harness.main()
