@@ -99,7 +99,9 @@ result<opened_replica> opening::run() {
   auto begun = who_.unshared_past
                    ? state_.begin(who_.self, own_term(), true)
                    : state_.begin(who_.self, who_.promised, sound_ && who_.votes_sound);
-  begun.fit = begun.fit && log_->state() == storage::log_state::open;
+  // A log that only lacks disk space is intact, so its replica votes.
+  begun.fit = begun.fit && (log_->state() == storage::log_state::open ||
+                            log_->state() == storage::log_state::no_space);
   begun.unshared = who_.unshared;
   storage::producer_table first;
   if (!who_.unshared) { // else there is nobody who would begin with them
