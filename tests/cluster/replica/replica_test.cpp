@@ -147,6 +147,7 @@ class replica_bench final : public storage::log_owner, public replica_owner {
     request.payload = {&piece, 1};
     request.payload_crc = wire::checksum(request.payload_sum, payload);
     request.record_count = 1;
+    request.flags = batch_flags;
     request.wall_ns = clock.wall_ns();
     request.elapsed_ns = storage::elapsed_ns(clock);
     request.producer_id = stamp.producer;
@@ -254,6 +255,7 @@ class replica_bench final : public storage::log_owner, public replica_owner {
   std::vector<std::byte> control;
   record_number deletes_before; ///< with `control`
   batch_number committed;
+  std::uint16_t batch_flags = 0;
   bool votes_sound = true;
   bool hold_votes = false;
   bool fail_votes = false;
@@ -1445,4 +1447,45 @@ TEST_CASE("a log that fences itself gives up leadership, if another replica can 
   CHECK(here.one->core().now() == then);
   if (!others)
     CHECK(here.committed == batch_number{3});
+}
+
+TEST_CASE("a follower that is out of disk space still helps to end a transaction") {
+  other_leader leader;
+  const auto add = [&](std::uint16_t flag, std::size_t bytes) {
+    leader.node.batch_flags =
+        flag | storage::batch_flag::record_batch | storage::batch_flag::transactional;
+    leader.node.append(bytes, {5, 0, 0});
+  };
+  add(storage::batch_flag::counts_records, 100);
+  const auto next = leader.node.one->log()->durable_next().value;
+  replica_bench node{both};
+  node.environment.chosen.first_allocate_bytes = 4 * KiB;
+  node.start();
+  const auto takes = [&](std::uint64_t from, std::uint64_t end, std::uint64_t committed) {
+    auto [body, bytes] = leader.batches(from, end);
+    body.committed_end = batch_number{committed};
+    node.receive(body, 1, bytes);
+    return node.one->log()->durable_next().value == end;
+  };
+  REQUIRE(takes(1, next, next));
+  node.one->log()->hold_space(true);
+  node.settle();
+  REQUIRE(node.one->log()->state() == storage::log_state::no_space);
+
+  SECTION("it takes a marker at once") {
+    add(storage::batch_flag::marker, 78);
+    CHECK(takes(next, next + 1, next));
+  }
+  SECTION("it takes the batches before a marker only if the leader cannot commit them") {
+    add(storage::batch_flag::counts_records, 20'000);
+    add(storage::batch_flag::marker, 78);
+    CHECK_FALSE(takes(next, next + 2, next));
+    node.clock.advance_ns(space_exception::patience_ns);
+    CHECK_FALSE(takes(next, next + 2, next + 1));
+    CHECK(takes(next, next + 2, next));
+  }
+  SECTION("it becomes the leader") {
+    node.be_elected();
+    CHECK(node.one->log()->durable_next().value == next + 1);
+  }
 }

@@ -1,0 +1,83 @@
+"""Transactions outlast closed segments, lost derived files and full disks on all replicas.
+
+    transaction_storage_test.py <bindir> [TestClass[.test_name] ...]
+
+The class FullDisks needs the right to mount."""
+
+import os
+import sys
+
+import disk_watermark_test
+import harness
+import transaction_writes_test as writes
+
+sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
+import brokers  # noqa: E402  (the path first)
+
+
+class Files(writes.Partition):
+    name = "files"
+
+    def test_outcomes_outlast_a_crash_and_the_loss_of_their_files(self):
+        lance = brokers.Lance()
+        self.addCleanup(lance.kill)
+        node, self.servers = lance.start().cluster[1], lance.servers
+        lance.lnc("topic", "create", self.name)
+        kept, dropped = self.producer(), self.producer(1, "-dropped")
+        self.send(dropped, b"no")
+        self.send(kept, b"a")
+        node.restart()  # A single node closes its segments when it stops.
+        self.send(dropped, b"never")
+        self.send(kept, b"b")
+        self.assertEqual((dropped.abort(), kept.commit()), (0, 0))
+        lance.kill()
+        lance.start()
+        self.assert_committed(b"a", b"b")
+
+        node.stop()
+        self.assertEqual(len(node.segments(".abt")), 2)
+        for path in node.segments(".abt"):
+            os.remove(path)
+        last = max(path for path in node.segments() if f"/{self.name}/" in path)
+        dump = harness.lnc("--json", "segment", "dump", last).json_lines()
+        self.assertEqual([each.get("marker") for each in dump], [None, None, "abort", "commit"])
+        lance.start()
+        self.assert_committed(b"a", b"b")
+        self.assertEqual(len(node.segments(".abt")), 2)
+
+
+class FullDisks(disk_watermark_test.DiskTest, writes.Partition):
+    name = "full"
+
+    def test_replicas_end_transactions_also_after_an_election_and_a_restart(self):
+        lance = brokers.Lance(3, each=lambda number: {
+            "data_dir": os.path.join(self.disk, str(number)),
+            "env": {"LANCE_DISK_WARN": "0.5", "LANCE_DISK_STOP_WRITES": "0.6"}})
+        self.addCleanup(lance.kill)
+        cluster, self.servers = lance.start().cluster, lance.servers
+        lance.lnc("topic", "create", self.name)
+        with cluster[1].client() as client:
+            log = next(each["id"] for each in client.list() if each["name"] == self.name)
+        producers = [self.producer(suffix=each) for each in "abc"]
+        for producer, value in zip(producers, (b"a", b"b", b"c")):
+            self.send(producer, value)
+        self.fill_to(int(self.total() * 0.3))
+        for node in cluster:
+            self.broker = node
+            self.wait_watermark(2)
+        self.assertEqual(producers[0].commit(), 0)
+        self.assert_committed(b"a")
+
+        lance.kill([cluster.wait_leader(log, writes.SECONDS).number])
+        self.assertEqual(producers[1].commit(), 0)
+        self.assert_committed(b"a", b"b")
+
+        lance.kill()
+        for node in cluster:
+            node.launch()
+        self.assertEqual(producers[2].commit(), 0)
+        self.assert_committed(b"a", b"b", b"c")
+
+
+if __name__ == "__main__":
+    harness.main()
