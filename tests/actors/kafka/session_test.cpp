@@ -8,7 +8,7 @@
 
 #include "actors/kafka/request_table.hpp"
 #include "actors/kafka/response_errors.hpp"
-#include "tests/actors/net/connection_bench.hpp"
+#include "tests/actors/kafka/kafka_bench.hpp"
 #include "tests/wire/random.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/kafka/error_names.hpp"
@@ -17,66 +17,6 @@ namespace lance::actors::kafka {
 namespace {
 
 using namespace wire::kafka;
-using kafka_bytes = std::vector<std::byte>;
-
-constexpr topic_id orders{7};
-constexpr log_id orders_1{0x8000'0001U};
-
-/// A node with one topic of two partitions, and a client that speaks Kafka's protocol.
-class kafka_bench {
- public:
-  explicit kafka_bench(const options& chosen = {}, std::uint32_t assembly_buffers = 8)
-      : it(4, assembly_buffers) {
-    it.speak = speaks_both(chosen);
-    it.topics.put(orders, {"orders", {log_id{orders.value}, orders_1}});
-    it.topics.set_next(topic_id{8});
-    it.nodes = {"cluster-1", {{node_id{1}, "broker.example:9092"}}};
-  }
-
-  template <class Request>
-  void send(const Request& request, std::int16_t version, std::int32_t correlation = 1) {
-    const auto frame = frame_of(request, version, correlation);
-    it.feed(frame);
-  }
-  template <class Request>
-  static kafka_bytes frame_of(const Request& request, std::int16_t version,
-                              std::int32_t correlation) {
-    kafka_bytes frame(length_bytes);
-    const bool flexible = version >= Request::api.flexible;
-    writer head{frame, version, false};
-    head(Request::api.key);
-    head(version);
-    head(correlation);
-    head(std::string_view{"a client"});
-    writer io{frame, version, flexible};
-    io.end();
-    io(request);
-    store_be(frame.data(), static_cast<std::uint32_t>(frame.size() - length_bytes));
-    return frame;
-  }
-
-  /// The next response, and whose it is.
-  template <class Response>
-  Response hear(std::int16_t version, std::int32_t correlation = 1) {
-    REQUIRE(it.out.size() >= length_bytes);
-    const auto length = load_be<std::uint32_t>(it.out.data());
-    REQUIRE(it.out.size() >= length_bytes + length);
-    heard.assign(it.out.begin() + length_bytes,
-                 it.out.begin() + static_cast<std::ptrdiff_t>(length_bytes + length));
-    it.out.erase(it.out.begin(),
-                 it.out.begin() + static_cast<std::ptrdiff_t>(length_bytes + length));
-    CHECK(load_be<std::int32_t>(heard.data()) == correlation);
-    const bool tagged =
-        version >= Response::api.flexible && Response::api.key != api_versions_response::api.key;
-    const auto response = read_message<Response>({.key = Response::api.key, .version = version},
-                                                 byte_view{heard}.subspan(tagged ? 5 : 4));
-    REQUIRE(response);
-    return *response;
-  }
-
-  test::connection_bench it;
-  kafka_bytes heard;
-};
 
 /// A batch of an idempotent producer with so many records.
 kafka_bytes batch_of_records(int count, std::int32_t sequence = 0, codec with = codec::none) {
@@ -902,7 +842,8 @@ TEST_CASE("kafka session: a committed epoch that no leader has reached is not to
     REQUIRE(client.it.requests.back().code == wire::command::fetch_partitions);
     kafka_bytes end(wire::partitions_head_bytes + wire::partition_entry_bytes);
     wire::encode_partitions_head(
-        {{0, wire::partition_outcome::batches, 0, wire::batches_head_bytes}}, end.data());
+        {{0, wire::partition_outcome::batches, 0, wire::partition_front_bytes(true)}}, end.data());
+    end.resize(end.size() + wire::log_ends_bytes);
     std::ranges::copy(wire::encode(wire::batches_head{.leader_epoch = leaders}),
                       std::back_inserter(end));
     client.it.client.answer(wire::command::partitions_reply, end);
