@@ -59,7 +59,7 @@ class FullDisks(disk_watermark_test.DiskTest, writes.Partition):
         with cluster[1].client() as client:
             log = next(each["id"] for each in client.list() if each["name"] == self.name)
         producers = [self.producer(suffix=each) for each in "abc"]
-        for producer, value in zip(producers, (b"a", b"b", b"c")):
+        for producer, value in zip(producers, (b"a", b"b", b"c"), strict=True):
             self.send(producer, value)
         self.fill_to(int(self.total() * 0.3))
         for node in cluster:
