@@ -345,6 +345,11 @@ void metadata_actor::admin_part::recover_group_logs(const reply_address& to,
   }
   if (removals.empty())
     return actor_.reply_json(to, answer());
+  // Rows of transactions may go back, so that a producer would use an epoch twice. The count comes
+  // first, because the removals let a coordinator be elected.
+  if (places.formats() >= runtime::transactions_level)
+    removals.insert(removals.begin(),
+                    cluster::group_logs_recovered{places.group_log_recoveries() + 1});
   for (const auto& each : std::span{removals}.first(removals.size() - 1))
     leader_.write(each, [](const journal_writer::outcome&) {}); // The journal keeps the order.
   change(to, removals.back(), {}, answer);

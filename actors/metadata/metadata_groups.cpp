@@ -71,7 +71,7 @@ void metadata_actor::place_groups() {
     send(routes_.groups, what);
     return;
   }
-  what.cluster = cluster_uuid();
+  what.cluster = cluster_uuid() + '/' + std::to_string(contents_.places.group_log_recoveries());
   cluster_->add_members(what);
   send(routes_.groups, what);
   for (const auto& network : routes_.networks)

@@ -31,7 +31,7 @@ struct transaction_settings {
   std::int32_t timeout_max_ms = 3'600'000;
   std::size_t memory_bytes = 768 * MiB; ///< Each log may take an equal part of this memory.
   std::uint32_t logs = 1;
-  std::string cluster{};                 ///< Only `lance new-cluster` changes this uuid.
+  std::string cluster{};                 ///< This changes whenever rows may have been lost.
   const access_source* access = nullptr; ///< Without it, every caller sees every name.
 };
 

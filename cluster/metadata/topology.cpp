@@ -298,6 +298,11 @@ result<> topology::change(const removed_node_kept& entry) {
   return {};
 }
 
+result<> topology::change(const group_logs_recovered& entry) {
+  recoveries_ = std::max(recoveries_, entry.count);
+  return {};
+}
+
 result<> topology::change(const log_placed& entry) {
   // Its nodes need not be known: where the beginning of the history is cut off, a snapshot will
   // say.
@@ -369,6 +374,8 @@ std::vector<std::vector<std::byte>> topology::snapshot() const {
   for (const auto& [log, start] : internal_starts_)
     entries.push_back(encode(log_start_moved{log, start}));
   entries.push_back(encode(next_partition_log{next_log_}));
+  if (recoveries_ > 0)
+    entries.push_back(encode(group_logs_recovered{recoveries_}));
   if (formats_ == runtime::oldest_formats) // builds of level 1 have to read it
     return entries;
   entries.push_back(encode(formats_raised{formats_}));

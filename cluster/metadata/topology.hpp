@@ -131,6 +131,13 @@ struct removed_node_kept {
   static void layout(auto& self, auto& io) { io(self.id); }
   friend bool operator==(const removed_node_kept&, const removed_node_kept&) = default;
 };
+/// Operators have recovered the `__groups` logs from a minority so many times.
+struct group_logs_recovered {
+  std::uint32_t count = 0;
+  static constexpr auto kind = entry_kind::group_logs_recovered;
+  static void layout(auto& self, auto& io) { io(self.count); }
+  friend bool operator==(const group_logs_recovered&, const group_logs_recovered&) = default;
+};
 /// A log's replicas as they are to be. Its start stays what it was; a new one begins at `start`.
 struct log_placed {
   log_placement row;
@@ -164,8 +171,9 @@ struct formats_raised {
   friend bool operator==(const formats_raised&, const formats_raised&) = default;
 };
 
-using topology_entry = std::variant<node_kept, node_removed, log_placed, log_start_moved,
-                                    next_partition_log, formats_raised, removed_node_kept>;
+using topology_entry =
+    std::variant<node_kept, node_removed, log_placed, log_start_moved, next_partition_log,
+                 formats_raised, removed_node_kept, group_logs_recovered>;
 
 [[nodiscard]] std::vector<std::byte> encode(const topology_entry& entry);
 /// Everything in a returned entry is within its bounds, and encodes to the same bytes again.
@@ -253,10 +261,13 @@ class topology {
   /// Those that were removed, as far as is known: before format level 2 snapshots do not tell.
   [[nodiscard]] const std::set<node_id>& removed_nodes() const noexcept { return removed_; }
   [[nodiscard]] const std::map<log_id, log_placement>& logs() const noexcept { return logs_; }
+  /// Each recovery may have lost committed entries of the `__groups` logs.
+  [[nodiscard]] std::uint32_t group_log_recoveries() const noexcept { return recoveries_; }
 
   friend bool operator==(const topology& a, const topology& b) {
     return a.next_log_ == b.next_log_ && a.formats_ == b.formats_ && a.nodes_ == b.nodes_ &&
-           a.logs_ == b.logs_ && a.internal_starts_ == b.internal_starts_;
+           a.logs_ == b.logs_ && a.internal_starts_ == b.internal_starts_ &&
+           a.recoveries_ == b.recoveries_;
   }
 
  private:
@@ -273,12 +284,14 @@ class topology {
   result<> change(const next_partition_log& entry);
   result<> change(const formats_raised& entry);
   result<> change(const removed_node_kept& entry);
+  result<> change(const group_logs_recovered& entry);
 
   std::map<node_id, node_row> nodes_;
   std::set<node_id> removed_;
   std::map<log_id, log_placement> logs_;
   std::map<std::pair<topic_id, std::uint32_t>, log_id> by_partition_;
   std::map<log_id, batch_number> internal_starts_;
+  std::uint32_t recoveries_ = 0;
   std::uint32_t next_log_ = first_partition_log;
   std::uint32_t formats_ = runtime::oldest_formats;
 };

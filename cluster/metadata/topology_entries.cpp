@@ -49,6 +49,9 @@ bool consistent(const node_removed&) {
 bool consistent(const removed_node_kept&) {
   return true;
 }
+bool consistent(const group_logs_recovered& entry) {
+  return entry.count > 0;
+}
 bool consistent(const log_start_moved&) {
   return true;
 }

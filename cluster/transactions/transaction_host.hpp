@@ -12,7 +12,7 @@ namespace lance::cluster {
 
 struct transaction_options {
   std::uint8_t log = 0; ///< The number of the `__groups` log is the low byte of each producer id.
-  /// All nodes of a cluster have the same number, which only `lance new-cluster` changes. The
+  /// All nodes of a cluster have the same number, which changes when rows may have been lost. The
   /// coordinator fences the producers of rows that have another one.
   std::uint64_t cluster = 0;
   std::int32_t timeout_max_ms = 3'600'000;

@@ -4,6 +4,7 @@ meanwhile, and whether the commands of `lnc cluster status` lead out when a seco
 LANCE_PARTITIONS spreads the backlog over so many partitions (24). LANCE_CYCLES tries so many moments
 for the loss of the second disk (1); 40 tries all of them."""
 
+import contextlib
 import json
 import os
 import random
@@ -16,7 +17,9 @@ import clusters
 import harness
 
 sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "fault"))
+sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import proxy
+import raw_transactions
 
 PARTITIONS = int(os.environ.get("LANCE_PARTITIONS", "24"))
 BACKLOG_BYTES = max(7_200_000, 50_000 * PARTITIONS)
@@ -182,6 +185,7 @@ class SecondDisk(Repair):
 
     def test_the_logs_of_consumer_groups_and_the_default_topic_are_recovered(self):
         self.begin()
+        earlier = self.transactional_producer()
         third = self.cluster[3]
         third.kill()
         self.cluster.wipe(3)
@@ -217,6 +221,12 @@ class SecondDisk(Repair):
             self.assertIn(f"cluster move {log}", done)
         self.assertNotIn("new-cluster", done)
         self.assert_nothing_is_missing()
+        # The id's row may have gone back, and then an epoch of the same producer would be used twice.
+        self.assertNotEqual(self.transactional_producer(), earlier)
+
+    def transactional_producer(self):
+        with contextlib.closing(raw_transactions.Producer(self.cluster[2].ready["lwp"], "job")) as job:
+            return job.start().producer_id
 
     def test_a_new_cluster_copies_partitions_whose_replicas_had_changed(self):
         self.begin()

@@ -466,6 +466,14 @@ TEST_CASE("a snapshot tells which nodes were removed, until they are added again
   CHECK(table.find(node_id{2}) != nullptr);
 }
 
+TEST_CASE("recoveries of __groups: their count never falls, and snapshots keep it") {
+  topology table;
+  REQUIRE(table.apply(formats_raised{runtime::transactions_level}));
+  REQUIRE(table.apply(group_logs_recovered{2}));
+  REQUIRE(table.apply(group_logs_recovered{1}));
+  CHECK(rebuilt(table).group_log_recoveries() == 2);
+}
+
 TEST_CASE("random commands: entries, snapshots and latter halves give one table") {
   wire::test::random_source random{"topology"};
   for (int round = 0; round < 30; ++round) {
