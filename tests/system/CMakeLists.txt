@@ -119,6 +119,7 @@ lance_system_test("Kafka's transactions, writes" SCRIPT transaction_writes_test.
 lance_system_test("Kafka's transactions, reads" SCRIPT transaction_reads_test.py)
 lance_system_test("Kafka's transactions, offsets" SCRIPT transaction_offsets_test.py)
 lance_system_test("Kafka's transactions, tools" SCRIPT transaction_tools_test.py)
+lance_system_test("Kafka's transactions, upkeep" SCRIPT transaction_upkeep_test.py)
 lance_system_test("Kafka's transactions, storage" SCRIPT transaction_storage_test.py)
 lance_system_test("the manual" SCRIPT manual_test.py)
 lance_system_test("cluster" SCRIPT cluster_test.py ARGS Together Alone)
