@@ -64,6 +64,9 @@ void check_names(std::string_view text) {
   case layout::file_kind::index:
     LANCE_CHECK(layout::index_name(name.segment) == text, text.size());
     break;
+  case layout::file_kind::outcomes:
+    LANCE_CHECK(layout::outcomes_name(name.segment) == text, text.size());
+    break;
   case layout::file_kind::spare:
     LANCE_CHECK(text == layout::spare_name, text.size());
     break;
