@@ -119,7 +119,10 @@ struct known_broker {
 };
 // Returns the nodes whose addresses clients can use, this one last. Their texts are kept, because
 // the list of nodes may change while a handler waits.
-std::vector<known_broker> brokers_of(request_context& host) {
+//
+// A client that names topics goes only to their leaders, and keeps a disconnected node for its
+// session. Other clients ask every listed broker, as for ListGroups, and would wait for that node.
+std::vector<known_broker> brokers_of(request_context& host, bool names_topics) {
   std::vector<known_broker> all;
   const auto node = host.view();
   const bool certain = knows_who_is_down(node);
@@ -130,7 +133,7 @@ std::vector<known_broker> brokers_of(request_context& host) {
     all.push_back({broker.id,
                    {host.keep(std::string{at.host}), at.port},
                    broker.rack.empty() ? std::nullopt : std::optional{host.keep(broker.rack)},
-                   certain && broker.session_ended});
+                   certain && (names_topics ? broker.session_ended : !broker.connected)});
   };
   if (!host.stands_alone())
     for (const auto& each : node.nodes.list)
@@ -183,7 +186,7 @@ task<describe_cluster_response> handle_describe_cluster(request_context& host,
   }
   answer.cluster_id = host.keep(node.nodes.cluster);
   answer.controller_id = node.self.value;
-  for (const auto& each : brokers_of(host))
+  for (const auto& each : brokers_of(host, false))
     if (!each.down || request.include_fenced_brokers)
       answer.brokers.push_back({.broker_id = each.id.value,
                                 .host = each.at.host,
@@ -252,7 +255,7 @@ handle_describe_topic_partitions(request_context& host,
 task<metadata_response> handle_metadata(request_context& host, const metadata_request& request) {
   metadata_response answer;
   const auto node = host.view();
-  for (const auto& each : brokers_of(host))
+  for (const auto& each : brokers_of(host, request.topics && !request.topics->empty()))
     if (!each.down)
       answer.brokers.push_back({.node_id = each.id.value,
                                 .host = each.at.host,

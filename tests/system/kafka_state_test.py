@@ -156,11 +156,12 @@ class Replicas(State):
                                         (4 in row.offline or 4 not in row.replicas))
             if time.monotonic() - killed_at < BROKER_SESSION_S:
                 self.assertEqual(sorted(told.racks), [1, 2, 3, 4])
+            self.assertEqual(sorted(metadata(node).racks), [1, 2, 3])  # An admin client asks each.
             for row in told.partitions["orders"]:
                 self.assertGreater(row.epoch, 0)
                 self.assertEqual(row.offline, [4] if 4 in row.replicas else [])
         for node in self.cluster.running():
-            self.eventually(lambda node=node: sorted(metadata(node).racks) == [1, 2, 3])
+            self.eventually(lambda node=node: sorted(metadata(node, ["orders"]).racks) == [1, 2, 3])
 
     def test_a_node_that_hangs_leaves_the_brokers_when_its_replicas_are_offline(self):
         self.begin(clusters.Cluster(3))
