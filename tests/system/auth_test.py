@@ -91,7 +91,7 @@ def commands():
 REPLIES = {"authenticate_response", "fetch_response", "catching_up", "subscribe_ack", "commit_ack",
            "offset_reply", "batches_reply", "partitions_reply",
            "producer_registered", "topic_response", "group_status", "group_reply",
-           "cluster_status_response", "error_response"}
+           "transaction_reply", "cluster_status_response", "error_response"}
 
 
 class Matrix(Auth):
@@ -164,6 +164,17 @@ class Matrix(Auth):
                 group + struct.pack("<III", 1, topic, 0), {"keeper"}, "INVALID_REQUEST"),
             "remove_group_member": (group + b"\x01m", {"keeper"}, "done"),
             "delete_group": (group, {"keeper"}, "INVALID_REQUEST"),  # until its session ends
+            # Rules name a transactional id as they name a group.
+            "transaction_request": (group + struct.pack("<Bqhi15x", 0, -1, -1, 1000), {"member"}, "done"),
+            "commit_in_transaction": (
+                group + struct.pack("<BBIIIIQBQIH", 0, 0, 2**32 - 1, 1, topic, 0, 0, 0, 0, 0, 0) +
+                group + struct.pack("<qhB", 256, 0, 0), {"member"}, "done"),
+            "list_transactions": (bytes(7), everybody, "done"),
+            "describe_transaction": (group, some, "done"),
+            "abort_transaction": (group, {"member"}, "done"),
+            "describe_producers": (u32, {"consumer"}, "done"),
+            "join_transaction": (bytes(28), set(), "done"),  # Only nodes send this and the next.
+            "settle_offsets": (group + bytes(15), set(), "done"),
             "unfence_topic": (b'{"name":"orders"}', {"keeper"}, "INVALID_REQUEST"),  # it is well
             "describe_cluster": (b"{}", everybody, "UNSUPPORTED"),  # there is none
             "report_logs": (b"{}", set(), "done"),  # nodes tell it each other
