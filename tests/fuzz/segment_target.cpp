@@ -184,7 +184,18 @@ void repair(byte_span input, unsigned seed) {
     to[0] = std::byte{0};
     store_le<std::uint32_t>(to + 1, 107);
     to[5] = std::byte{1};
-    const auto flags = load_le<std::uint16_t>(to + 6) & storage::batch_flag::all;
+    namespace flag = storage::batch_flag;
+    auto flags = load_le<std::uint16_t>(to + 6) & flag::all;
+    if ((flags & (flag::transactional | flag::marker)) != 0) { // Such a batch has a producer.
+      flags = (flags & ~flag::control) | flag::transactional | flag::record_batch |
+              flag::counts_records;
+      store_le(to + 88, load_le<std::uint64_t>(to + 88) | 1U);
+    }
+    if ((flags & flag::marker) != 0) { // A marker has one record, and its sequence is its outcome.
+      flags &= ~flag::counts_records;
+      store_le<std::uint32_t>(to + 48, 1);
+      store_le(to + 96, load_le<std::uint32_t>(to + 96) & 1U);
+    }
     store_le(to + 6, static_cast<std::uint16_t>(flags));
     store_le<std::uint32_t>(to + 28, 0); // terms are small
     const bool has_time = (flags & storage::batch_flag::record_batch) != 0;
