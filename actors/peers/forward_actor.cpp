@@ -135,6 +135,8 @@ bool forward_actor::ready() const {
 }
 
 bool forward_actor::poll() {
+  if (!ready()) // Most turns of the lane have nothing for this actor, and need not read the clock.
+    return false;
   now_ns_ = home_lane().time().steady_ns();
   const auto got = take_messages();
   if (got == mail::ended)
