@@ -57,7 +57,8 @@ bool batch_post::add_compressed(const incoming_batch& batch, byte_view envelope,
 
 void batch_post::send() {
   for (std::size_t shard = 0; shard < filling_.size(); ++shard)
-    send(shard);
+    if (filling_[shard])
+      send(shard);
 }
 
 void batch_post::send(std::size_t shard) {

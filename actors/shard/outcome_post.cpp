@@ -11,7 +11,7 @@ void outcome_post::add(const reply_address& to, ingest_outcome outcome) {
 
 void outcome_post::send(const std::vector<caf::actor>& networks, std::uint64_t durable_ns,
                         caf::execution_unit* context) {
-  if (networks.empty()) // not known yet, or not any more
+  if (waiting_.empty() || networks.empty()) // The networks are unknown at the start and the end.
     return;
   filling_.resize(networks.size());
   while (!waiting_.empty()) {
