@@ -42,7 +42,8 @@ std::size_t search_from_end(std::size_t low, std::size_t high, Before before) no
   return bisect_entries(low, high, before);
 }
 
-// The number of leading entries for which `before` holds; it holds for a prefix.
+// The number of leading entries for which `before` holds; it holds for a prefix. The last call of
+// `before` that returns true gets the last of these entries.
 template <class Before>
 std::size_t partition(const index_view& index, Before before) noexcept {
   const auto size = index.size();
@@ -126,16 +127,27 @@ std::size_t coherent_entries(byte_view file, const index_header& header) noexcep
 
 std::optional<std::size_t> index_view::find_offset(byte_offset offset) const noexcept {
   // Control batches share the offset of what follows them, so the last of equals is the one.
-  const auto after = partition(*this, [=](const auto& entry) { return entry.offset <= offset; });
-  if (after == 0 || entry(after - 1).end_offset() <= offset)
+  byte_offset end{};
+  const auto after = partition(*this, [&](const auto& entry) {
+    if (entry.offset > offset)
+      return false;
+    end = entry.end_offset();
+    return true;
+  });
+  if (end <= offset)
     return std::nullopt;
   return after - 1;
 }
 
 std::optional<std::size_t> index_view::find_record(record_number record) const noexcept {
-  const auto after =
-      partition(*this, [=](const auto& entry) { return entry.first_record <= record; });
-  if (after == 0 || entry(after - 1).end_record() <= record)
+  record_number end{};
+  const auto after = partition(*this, [&](const auto& entry) {
+    if (entry.first_record > record)
+      return false;
+    end = entry.end_record();
+    return true;
+  });
+  if (end <= record)
     return std::nullopt;
   return after - 1;
 }
