@@ -1,4 +1,4 @@
-// These are the payloads of the commands for Kafka's transactions (wire/protocol.md,
+// Each struct is the payload of a command for Kafka's transactions (wire/protocol.md,
 // "Transactions"). to_bytes() writes each of them, and from_bytes() reads it.
 //
 // TransactionReply (77) answers every command here, with Kafka's exact error code in it. An error

@@ -1,6 +1,6 @@
-// This is one node's view of a replicated internal log: `__meta`, or one of the `__groups` logs. It
-// passes committed entries by their kind to state machines, appends their entries, writes and loads
-// snapshots, and tells the state machines when this node may act as the leader.
+// An internal_log is a node's view of a replicated internal log: `__meta`, or one of the `__groups`
+// logs. It passes committed entries by their kind to state machines, appends their entries, writes
+// and loads snapshots, and tells the state machines when this node may act as the leader.
 //
 // The class is plain, and has one owner. The owner sends the messages to the log's shard
 // (journal_host, committed_reads.hpp), and passes the answers in.
@@ -57,7 +57,7 @@ class internal_log {
 
   // -- The owner passes on the shard's messages.
 
-  /// These two answer journal_host::write_entry() and count_segments().
+  /// The shard's answers to journal_host::write_entry() and count_segments() arrive here.
   void appended(std::uint64_t cookie, batch_number batch, bool made, errc refusal) {
     writer_.settled(cookie, batch, made, refusal);
   }

@@ -48,7 +48,7 @@ task<> session::produce() {
   connection_.begin_request(connection_.now_ns());
 
   const auto id_bytes = co_await input_.length(flexible, sizeof(std::int16_t));
-  std::string transactional_id; // It stays empty if the id is too long.
+  std::string transactional_id; // An id that is too long is left empty.
   if (id_bytes > static_cast<std::int64_t>(wire::transactional_id_bytes_max))
     co_await input_.skip(static_cast<std::size_t>(id_bytes));
   else if (id_bytes > 0)

@@ -1,5 +1,5 @@
-// These handlers show transactions and producers to tools such as kafka-transactions.sh, and to
-// Flink, which looks for the transactions of its previous run.
+// Kafka's admin requests show transactions and producers to tools such as kafka-transactions.sh,
+// and to Flink, which looks for the transactions of its previous run.
 #include <algorithm>
 #include <array>
 #include <bitset>
@@ -149,7 +149,7 @@ class transaction_filter {
   }
 
  private:
-  /// These bounds keep the compilation and each match short, because neither can pause.
+  /// A pattern's bounds keep its compilation and each match short, because neither can pause.
   static constexpr std::size_t pattern_bytes_max = 1 * KiB;
   static constexpr std::int64_t pattern_memory_bytes = 64 * KiB;
 
@@ -208,7 +208,7 @@ task<error_code> add_listed_transactions(request_context& node, std::uint32_t lo
 task<describe_producers_response>
 handle_describe_producers(request_context& node, const describe_producers_request& request) {
   describe_producers_response answer;
-  std::vector<producers_query> queries; // They point into the response, whose lists must not move.
+  std::vector<producers_query> queries; // Queries point into the response, which must not move.
   answer.topics.reserve(request.topics.size());
   for (const auto& each : request.topics) {
     co_await node.share_lane();

@@ -1,4 +1,4 @@
-// These handlers take a producer's steps of a transaction to the coordinator of its id.
+// A producer's requests that begin, extend or end a transaction go to the coordinator of its id.
 #include <set>
 
 #include "actors/kafka/handlers.hpp"

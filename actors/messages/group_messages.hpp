@@ -32,7 +32,7 @@ struct groups_placed {
   std::vector<batch_number> starts{}; ///< by log; batches below are gone, or are to go
   group_policy group{};               ///< `wanted` are the replicas of the first log
   std::size_t leaders = 1; ///< so many of `wanted`, from the front, take turns as preferred leaders
-  std::string cluster{};   ///< It has the uuid, and the number of recoveries of these logs.
+  std::string cluster{};   ///< The text has the cluster's uuid and its count of recoveries.
 };
 
 /// What a topic's settings say about the batches of Kafka's producers.

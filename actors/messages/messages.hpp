@@ -71,7 +71,7 @@ struct incoming_batch {
   std::uint64_t record_time_ms = 0; ///< of such a batch: the greatest time of its records
   bool control = false;             ///< a record of an internal log: takes no stream offsets
   transaction_part transaction = transaction_part::none;
-  /// This is the hash of the transactional id, or for a marker the number of its transaction.
+  /// A batch's key is the hash of its transactional id; a marker's is its transaction's number.
   std::uint64_t transaction_key = 0;
   storage::producer_stamp producer; ///< of nobody, or of an idempotent producer
   std::uint32_t first_piece = 0;

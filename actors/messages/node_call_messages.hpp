@@ -1,4 +1,4 @@
-// These messages carry the calls of node_calls.hpp between an actor and the forwarder.
+// An actor sends its requests for leaders of logs to the forwarder, which returns their answers.
 #pragma once
 
 #include <vector>

@@ -1,4 +1,4 @@
-// This is the state machine of `__meta`. It applies entries to the cluster's tables, and tells its
+// The state machine of `__meta` applies entries to the cluster's tables, and tells its
 // owner what they have changed. The class is plain, and has one owner.
 #pragma once
 

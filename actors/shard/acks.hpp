@@ -89,7 +89,7 @@ class ack_line {
 
  private:
   storage::ring<pending_ack> waiting_;
-  storage::ring<pending_ack> uncommitted_; // These are durable here, and hold up no plain batch.
+  storage::ring<pending_ack> uncommitted_; // Durable transactional batches await a majority here.
 };
 
 } // namespace lance::actors

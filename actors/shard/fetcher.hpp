@@ -42,8 +42,8 @@ class fetcher final : public storage::read_operation {
   /// Errors: offset_out_of_range; those of storage::log::find_record().
   [[nodiscard]] static result<byte_offset> offset_of(record_number record, storage::log& log,
                                                      const visible_part& visible);
-  /// The same for a fetch by record, whose `start` becomes that offset; after an error one that
-  /// the log does not have.
+  /// Sets `start` of a fetch by record to the offset of that record's batch; after an error one
+  /// that the log does not have.
   [[nodiscard]] static result<> find_start(data_fetch& wanted, storage::log& log,
                                            const visible_part& visible);
   /// Whether a reader who follows should wait for more.
@@ -116,7 +116,7 @@ class fetcher final : public storage::read_operation {
   visible_part visible_;               ///< The reader saw this part of the log when the read began.
   storage::log_place committed_;       ///< The log ended here then, which may be behind that part.
   storage::moment now_;                ///< The read began at this time.
-  std::vector<payload_place> aborted_; ///< These batches are blanked when they have been read.
+  std::vector<payload_place> aborted_; ///< Aborted batches are blanked after the read.
   std::vector<wire::batch_entry> entries_;
   std::uint64_t most_ = 0; ///< bytes of this reply
   byte_offset begin_;      ///< of the data of this reply

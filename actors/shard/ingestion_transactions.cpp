@@ -24,7 +24,7 @@ bool ingestion_actor::take_transactional(log_slot& slot, const incoming_batch& b
                             ? admission::needs_join
                             : append_in_transaction(slot, batch, payload, std::nullopt, now);
   const auto limit =
-      options_.storage.producer_bytes_max / 16; // This is 1/128 of the node's memory.
+      options_.storage.producer_bytes_max / 16; // The limit is 1/128 of the node's memory.
   if (admitted == admission::needs_join &&
       !joining_.add(batch, payload, home_lane().time().steady_ns(), limit))
     refuse(batch.from, batch.log, errc::transaction_busy);

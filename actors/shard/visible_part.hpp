@@ -10,7 +10,7 @@
 
 namespace lance::actors {
 
-/// What readers may see of a log.
+/// Readers may see the part of a log between its deleted records and their isolation level's end.
 struct visible_part {
   // Where it ends: what is durable, and on a clustered node committed as well.
   batch_number next{1};
@@ -60,7 +60,7 @@ struct visible_part {
   [[nodiscard]] record_number first_of(const storage::log& log) const noexcept {
     return std::max(first, log.start_record());
   }
-  /// As storage::log::readable_from().
+  /// Returns the offset at which a read begins: deleted records are passed over.
   [[nodiscard]] byte_offset readable_from(const storage::log& log, byte_offset from) const {
     return log.readable_from(std::max(from, begin));
   }

@@ -32,7 +32,7 @@ class transaction_watch {
   [[nodiscard]] std::optional<wire::held_transaction> held() const;
 
  private:
-  /// For each decided transaction, this has the age at which a round first saw the decision.
+  /// The map has each decided transaction's age at the time when note() first saw its decision.
   using decision_ages = std::map<std::string, std::uint64_t, std::less<>>;
 
   struct round {
@@ -45,7 +45,7 @@ class transaction_watch {
 
   round round_;
   decision_ages decided_before_;
-  mutable std::mutex mutex_; ///< It guards held_.
+  mutable std::mutex mutex_; ///< The mutex guards held_.
   std::optional<wire::held_transaction> held_;
 };
 

@@ -59,8 +59,8 @@ class lag_look {
 
   const connection_options options_;
   admin server_;
-  probe narrow_; ///< It fetches one batch at a time, which is usually enough.
-  probe wide_;   ///< It passes over long runs of aborted batches.
+  probe narrow_; ///< The narrow probe fetches one batch at a time, which is usually enough.
+  probe wide_;   ///< The wide probe passes over long runs of aborted batches.
   std::map<log_id, outcome<admin::extent>> known_;
   std::map<log_id, outcome<group_lag>> unread_; ///< the same for all groups without an offset there
 };

@@ -1,6 +1,6 @@
-// These are the offsets that open transactions have committed for one consumer group. They count
-// when their transaction commits. As in Kafka, the offset that was written last wins, in whichever
-// order the transactions end.
+// Pending offsets are those that open transactions have committed for one consumer group. They
+// count when their transaction commits. As in Kafka, the offset that was written last wins, in
+// whichever order the transactions end.
 //
 // The class is pure, and belongs to a group_table.
 #pragma once
@@ -26,7 +26,7 @@ class pending_offsets {
   void add(const offsets_pending& entry);
   /// Removes a transaction, and returns the offsets that count from now on.
   [[nodiscard]] std::vector<partition_offset> settle(producer_transaction which, bool commit);
-  /// These two drop the offsets of all transactions.
+  /// Deleting a topic or a partition's offset drops its pending offsets in all transactions.
   void drop(topic_partition at);
   void drop(topic_id topic);
 

@@ -41,7 +41,7 @@ void find_held_readers(const health_facts& facts, health_report& to) {
   std::ranges::sort(all, std::ranges::greater{}, [](const auto& each) {
     return std::pair{each.stuck, each.age_secs};
   });
-  // These findings follow the problems that may explain them, and precede other advice.
+  // Findings on transactions follow the problems that may explain them, and precede other advice.
   auto at = std::ranges::find(to.findings, false, &wire::finding::degraded);
   for (const auto& each : all) {
     to.transactions.emplace(static_cast<std::size_t>(at - to.findings.begin()), each);

@@ -36,7 +36,7 @@ class transaction_host {
   virtual void append(std::uint64_t cookie, std::vector<std::byte> entry) = 0;
   /// Asks a majority whether this node still leads. The host calls leadership_confirmed() once.
   virtual void confirm_leadership(std::uint64_t cookie) = 0;
-  /// Both send a decision, and the host calls marker_answered() if an answer comes. The coordinator
+  /// The host sends a decision, and calls marker_answered() if an answer comes. The coordinator
   /// repeats the call with the same cookie after a failure, and after a second without an answer.
   virtual void send_marker(std::uint64_t cookie, log_id partition,
                            const wire::transaction_marker& marker) = 0;

@@ -17,7 +17,7 @@
 
 namespace lance::cluster {
 
-/// These estimates include the indexes of the table, and what a coordinator adds to an open row.
+/// A row's estimated memory includes the table's indexes, and the coordinator's state for it.
 inline constexpr std::size_t transactional_id_memory_bytes = 448;
 inline constexpr std::size_t open_transaction_memory_bytes = 768;
 inline constexpr std::size_t joined_partition_memory_bytes = 32;
@@ -47,7 +47,7 @@ class transaction_table {
   /// no entry is under way.
   [[nodiscard]] std::vector<std::vector<std::byte>> snapshot() const;
 
-  /// Both return nullptr if there is no such row. A row is valid until the next apply().
+  /// A lookup returns nullptr if there is no such row. A row is valid until the next apply().
   [[nodiscard]] const transaction_row* find(std::string_view id) const noexcept;
   /// A row is found by its present producer id, and by that of its last decision.
   [[nodiscard]] const transaction_row* find_producer(std::int64_t producer) const noexcept;

@@ -1,5 +1,5 @@
 // The reader gets single batch headers from a segment, at the places that its index names.
-// It blocks, and has one owner on any thread.
+// The reader blocks on the disk, and has one owner on any thread.
 #pragma once
 
 #include <algorithm>

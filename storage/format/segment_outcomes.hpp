@@ -1,6 +1,6 @@
 // A segment's outcomes say for each of its transactional batches how its transaction has ended.
 //
-// They follow from the headers of this one segment, so they do not depend on where a replica's log
+// Outcomes follow from one segment's headers alone, so they do not depend on where a replica's log
 // begins, and a lost file is rebuilt from one segment. A transaction that is open at the segment's
 // end gets its outcome from a later segment, by continue_with().
 //

@@ -25,8 +25,8 @@ struct recovered_producers {
   producer_table table;
   std::vector<std::byte> owed; ///< for write_producers(), once the disk has space for it
   bool saved = true; ///< a file has all of the table: the next start reads no headers for it
-  /// These transactional batches have corrupted headers, so a transaction may wrongly count as
-  /// open.
+  /// Recovery lists transactional batches with corrupted headers: a transaction may wrongly count
+  /// as open.
   std::vector<damaged_batch> unreadable{};
 };
 

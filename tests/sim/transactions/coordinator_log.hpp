@@ -28,7 +28,7 @@ class coordinator_log {
   /// Continues from that replica's rows, as `lance new-cluster` does.
   void found_new_cluster();
 
-  /// These three cross the network.
+  /// Requests reach the coordinator over the simulated network.
   void request(const wire::transaction_request& asked, callback<wire::transaction_reply> then);
   void join(const wire::join_transaction_request& asked,
             callback<wire::join_transaction_reply> then);

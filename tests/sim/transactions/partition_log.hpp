@@ -28,7 +28,7 @@ class partition_log {
   ~partition_log();
 
   void elect();
-  /// These two take a message that has arrived.
+  /// The partition takes a batch or a marker that has arrived.
   void produce(const produce_request& request, const callback<status_reply>& reply);
   void write_marker(const wire::transaction_marker& marker, const callback<status_reply>& reply);
   /// The leader asks the coordinator about each open transaction.

@@ -27,7 +27,7 @@ struct application {
   };
 
   std::string id;
-  bool copies = false; ///< It is a member of the copy job. Otherwise it is a sink.
+  bool copies = false; ///< The producer is a member of the copy job, or else a sink.
   std::int32_t timeout_ms = 0;
   std::optional<checkpoint> saved{};
 };
