@@ -26,6 +26,7 @@
 //                          ACLs of Kafka; the address of the client in forwarded requests
 //                          write-ahead logs, and the file `deferred` of a log
 //                          transactions: their batches, markers, entries, commands and reads
+//                          compaction: compacted parts of logs, sparse batches, their messages
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -48,6 +49,7 @@ inline constexpr std::uint32_t kafka_reads_level = 4;
 inline constexpr std::uint32_t topic_settings_level = 4; ///< Topics take all settings of Kafka.
 inline constexpr std::uint32_t acl_level = 4;
 inline constexpr std::uint32_t transactions_level = 4;
+inline constexpr std::uint32_t compaction_level = 4;
 inline constexpr std::uint32_t wal_level = 4; ///< Shards have write-ahead logs.
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9.
