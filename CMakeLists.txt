@@ -180,15 +180,15 @@ if(LANCE_SERVER)
   add_subdirectory(storage)
   add_subdirectory(cluster)
   add_subdirectory(config)
-  # In position-independent code g++ inlines no exported function, unless it is told that no other
-  # library replaces one. These libraries have the small functions on the way of each record.
-  foreach(library runtime wire storage cluster)
-    target_compile_options(lance_${library} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-fno-semantic-interposition>)
-  endforeach()
 endif()
 add_subdirectory(client)
 if(LANCE_SERVER)
   add_subdirectory(actors)
+  # In position-independent code g++ inlines no exported function, unless it is told that no other
+  # library replaces one. These libraries have the small functions on the way of each record.
+  foreach(library runtime wire storage cluster actors)
+    target_compile_options(lance_${library} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-fno-semantic-interposition>)
+  endforeach()
 endif()
 if(LANCE_TESTS)
   enable_testing()
