@@ -41,7 +41,7 @@ class Row:
     """LANCE's figure is divided by Kafka's, or by its own figure `base`."""
 
     title: str
-    figure: tuple[str, str]  # It has a part and a key of that part's figures.
+    figure: tuple[str, str]  # The pair names a part, and one of that part's figures.
     least: float | None = None
     base: tuple[str, str] | None = None
 

@@ -104,7 +104,7 @@ enum class counter : std::uint8_t {
   tee_passed_over_bytes,
   clock_steps,
   consumer_group_rebalances,
-  // These are one family, lance_transactions_total{outcome="..."}. A transaction counts once.
+  // The family lance_transactions_total has the label `outcome`. A transaction counts once.
   transactions_committed,
   transactions_aborted,
   transactions_timed_out,

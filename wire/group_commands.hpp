@@ -198,7 +198,7 @@ struct get_group_positions_request {
 };
 struct group_positions {
   std::vector<group_offset> offsets{}; ///< partitions without one are left out
-  /// These partitions have offsets of open transactions. They ascend, and are not in `offsets`.
+  /// Open transactions have offsets of the partitions. They ascend, and are not in `offsets`.
   std::vector<group_partition> unstable{};
   static void layout(auto& self, auto& io) {
     io(self.offsets, {}, offset_form::positions);

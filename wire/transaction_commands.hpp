@@ -96,8 +96,8 @@ struct transaction_request {
   friend bool operator==(const transaction_request&, const transaction_request&) = default;
 };
 
-/// This answers TransactionRequest, SettleOffsets and AbortTransaction. The code is that of Kafka's
-/// newest versions, which the client's node translates for older ones.
+/// The reply answers TransactionRequest, SettleOffsets and AbortTransaction. The code is that of
+/// Kafka's newest versions, which the client's node translates for older ones.
 struct transaction_reply {
   kafka::error_code error{};
   std::int64_t producer = -1;
@@ -175,7 +175,7 @@ struct list_transactions_request {
   std::uint32_t log = 0;
   bool open_only = false;       ///< Only ongoing, committing and aborting ones are listed.
   bool with_partitions = false; ///< The answer names partitions and groups.
-  std::string after{};          ///< This is `next` of the previous page.
+  std::string after{};          ///< A page begins behind `next` of the previous one.
   static void layout(auto& self, auto& io) {
     io.all(self.log, self.open_only, self.with_partitions, self.after);
   }
@@ -233,7 +233,7 @@ struct producer_info {
   std::int32_t epoch = -1;
   std::int32_t last_sequence = -1;
   std::int64_t last_time_ms = -1;
-  std::int64_t transaction_start = -1; ///< This is the first record of its open transaction.
+  std::int64_t transaction_start = -1; ///< The open transaction begins at this record.
   static void layout(auto& self, auto& io) {
     io.all(self.producer, self.epoch, self.last_sequence, self.last_time_ms,
            self.transaction_start);

@@ -50,7 +50,7 @@ class topic_names {
 /// The audit log names the right that was checked last, which is the missing one after a refusal.
 struct checked_right {
   std::optional<cluster::needed_right> right{};
-  std::string name{}; ///< This is a topic, group or transactional id, or `*` for the cluster.
+  std::string name{}; ///< The name is that of a topic, group or transactional id, or `*`.
 };
 
 /// May it ask this? A payload that cannot be read is allowed: its handler refuses it unread.

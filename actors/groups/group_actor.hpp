@@ -1,6 +1,6 @@
-// This actor runs the `__groups` logs of a node. It opens and reads them, and passes requests to
-// their two state machines: group_log for consumer groups, transaction_log for transactions. A node
-// has one such actor, on the default workers.
+// The group actor runs the `__groups` logs of a node. It opens and reads them, and passes requests
+// to their two state machines: group_log for consumer groups, transaction_log for transactions. A
+// node has one such actor, on the default workers.
 #pragma once
 
 #include <map>

@@ -96,9 +96,9 @@ class group_log final : public state_machine {
     std::string consumer{}; ///< its member id, if it speaks Kafka's consumer protocol
   };
   struct commit_verdict {
-    cluster::error_code error{};              ///< This error rejects the whole request.
+    cluster::error_code error{};              ///< An error here rejects the whole request.
     std::vector<cluster::error_code> codes{}; ///< Otherwise each offset has a code.
-    member_number owner{}; ///< This member, if any, owns all partitions of the request.
+    member_number owner{}; ///< The owner, if any, has all partitions of the request.
   };
   struct led_group {
     cluster::group_coordinator core;

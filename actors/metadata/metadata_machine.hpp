@@ -13,7 +13,7 @@ namespace lance::actors {
 class metadata_machine final : public state_machine {
  public:
   struct listeners {
-    std::function<void(const applied_entry&)> changed; ///< It runs before the entry's continuation.
+    std::function<void(const applied_entry&)> changed; ///< The call precedes the continuation.
     std::function<void(bool leads)> leadership_changed;
   };
 

@@ -33,7 +33,7 @@ class transaction_checks {
     std::uint32_t epoch = 0;
     std::uint32_t number = 0;
   };
-  /// This leader has appended a batch with a number that it has from the coordinator.
+  /// The leader has appended a batch with a number that it has from the coordinator.
   void joined(const partition_producer& key, const transaction& open, std::uint64_t now_ns);
   /// The transaction was open when this node began to lead, so its marker may be lost.
   void inherited(const partition_producer& key, const transaction& open, std::uint64_t now_ns);

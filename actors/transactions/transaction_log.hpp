@@ -1,4 +1,4 @@
-// This state machine has the transactions of one `__groups` log. Every replica keeps their table.
+// A transaction log has the transactions of one `__groups` log. Every replica keeps their table.
 // The leader also runs their coordinator (cluster/transactions), passes commands to it, and turns
 // its effects into entries, calls and replies.
 //
@@ -31,7 +31,7 @@ struct transaction_settings {
   std::int32_t timeout_max_ms = 3'600'000;
   std::size_t memory_bytes = 768 * MiB; ///< Each log may take an equal part of this memory.
   std::uint32_t logs = 1;
-  std::string cluster{};                 ///< This changes whenever rows may have been lost.
+  std::string cluster{};                 ///< The name changes whenever rows may have been lost.
   const access_source* access = nullptr; ///< Without it, every caller sees every name.
 };
 

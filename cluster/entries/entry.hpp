@@ -56,7 +56,7 @@ enum class entry_kind : std::uint8_t {
   user_kept = 0x17,
   acls_added = 0x18, ///< This kind and the next need format level 4.
   acls_removed = 0x19,
-  group_logs_recovered = 0x1a, ///< This kind needs format level 4.
+  group_logs_recovered = 0x1a, ///< The entry needs format level 4.
   offset_committed = 0x20,
   offsets_dropped = 0x21,
   tee_kept = 0x30,

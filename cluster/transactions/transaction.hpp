@@ -117,7 +117,7 @@ struct transaction_revision {
   friend bool operator==(const transaction_revision&, const transaction_revision&) = default;
 };
 
-/// This entry removes idle ids. An id that has another revision by then stays.
+/// The entry removes idle ids. An id that has another revision by then stays.
 struct transactions_removed {
   std::vector<transaction_revision> ids{};
   static constexpr auto kind = transaction_entry_kind::removed;

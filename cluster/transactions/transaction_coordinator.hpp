@@ -147,9 +147,9 @@ class transaction_coordinator {
   /// The host is called between the steps of ids, so that it may give any input at once.
   std::deque<std::function<void()>> effects_;
   answers ready_;
-  answers unconfirmed_; // These answers wait for the next confirmation.
+  answers unconfirmed_; // The answers wait for the next confirmation.
   answers confirming_;
-  std::uint64_t confirmation_ = 0; // This cookie and the next are 0 while nothing is under way.
+  std::uint64_t confirmation_ = 0; // Both cookies are 0 while nothing is under way.
   std::uint64_t removal_ = 0;
   std::uint64_t removal_pause_ends_ns_ = 0;
   std::uint64_t removal_due_ns_ = never;

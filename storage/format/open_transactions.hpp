@@ -19,7 +19,7 @@ struct open_transaction {
   std::uint32_t epoch = 0;
   std::uint32_t number = 0;
   log_place first{};          ///< Its first batch lies here, unless retention has deleted it.
-  std::uint64_t begin_ns = 0; ///< This is the append time of that batch.
+  std::uint64_t begin_ns = 0; ///< The first batch was appended at this time.
   static constexpr void layout(auto& self, auto& io) {
     io.all(self.producer, self.epoch, self.number, self.first, self.begin_ns);
   }

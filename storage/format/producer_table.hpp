@@ -149,7 +149,7 @@ enum class transaction_need : std::uint8_t {
 
 struct transaction_judgement : producer_judgement {
   transaction_need need = transaction_need::nothing;
-  std::uint32_t number = 0; ///< For a check this is the number of the open transaction.
+  std::uint32_t number = 0; ///< A check has the number of the open transaction.
 };
 
 class producer_table {

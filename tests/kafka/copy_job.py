@@ -26,7 +26,7 @@ PROGRAMS = {"librdkafka": lambda: tools.python_program("confluent_copier.py"),
 PARTITIONS = 4
 INSTANCES = 2
 RECORDS_PER_SECOND = 40
-PATIENCE = 180  # These seconds end a wait.
+PATIENCE = 180  # A wait fails after so many seconds.
 
 
 def topics_of(name):
@@ -106,7 +106,7 @@ class CopyJob:
         self.starts, self.instances = itertools.count(1), []
         self.fed = 0  # Each input partition gets the numbers below this one.
         self.feeding, self.closing = True, threading.Event()
-        self.lock = threading.Lock()  # It guards `instances`, `fed` and `feeding`.
+        self.lock = threading.Lock()  # The lock guards `instances`, `fed` and `feeding`.
         self.thread = threading.Thread(target=self.attend, daemon=True)
         self.reader = None
 

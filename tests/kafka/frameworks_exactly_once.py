@@ -153,6 +153,6 @@ class Flink(ExactlyOnce):
 
 
 class FlinkPooling(Flink):
-    """This sink reuses its transactional ids, and finds open transactions with the admin client."""
+    """The sink reuses its transactional ids, and finds open transactions with the admin client."""
 
     NAMING = "POOLING"

@@ -27,7 +27,7 @@ UNSTABLE_OFFSET_COMMIT, PRODUCER_FENCED, TRANSACTION_ABORTABLE = 88, 90, 120
 RETRIED_AT_COORDINATOR = {UNKNOWN_TOPIC, 14, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR,
                           CONCURRENT_TRANSACTIONS}
 RETRIED_AT_LEADER = {UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, 6, 7, 19, 20, CONCURRENT_TRANSACTIONS, 56, 78}
-TRANSACTIONAL, CONTROL = 16, 32  # These are attributes of a record batch.
+TRANSACTIONAL, CONTROL = 16, 32  # The bits are attributes of a record batch.
 GROUP_KEY, TRANSACTION_KEY = 0, 1  # FindCoordinator has these types of keys.
 
 # `marker` is "commit", "abort" or None. `records` are pairs of offset and value.
@@ -155,7 +155,7 @@ class Producer(Client):
         super().__init__(servers, **how)
         self.id, self.protocol, self.timeout_ms = transactional_id, protocol, timeout_ms
         self.producer_id = self.epoch = -1
-        self.sequences = collections.Counter()  # It has the next one by topic and partition.
+        self.sequences = collections.Counter()  # Each partition has its next sequence here.
         self.offset = -1  # The last acknowledged batch begins here.
         self._added = set()
 

@@ -114,7 +114,7 @@ def librdkafka(servers, left_out):
 
         def run_number(number):
             flags, more, seconds = ["-Q"], {}, 240
-            if number == "0098":  # It skips itself in the quick mode.
+            if number == "0098":  # The test skips itself in the quick mode.
                 flags, seconds = [], 900
                 more = {"KAFKA_PATH": tools.installed("kafka-path", f"kafka-clients {tools.KAFKA}",
                                                       install_kafka_path)}

@@ -119,6 +119,6 @@ class Plan:
 
     @property
     def all_topics(self):
-        """These are the topics of the applications and of the copy jobs."""
+        """Returns the topics of the applications and of the copy jobs."""
         return self.topics | {topic: copy_job.PARTITIONS for name in COPY_JOBS.values()
                               for topic in copy_job.topics_of(name)}

@@ -34,7 +34,7 @@ TEST_CASE("transaction watch: a transaction is stuck by the time since its decis
   CHECK(held_at(60'000).id == "older");
   CHECK(held_at(69'999).id == "older");
   CHECK(held_at(70'000) == wire::held_transaction{"decided", 70, true, 1});
-  CHECK(held_at(5).id == "older"); // This is the producer's next transaction.
+  CHECK(held_at(5).id == "older"); // The producer has begun its next transaction.
 }
 
 TEST_CASE("health: a finding has a transactional id only for a client that may see it") {

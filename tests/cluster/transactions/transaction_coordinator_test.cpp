@@ -1,4 +1,4 @@
-// These tests cover when the coordinator writes, sends and answers.
+// The coordinator writes, sends and answers in a safe order.
 #include "tests/cluster/transactions/coordinator_bench.hpp"
 
 namespace lance::cluster::transaction_testing {

@@ -1,4 +1,4 @@
-// These tests cover the answer that each request gets in each state of a transactional id.
+// Each request gets Kafka's answer in each state of a transactional id.
 #include "tests/cluster/transactions/coordinator_bench.hpp"
 
 namespace lance::cluster::transaction_testing {

@@ -1,4 +1,4 @@
-// These tests cover the replicated rows of transactional ids, and their entries as bytes.
+// The table keeps the replicated rows of transactional ids, whose entries are stored as bytes.
 #include "cluster/transactions/transaction_table.hpp"
 
 #include <catch2/catch.hpp>

@@ -6,7 +6,7 @@ import time
 from .records import batch, batches
 from .side import T0, Member, scene
 
-TRANSACTIONAL, CONTROL = 16, 32  # These are attributes of a batch.
+TRANSACTIONAL, CONTROL = 16, 32  # The bits are attributes of a batch.
 LAST_OF_OLDER_PROTOCOL = {"Produce": 11, "EndTxn": 4, "TxnOffsetCommit": 4}
 
 

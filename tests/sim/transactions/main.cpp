@@ -1,4 +1,4 @@
-// This is the command line of the simulator of transactions.
+// The simulator of transactions takes its seeds and plants from the command line.
 //
 //   lance_transaction_sim                       2,000 seeds, then every planted bug of transactions
 //   lance_transaction_sim --seeds N             the first N seeds

@@ -1,4 +1,4 @@
-// This simulated `__groups` log has the copy job's consumer group in the product's group table. The
+// The simulated `__groups` log has the copy job's consumer group in the product's group table. The
 // member that joined last owns the group's only partition. The steps around the table imitate
 // actors/groups/transactional_offsets.cpp.
 #pragma once

@@ -111,7 +111,7 @@ class partition_log::leader {
   storage::producer_table table_;
   std::uint64_t size_;
   std::set<std::uint64_t>
-      joined_; // This leader has joined the open transactions of these producers.
+      joined_; // The leader has joined the open transactions of these producers.
 };
 
 partition_log::partition_log(environment& world, log_id id, coordinator_log& coordinator,

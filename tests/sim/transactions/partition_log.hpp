@@ -55,7 +55,7 @@ class partition_log {
   log_id id_;
   coordinator_log& coordinator_;
   ledger& ledger_;
-  std::vector<storage::batch_header> headers_; // These batches are committed.
+  std::vector<storage::batch_header> headers_; // Only committed batches have a header here.
   std::vector<attempt_part> records_;
   storage::segment_outcomes outcomes_{batch_number{1}};
   std::size_t read_ = 0;

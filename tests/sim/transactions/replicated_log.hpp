@@ -1,4 +1,4 @@
-// This is a Raft group as its state machine sees it. An election keeps any prefix of the entries
+// The log is a Raft group as its state machine sees it. An election keeps any prefix of the entries
 // that were not committed. The replaced leader gets requests for a while, and commits nothing.
 #pragma once
 

@@ -1,4 +1,4 @@
-// This check writes a partition's history into a real log with short segments, on a simulated disk.
+// The check writes a partition's history into a real log with short segments, on a simulated disk.
 // It deletes some `.abt` files, and opens the log again. The log must then report the outcomes that
 // the partition's reader saw.
 #pragma once

@@ -1,4 +1,4 @@
-// These tests run transactions on a real log with a simulated disk.
+// A real log on a simulated disk finds the outcomes of its transactions.
 #include <random>
 
 #include <catch2/catch.hpp>

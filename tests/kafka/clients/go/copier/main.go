@@ -63,7 +63,7 @@ func connect(given settings) *kgo.GroupTransactSession {
 	}
 	session, err := kgo.NewGroupTransactSession(options...)
 	check(err)
-	// This aborts the open transaction of the previous instance.
+	// The initialization aborts the open transaction of the previous instance.
 	_, _, err = session.Client().ProducerID(context.Background())
 	check(err)
 	return session
