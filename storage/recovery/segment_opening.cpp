@@ -344,10 +344,12 @@ result<> segment_opening::make_durable(file& data, const recovered_segment& foun
   return planted(plant::tail_not_synced) ? result<>{} : data.sync();
 }
 
+// The earlier close may have failed at the sync of the index. Its entries are then in the page
+// cache only, so all of them are written once more.
 result<> segment_opening::finish_close(const candidate& one) {
   const auto& found = one.found;
   const auto closed = close_segment(disk_, policy_.directory, policy_.log, found.facts, *one.data,
-                                    entry_list{found.entries}, found.sound_entries);
+                                    entry_list{found.entries}, found.sound_entries, true);
   if (!closed)
     return tl::unexpected(closed.error());
   ++made_.report.closes_finished;
@@ -367,8 +369,10 @@ result<> segment_opening::append_to(candidate& one, bool index_complete) {
         return durable;
       log_.names_durable = true;
     }
-    const auto written = write_index(disk_, log_.index_path(id), policy_.log, id,
-                                     entry_list{found.entries}, found.sound_entries);
+    // A failed sync of the index may be what fenced the log.
+    const auto written =
+        write_index(disk_, log_.index_path(id), policy_.log, id, entry_list{found.entries},
+                    found.sound_entries, false, policy_.lift_fence);
     if (!written && !no_space(written.error()))
       return written;
     index_complete = written.has_value();

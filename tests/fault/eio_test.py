@@ -4,6 +4,7 @@ changes of names, once or for good, and loses what a failed sync should have kep
     eio_test.py <bindir> [TestClass]    LANCE_CYCLES and LANCE_SECONDS bound it, LANCE_SEED replays
 """
 
+import glob
 import os
 import random
 import time
@@ -13,6 +14,7 @@ import dropfs
 
 import busy_partitions
 import harness
+import lwp
 import promises
 import selftelling
 
@@ -133,6 +135,39 @@ class Fences(OnDropFs):
         self.fs.revive()
         run.broker.start()
         run.guarded(run.verify, whole=True)
+
+    def sync_size_only(self, path):
+        """The device gets the size of the file, but zeros for its first page."""
+        with open(path, "r+b", buffering=0) as file:
+            page = file.read(4096)
+            os.pwrite(file.fileno(), bytes(len(page)), 0)
+            os.fsync(file.fileno())
+            os.pwrite(file.fileno(), page, 0)
+
+    def test_an_index_whose_sync_failed_is_whole_after_unfence(self):
+        broker = harness.Broker(config="[io]\nsegment_bytes = 33554432\n",
+                                data_dir=os.path.join(self.fs.path, "data"))
+        self.addCleanup(broker.kill)
+        directory = os.path.join(broker.data_dir, "segments", "rolled", "0")
+        with broker.start().client() as client:
+            topic = client.create("rolled")["id"]
+            for sequence in range(400):
+                if sequence == 300:  # The index has several pages, and the segment is nearly full.
+                    self.sync_size_only(*glob.glob(os.path.join(directory, "*.idx")))
+                    self.fs.fail("fsync", "EIO", "data/segments/rolled/*.idx", times=1)
+                try:
+                    client.ingest(selftelling.batch(topic, 1, sequence, 100_000), topic,
+                                  promises.records_of(sequence))
+                except lwp.Refused:
+                    break
+        self.assertTrue(broker.wait_metric("lance_fenced_logs", 1))
+        self.assertEqual(broker.lnc("topic", "unfence", "rolled").code, 0)
+        self.fs.cut()
+        broker.kill()
+        self.fs.revive()
+        (closed,) = glob.glob(os.path.join(directory, "*-*.lnc"))
+        outcome = broker.lnc("segment", "verify", closed)
+        self.assertIn("index ok", outcome.text, outcome)
 
     def test_the_log_of_topics(self):
         run = self.campaign()
