@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/fnv.hpp"
 #include "wire/byte_layout.hpp"
 #include "wire/kafka/error_code.hpp"
 
@@ -27,9 +28,7 @@ inline constexpr member_rule kafka_code_rule{.most = 0x7fff, .width = 2};
 
 /// Returns the FNV-1a hash of an id, which travels with a batch. The hash is never 0.
 [[nodiscard]] constexpr std::uint64_t transactional_id_hash(std::string_view id) noexcept {
-  std::uint64_t hash = 0xcbf2'9ce4'8422'2325;
-  for (const char each : id)
-    hash = (hash ^ static_cast<unsigned char>(each)) * 0x100'0000'01b3;
+  const auto hash = runtime::fnv1a(id);
   return hash == 0 ? 1 : hash;
 }
 

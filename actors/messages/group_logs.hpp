@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "cluster/metadata/topology.hpp"
+#include "runtime/fnv.hpp"
 #include "runtime/types.hpp"
 
 namespace lance::actors {
@@ -24,9 +25,7 @@ inline constexpr std::uint32_t group_logs_max = 256;
 
 /// The log of a group, of `logs`: FNV-1a of its name. Never changed: it says where groups are.
 [[nodiscard]] constexpr log_id log_of_group(std::string_view group, std::uint32_t logs) noexcept {
-  std::uint64_t hash = 0xcbf2'9ce4'8422'2325;
-  for (const char c : group)
-    hash = (hash ^ static_cast<std::uint8_t>(c)) * 0x100'0000'01b3;
+  const auto hash = runtime::fnv1a(group);
   return group_log_at(static_cast<std::uint32_t>(hash % logs));
 }
 
