@@ -5,6 +5,7 @@
 The class FullDisks needs the right to mount."""
 
 import os
+import pathlib
 import sys
 
 import disk_watermark_test
@@ -38,12 +39,61 @@ class Files(writes.Partition):
         self.assertEqual(len(node.segments(".abt")), 2)
         for path in node.segments(".abt"):
             os.remove(path)
-        last = max(path for path in node.segments() if f"/{self.name}/" in path)
-        dump = harness.lnc("--json", "segment", "dump", last).json_lines()
+        dump = harness.lnc("--json", "segment", "dump", str(self.segment_of(node))).json_lines()
         self.assertEqual([each.get("marker") for each in dump], [None, None, "abort", "commit"])
         lance.start()
         self.assert_committed(b"a", b"b")
         self.assertEqual(len(node.segments(".abt")), 2)
+
+    def test_batches_and_markers_return_from_the_write_ahead_log(self):
+        lance = brokers.Lance()
+        self.addCleanup(lance.kill)
+        node, self.servers = lance.start().cluster[1], lance.servers
+        lance.lnc("topic", "create", self.name)
+        producer, committed = self.producer(), []
+
+        def crash_with_deferred_batches():
+            """The partition and the coordinator's log write in turns, so both defer."""
+            self.assertEqual(producer.init(), 0)
+            for _ in range(10):
+                committed.append(b"kept-%d." % len(committed))
+                self.send(producer, committed[-1])
+                self.assertEqual(producer.commit(), 0)
+                self.send(producer, b"dropped")
+                self.assertEqual(producer.abort(), 0)
+            self.send(producer, b"open")
+            lance.kill()
+            in_segment = committed[-1] in self.segment_of(node).read_bytes()
+            lance.start()
+            return not in_segment
+
+        self.assertTrue(harness.wait_until(crash_with_deferred_batches, writes.SECONDS))
+        self.assert_committed(*committed)
+        self.assertEqual(producer.commit(), 0)
+        self.assert_committed(*committed, b"open")
+
+    def segment_of(self, node):
+        return pathlib.Path(max(path for path in node.segments() if f"/{self.name}/" in path))
+
+    def test_a_replica_with_a_corrupted_marker_is_rebuilt(self):
+        lance = brokers.Lance(3, patient=True)
+        self.addCleanup(lance.kill)
+        cluster, self.servers = lance.start().cluster, lance.servers
+        lance.lnc("topic", "create", self.name)
+        producer = self.producer()
+        for value, commits in ((b"yes", True), (b"no", False)):  # A start reads the last batch.
+            self.send(producer, value)
+            self.assertEqual(producer.end(commits), 0)
+        self.assertTrue(harness.wait_until(lambda: self.ends() == (4, 4), writes.SECONDS, 0.1))
+        cluster.wait_whole().kill([1])
+        segment = self.segment_of(cluster[1])
+        dump = harness.lnc("--json", "segment", "dump", str(segment)).json_lines()
+        position = next(each["position"] for each in dump if each.get("marker") == "abort")
+        with segment.open("r+b") as file:
+            os.pwrite(file.fileno(), b"rot", position + 16)
+        lance.start([1])
+        self.assert_committed(b"yes")
+        lance.judge()
 
 
 class FullDisks(disk_watermark_test.DiskTest, writes.Partition):

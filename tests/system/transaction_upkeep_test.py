@@ -12,6 +12,7 @@ import brokers  # noqa: E402  (the path first)
 import raw_transactions as kafka  # noqa: E402
 
 SECONDS = 30.0
+INVALID_TRANSACTION_TIMEOUT = 50
 RETENTION = "[retention]\ninterval_s = 1\ngrace_s = 1\n"
 FILLER = b"-" * 500_000
 
@@ -107,6 +108,28 @@ class Upkeep(harness.Test):
         self.assertEqual(self.reader.end("kept"), self.first_offset())
         self.assertEqual(silent.commit(), 0)
         self.assert_committed([b"good"])
+
+
+class Limits(harness.Test):
+    def test_the_settings_bound_the_timeout_and_the_number_of_ids(self):
+        limits = {"LANCE_KAFKA_TRANSACTION_TIMEOUT_MAX_S": "5", "LANCE_NODE_MEMORY_BYTES": "256MiB",
+                  "LANCE_GROUPS_LOGS": "64"}
+        lance = brokers.Lance(each=lambda _: {"env": limits})
+        self.addCleanup(lance.kill)
+        producer = kafka.Producer(lance.start().servers, "first", timeout_ms=5001)
+        self.addCleanup(producer.close)
+        self.assertEqual(producer.init(), INVALID_TRANSACTION_TIMEOUT)
+        producer.timeout_ms = 5000
+        producer.start().seconds = 0
+        for number in range(1000):
+            # The letters "0" and "p" are equal modulo 64, so all ids fill the share of one log.
+            producer.id = f"{number:0255b}".replace("1", "p")
+            if producer.init() != 0 and "event=transactional_id_refused" in lance.log_tail():
+                break
+        else:
+            self.fail("the node takes any number of ids")
+        producer.id, producer.seconds = "first", SECONDS
+        self.assertEqual(producer.init(), 0)
 
 
 if __name__ == "__main__":
