@@ -1,14 +1,13 @@
 #include "storage/log/log.hpp"
 
 #include <algorithm>
-#include <cerrno>
-#include <functional>
 
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/log/log_writer.hpp"
 #include "storage/recovery/open_log.hpp"
+#include "storage/segments/time_search.hpp"
 
 namespace lance::storage {
 
@@ -18,9 +17,9 @@ using runtime::planted;
 struct log::core {
   core(const log_environment& around, const log_policy& policy, opened_log&& opened)
       : environment(around), report(opened.report), recovered_term(opened.start.last_term),
-        start(std::make_unique<append_start>(opened.start)), segments(std::move(opened.segments)),
-        kept_open(around.chosen.open_segments),
-        writer(environment, policy, opened, segments, kept_open, [this] { changed(); }) {
+        start(std::make_unique<append_start>(opened.start)),
+        segments(environment, policy, damage, std::move(opened.segments)),
+        writer(environment, policy, opened, segments, [this] { changed(); }) {
     for (const auto& each : opened.unreadable)
       damage.note(each);
   }
@@ -33,23 +32,22 @@ struct log::core {
   // Segments that are not read any more make room for the files of others.
   void release_unread(std::uint64_t now_ns) {
     released_ns = now_ns;
-    kept_open.let_go_idle(now_ns);
+    segments.kept_open().let_go_idle(now_ns);
   }
   [[nodiscard]] std::uint64_t release_due_ns() const noexcept {
     // Some may still be read when their time has come.
-    return kept_open.size() == 0 ? ~std::uint64_t{0} : released_ns + segment_idle_ns / 2;
+    return segments.kept_open().size() == 0 ? ~std::uint64_t{0} : released_ns + segment_idle_ns / 2;
   }
 
   log_environment environment;
   recovery_report report;
   term recovered_term;
-  std::unique_ptr<append_start> start;            // until it is taken
-  std::vector<std::shared_ptr<segment>> segments; // ascending
-  open_segments kept_open;
-  std::uint64_t released_ns = 0; // last look at those
+  std::unique_ptr<append_start> start; // until it is taken
+  damage_list damage;
+  segment_list segments;
+  std::uint64_t released_ns = 0; // The open segments were checked at this time.
   log* home = nullptr;
   bool live = false; // progress before open() returns is told by start()
-  damage_list damage;
   log_writer writer;
 };
 
@@ -90,9 +88,8 @@ void log::submit(sealed_run& run) {
 }
 void log::list_memory(runtime::working_set& into) const noexcept {
   into.add(this);
-  into.add(&core_->segments, sizeof core_->segments + sizeof core_->kept_open);
+  core_->segments.list_memory(into);
   into.add(&core_->writer);
-  into.add(core_->segments.data());
   core_->writer.list_memory(into);
 }
 void log::pump(std::uint64_t now_ns) {
@@ -203,10 +200,7 @@ record_number log::start_record() const noexcept {
                                  : core_->segments.front()->facts().first_record;
 }
 std::uint64_t log::disk_bytes() const noexcept {
-  std::uint64_t sum = 0;
-  for (const auto& one : core_->segments)
-    sum += one->facts().file_bytes;
-  return sum;
+  return core_->segments.file_bytes();
 }
 
 byte_offset log::readable_from(byte_offset offset) const noexcept {
@@ -240,275 +234,33 @@ image_line& log::images() noexcept {
 
 // -- finding -------------------------------------------------------------------------------------
 
-namespace {
-
-using segment_list = std::vector<std::shared_ptr<segment>>;
-
-// The last segment for which `begins_at_or_before` holds (for a prefix of them), or none.
-template <class Begins>
-const std::shared_ptr<segment>* last_that(const segment_list& segments, Begins begins) {
-  const auto after = std::partition_point(segments.begin(), segments.end(),
-                                          [&](const auto& one) { return begins(one->facts()); });
-  return after == segments.begin() ? nullptr : &*std::prev(after);
-}
-
-// Opens the segment. Where descriptors have run out, those of segments that nobody reads make room.
-result<std::shared_ptr<segment>> opened(const std::shared_ptr<segment>& wanted,
-                                        const log_environment& environment,
-                                        const log_policy& policy, open_segments& kept_open,
-                                        damage_list& damage) {
-  if (wanted->growing() != nullptr) {
-    wanted->retry_index();
-    return wanted;
-  }
-  auto done = wanted->is_open() && wanted->index_failed() // the device may give it now
-                  ? wanted->reload_index(*environment.door, policy.directory)
-                  : wanted->open(*environment.door, policy.directory, policy.direct);
-  if (!done && no_descriptor(done.error())) {
-    kept_open.let_go_all();
-    done = wanted->open(*environment.door, policy.directory, policy.direct);
-  }
-  if (!done) {
-    if (no_descriptor(done.error()))
-      return fail(errc::log_opening, done.error().system); // worth another try
-    if (done.error().code != errc::bad_format && done.error().system != ENOENT)
-      return tl::unexpected(done.error());
-    damage.doubt(wanted->facts().id.first); // its index is derived: it will be made anew
-    return fail(errc::corrupt);
-  }
-  kept_open.used(wanted, environment.clock->steady_ns());
-  return wanted;
-}
-
-// Nothing: the index says that it is not there. What could not be read of it says nothing.
-result<located_batch> located(const segment& in, std::optional<std::size_t> at) {
-  auto found = at ? result<located_batch>{{batch_number{in.facts().id.first.value + *at},
-                                           in.index().entry(*at)}}
-                  : fail(errc::offset_out_of_range);
-  return in.index_failed() ? fail(errc::io_failed, EIO) : found;
-}
-
-} // namespace
-
 result<std::shared_ptr<segment>> log::segment_of(batch_number number) {
-  const auto* found = last_that(core_->segments, [=](const auto& facts) {
-    return facts.id.first <= number && facts.batches > 0;
-  });
-  if (found == nullptr || number >= (*found)->facts().end_number())
-    return fail(errc::offset_out_of_range);
-  return opened(*found, core_->environment, core_->writer.policy(), core_->kept_open,
-                core_->damage);
+  return core_->segments.segment_of(number);
 }
 
 result<located_batch> log::find_number(batch_number number) {
-  const auto in = segment_of(number);
-  if (!in)
-    return tl::unexpected(in.error());
-  return located(**in, number.value - (*in)->facts().id.first.value);
+  return core_->segments.find_number(number);
 }
 
 result<located_batch> log::find_offset(byte_offset offset) {
-  const auto* found = last_that(core_->segments, [=](const auto& facts) {
-    return facts.first_offset <= offset && facts.batches > 0;
-  });
-  if (found == nullptr)
-    return fail(errc::offset_out_of_range);
-  const auto in =
-      opened(*found, core_->environment, core_->writer.policy(), core_->kept_open, core_->damage);
-  if (!in)
-    return tl::unexpected(in.error());
-  return located(**in, (*in)->index().find_offset(offset));
+  return core_->segments.find_offset(offset);
 }
 
 result<located_batch> log::find_record(record_number record) {
-  const auto* found = last_that(core_->segments, [=](const auto& facts) {
-    return facts.first_record <= record && facts.batches > 0;
-  });
-  if (found == nullptr)
-    return fail(errc::offset_out_of_range);
-  const auto in =
-      opened(*found, core_->environment, core_->writer.policy(), core_->kept_open, core_->damage);
-  if (!in)
-    return tl::unexpected(in.error());
-  return located(**in, (*in)->index().find_record(record));
+  return core_->segments.find_record(record);
 }
 
 result<located_batch> log::find_time(std::uint64_t time_ns) {
-  // It begins a segment, or lies in the one in front of that.
-  const auto& segments = core_->segments;
-  const auto present = now();
-  const auto count =
-      segments.size() - (!segments.empty() && segments.back()->facts().batches == 0 ? 1 : 0);
-  const auto first_of = [&](std::size_t at) { return segments[at]->facts().first_moment(); };
-  const auto next = first_since(time_ns, count, first_of, present);
-  for (auto at = next - std::min<std::size_t>(next, 1); at < std::min(next + 1, count); ++at) {
-    const auto in = opened(segments[at], core_->environment, core_->writer.policy(),
-                           core_->kept_open, core_->damage);
-    if (!in)
-      return tl::unexpected(in.error());
-    if (at == next)
-      return located(**in, 0);
-    const auto& index = (*in)->index();
-    const auto found = index.find_time(time_ns, present);
-    if (found || (*in)->index_failed())
-      return located(**in, found);
-    const auto& facts = (*in)->facts();
-    if (index.entry(0).appended() != facts.first_moment() ||
-        index.entry(facts.batches - 1).appended() != facts.last_moment()) { // it has rotted
-      if (index.failed())
-        return fail(errc::io_failed, EIO);
-      core_->damage.doubt(facts.id.first);
-      return fail(errc::corrupt);
-    }
-  }
-  return fail(errc::offset_out_of_range);
+  return core_->segments.find_time(time_ns, now());
 }
-
-namespace {
-
-// One call of a lookup by the times of records.
-class time_search {
- public:
-  using opener = std::function<result<std::shared_ptr<segment>>(const segment&)>;
-  time_search(opener open, const moment& now) : open_(std::move(open)), now_(now) {}
-
-  /// Completes the segment's summary. Errors: incomplete (this call has done enough), and those of
-  /// opening the segment.
-  result<> summarise(segment& in) {
-    const auto batches = static_cast<std::size_t>(in.facts().batches);
-    if (in.times.covered() == batches)
-      return {};
-    if (entries_left_ == 0)
-      return fail(errc::incomplete);
-    if (const auto open = open_(in); !open)
-      return tl::unexpected(open.error());
-    const auto cost = in.growing() != nullptr && in.growing()->dropped() > 0 ? paged_cost : 1;
-    const auto some = std::min(batches - in.times.covered(), (entries_left_ + cost - 1) / cost);
-    entries_left_ -= std::min(entries_left_, some * cost + opening_cost);
-    in.times.extend(in.index(), in.times.covered() + some, now_);
-    if (!in.index_failed())
-      return in.times.covered() == batches ? result<>{} : fail(errc::incomplete);
-    in.times = {};
-    return fail(errc::io_failed, EIO);
-  }
-
-  /// Calls `each` with the batches of a block that lie in [from, end), and with their times.
-  template <class Each>
-  result<> visit(const segment& in, std::size_t block, batch_number from, batch_number end,
-                 Each each) {
-    if (const auto open = open_(in); !open)
-      return tl::unexpected(open.error());
-    const auto first = in.facts().id.first.value;
-    const auto begin = first + block * time_summary::block_entries;
-    const auto stop =
-        std::min({begin + time_summary::block_entries, in.facts().end_number().value, end.value});
-    for (auto number = std::max(begin, from.value); number < stop; ++number) {
-      const auto entry = in.index().entry(number - first);
-      each(located_batch{batch_number{number}, entry}, greatest_times{entry, now_});
-    }
-    return in.index_failed() ? fail(errc::io_failed, EIO) : result<>{};
-  }
-
- private:
-  /// Opening a segment counts as so many entries.
-  static constexpr std::size_t opening_cost = 4096;
-  /// An entry that is read from the index file page by page counts as so many.
-  static constexpr std::size_t paged_cost = 4;
-
-  opener open_;
-  moment now_;
-  std::size_t entries_left_ = 32 * 1024; // 2 MiB of an index: a millisecond or two of the lane
-};
-
-} // namespace
 
 result<located_batch> log::find_record_time(std::uint64_t time_ms) {
-  const auto present = now();
-  time_search search{[this](const segment& in) { return segment_of(in.facts().id.first); },
-                     present};
-  for (const auto& in : core_->segments) {
-    if (const auto done = search.summarise(*in); !done)
-      return tl::unexpected(done.error());
-    if (!in->times.whole().reach(time_ms, present))
-      continue;
-    for (std::size_t block = 0; block < in->times.blocks().size(); ++block) {
-      if (!in->times.blocks()[block].reach(time_ms, present))
-        continue;
-      std::optional<located_batch> found;
-      const auto done = search.visit(*in, block, start_number(), durable_next(),
-                                     [&](const located_batch& batch, const greatest_times& times) {
-                                       if (!found && times.reach(time_ms, present))
-                                         found = batch;
-                                     });
-      if (!done)
-        return tl::unexpected(done.error());
-      if (found)
-        return *found;
-    }
-  }
-  return fail(errc::offset_out_of_range);
+  return storage::find_record_time(core_->segments, time_ms, start_number(), now());
 }
 
-// The summaries say which blocks have the latest second, and only the first and the last of these
-// are read. The blocks at the two ends of the range may have other batches, so they are read, too.
 result<std::pair<located_batch, located_batch>> log::find_newest_records(batch_number from,
                                                                          batch_number end) {
-  const auto present = now();
-  time_search search{[this](const segment& in) { return segment_of(in.facts().id.first); },
-                     present};
-  using block_place = std::pair<const segment*, std::size_t>;
-  std::optional<std::uint64_t> newest_s;
-  block_place first;
-  block_place last;
-  for (const auto& in : core_->segments) {
-    if (in->facts().end_number() <= from || in->facts().id.first >= end)
-      continue;
-    if (const auto done = search.summarise(*in); !done)
-      return tl::unexpected(done.error());
-    for (std::size_t block = 0; block < in->times.blocks().size(); ++block) {
-      const auto begin = in->facts().id.first.value + block * time_summary::block_entries;
-      const auto stop =
-          std::min(begin + time_summary::block_entries, in->facts().end_number().value);
-      if (stop <= from.value || begin >= end.value)
-        continue;
-      auto times = in->times.blocks()[block];
-      if (begin < from.value || stop > end.value) {
-        times = {};
-        const auto done = search.visit(*in, block, from, end,
-                                       [&](const located_batch& batch, const greatest_times&) {
-                                         times.add(batch.entry, present);
-                                       });
-        if (!done)
-          return tl::unexpected(done.error());
-      }
-      const auto seconds = times.newest_s(present);
-      if (seconds > newest_s) {
-        newest_s = seconds;
-        first = last = {in.get(), block};
-      } else if (seconds == newest_s && newest_s > 0U) {
-        last = {in.get(), block};
-      }
-    }
-  }
-  if (!newest_s)
-    return fail(errc::offset_out_of_range);
-  std::optional<std::pair<located_batch, located_batch>> found;
-  for (const auto& [in, block] : {first, last}) {
-    const auto done = search.visit(*in, block, from, end,
-                                   [&](const located_batch& batch, const greatest_times& times) {
-                                     if (times.newest_s(present) != newest_s)
-                                       return;
-                                     if (!found)
-                                       found = {batch, batch};
-                                     else if (*newest_s > 0)
-                                       found->second = batch;
-                                   });
-    if (!done)
-      return tl::unexpected(done.error());
-  }
-  if (!found) // the index has changed since it was summarised
-    return fail(errc::corrupt);
-  return *found;
+  return storage::find_newest_records(core_->segments, from, end, now());
 }
 
 moment log::now() const noexcept {
@@ -549,23 +301,12 @@ damage_list& log::damage() noexcept {
   return core_->damage;
 }
 
-namespace {
-
-segment* closed_segment(const segment_list& segments, segment_id wanted) {
-  const auto found = std::find_if(segments.begin(), segments.end(), [&](const auto& one) {
-    return one->facts().id == wanted && one->growing() == nullptr;
-  });
-  return found == segments.end() ? nullptr : found->get();
-}
-
-} // namespace
-
 bool log::is_closed_segment(segment_id segment) const noexcept {
-  return closed_segment(core_->segments, segment) != nullptr;
+  return core_->segments.find_closed(segment) != nullptr;
 }
 
 result<> log::reload_index(segment_id segment) {
-  auto* found = closed_segment(core_->segments, segment);
+  auto* found = core_->segments.find_closed(segment);
   if (found == nullptr)
     return {};
   return found->reload_index(*core_->environment.door, directory());
@@ -670,19 +411,14 @@ segment_removal log::take_before(batch_number number) {
   if (carried) {
     removal.numbers = numbers_between(id(), (*(end - 1))->facts(), (*end)->facts());
   } else {
-    const auto last = opened(*(end - 1), core_->environment, core_->writer.policy(),
-                             core_->kept_open, core_->damage);
-    if (last)
-      removal.numbers = numbers_after(id(), **last);
+    if (const auto& last = *(end - 1); segments.open(last))
+      removal.numbers = numbers_after(id(), *last);
     else
       --end; // its numbers cannot be read now: it stays, and carries them
   }
-  removal.segments.assign(segments.begin(), end);
-  for (const auto& gone : removal.segments) {
-    core_->kept_open.forget(*gone);
+  removal.segments = segments.replace(0, static_cast<std::size_t>(end - segments.begin()), {});
+  for (const auto& gone : removal.segments)
     core_->writer.images().drop(gone->facts().id);
-  }
-  segments.erase(segments.begin(), end);
   for (const auto& each : removal.segments) {
     const bool read = each.use_count() > 1; // its bytes must stay for those
     const bool keep = !read &&
@@ -699,7 +435,7 @@ void log::put_back(segment_removal& removal) {
   removal.settle(core_->writer.shelf());
   auto& left = removal.segments;
   left.erase(left.begin(), left.begin() + static_cast<std::ptrdiff_t>(removal.removed));
-  core_->segments.insert(core_->segments.begin(), left.begin(), left.end());
+  core_->segments.replace(0, 0, left);
   left.clear();
 }
 

@@ -74,12 +74,6 @@ struct deleted_part {
   friend bool operator==(const deleted_part&, const deleted_part&) = default;
 };
 
-/// A batch found: the entry, and its number.
-struct located_batch {
-  batch_number number;
-  index_entry entry;
-};
-
 /// An abandoned log's directory has this fate.
 enum class disposal : std::uint8_t { deleted, quarantined };
 

@@ -13,11 +13,9 @@ using runtime::plant;
 using runtime::planted;
 
 log_writer::log_writer(const log_environment& environment, const log_policy& policy,
-                       opened_log& opened, std::vector<std::shared_ptr<segment>>& segments,
-                       open_segments& kept_open, std::function<void()> changed)
-    : environment_(environment), policy_(policy), segments_(segments), kept_open_(kept_open),
-      changed_(std::move(changed)), line_(*environment.cache),
-      deferred_({*this, environment, policy_}, *this, queue_),
+                       opened_log& opened, segment_list& segments, std::function<void()> changed)
+    : environment_(environment), policy_(policy), segments_(segments), changed_(std::move(changed)),
+      line_(*environment.cache), deferred_({*this, environment, policy_}, *this, queue_),
       active_({*this, environment, policy_},
               [this] {
                 go_on();
@@ -26,7 +24,7 @@ log_writer::log_writer(const log_environment& environment, const log_policy& pol
       write_(environment, std::move(opened.last_block),
              [this](const auto& outcome) { answered(outcome); }),
       space_({*this, environment, policy_}, opened.placed),
-      closer_({*this, environment, policy_}, kept_open, opened.start.producers,
+      closer_({*this, environment, policy_}, segments.kept_open(), opened.start.producers,
               std::move(opened.producers_owed), opened.producers_saved),
       fence_({*this, environment, policy_}), damaged_(opened.damaged) {
   const auto& start = opened.start;
@@ -349,7 +347,7 @@ bool log_writer::waits_out(const error& why) {
       end_descriptor_wait();
     return no_space(why);
   }
-  kept_open_.let_go_all();
+  segments_.kept_open().let_go_all();
   if (!descriptors_short_)
     note_change(); // The grant tells the appender that its batches wait.
   if (!std::exchange(descriptors_short_, true))

@@ -31,17 +31,17 @@
 #include "storage/log/outcome_finder.hpp"
 #include "storage/log/segment_closer.hpp"
 #include "storage/recovery/open_log.hpp"
+#include "storage/segments/segment_list.hpp"
 
 namespace lance::storage {
 
 class log_writer final : private writer_host, private deferral_host {
  public:
   /// `environment` outlives it. `segments` is the log's list: the writer appends to it and grows
-  /// its last. Those it closes count in `kept_open`. `changed` is called whenever there is progress
+  /// its last. `changed` is called whenever there is progress
   /// to take, once until it is taken.
   log_writer(const log_environment& environment, const log_policy& policy, opened_log& opened,
-             std::vector<std::shared_ptr<segment>>& segments, open_segments& kept_open,
-             std::function<void()> changed);
+             segment_list& segments, std::function<void()> changed);
   log_writer(const log_writer&) = delete;
   log_writer& operator=(const log_writer&) = delete;
 
@@ -181,8 +181,7 @@ class log_writer final : private writer_host, private deferral_host {
 
   const log_environment& environment_;
   log_policy policy_;
-  std::vector<std::shared_ptr<segment>>& segments_;
-  open_segments& kept_open_;
+  segment_list& segments_;
   std::function<void()> changed_;
   tail_line line_;
 

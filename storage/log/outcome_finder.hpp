@@ -7,21 +7,19 @@
 
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "storage/disk/cold_job.hpp"
 #include "storage/log/writer_host.hpp"
 #include "storage/segments/damage.hpp"
 #include "storage/segments/outcomes_file.hpp"
-#include "storage/segments/segment.hpp"
+#include "storage/segments/segment_list.hpp"
 
 namespace lance::storage {
 
 class outcome_finder {
  public:
   /// The log's `segments` and `damage` outlive the finder.
-  outcome_finder(const writer_context& shared,
-                 const std::vector<std::shared_ptr<segment>>& segments, damage_list& damage)
+  outcome_finder(const writer_context& shared, const segment_list& segments, damage_list& damage)
       : shared_(shared), segments_(segments), damage_(damage) {}
 
   /// Finds the outcome of a batch of the open segment `in`. The errors are log_opening, after which
@@ -41,7 +39,7 @@ class outcome_finder {
   };
 
   writer_context shared_;
-  const std::vector<std::shared_ptr<segment>>& segments_;
+  const segment_list& segments_;
   damage_list& damage_;
   cold_job job_;
   outcomes_file::loaded rebuilt_;  // Only the job uses this.

@@ -35,6 +35,12 @@ struct seen_segment {
   }
 };
 
+/// A lookup returns the number and the index entry of a batch.
+struct located_batch {
+  batch_number number;
+  index_entry entry;
+};
+
 class segment {
  public:
   /// The active segment: file and index are there from the start.

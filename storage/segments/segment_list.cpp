@@ -1,0 +1,150 @@
+#include "storage/segments/segment_list.hpp"
+
+#include <algorithm>
+#include <cerrno>
+
+namespace lance::storage {
+
+namespace {
+
+// Returns the last segment with batches for which `begins` holds, or null. The condition holds for
+// a prefix of the segments.
+template <class Begins>
+const segment_list::pointer* last_that(const segment_list& segments, Begins begins) {
+  const auto after = std::partition_point(segments.begin(), segments.end(), [&](const auto& one) {
+    return begins(one->facts()) && one->facts().batches > 0;
+  });
+  return after == segments.begin() ? nullptr : &*std::prev(after);
+}
+
+// An index that could not be read proves neither that it has the batch nor that it lacks it.
+result<located_batch> located(const segment& in, std::optional<std::size_t> at) {
+  auto found = at ? result<located_batch>{{batch_number{in.facts().id.first.value + *at},
+                                           in.index().entry(*at)}}
+                  : fail(errc::offset_out_of_range);
+  return in.index_failed() ? fail(errc::io_failed, EIO) : found;
+}
+
+} // namespace
+
+segment_list::segment_list(const log_environment& environment, const log_policy& policy,
+                           damage_list& damage, std::vector<pointer> segments)
+    : segments_(std::move(segments)), kept_open_(environment.chosen.open_segments),
+      environment_(environment), damage_(damage), directory_(policy.directory),
+      direct_(policy.direct) {}
+
+std::uint64_t segment_list::file_bytes() const noexcept {
+  std::uint64_t sum = 0;
+  for (const auto& one : segments_)
+    sum += one->facts().file_bytes;
+  return sum;
+}
+
+segment* segment_list::find_closed(segment_id id) const noexcept {
+  const auto found = std::ranges::find_if(segments_, [&](const auto& one) {
+    return one->facts().id == id && one->growing() == nullptr;
+  });
+  return found == segments_.end() ? nullptr : found->get();
+}
+
+std::vector<segment_list::pointer> segment_list::replace(std::size_t from, std::size_t to,
+                                                         std::span<const pointer> others) {
+  const auto first = begin() + static_cast<std::ptrdiff_t>(from);
+  const auto last = begin() + static_cast<std::ptrdiff_t>(to);
+  std::vector<pointer> removed(first, last);
+  for (const auto& each : removed)
+    kept_open_.forget(*each);
+  segments_.insert(segments_.erase(first, last), others.begin(), others.end());
+  return removed;
+}
+
+// When descriptors have run out, the segments without readers give theirs back.
+result<> segment_list::open(const pointer& wanted) {
+  if (wanted->growing() != nullptr) {
+    wanted->retry_index();
+    return {};
+  }
+  auto& files = *environment_.door;
+  auto done = wanted->is_open() && wanted->index_failed() // The device may return the index now.
+                  ? wanted->reload_index(files, directory_)
+                  : wanted->open(files, directory_, direct_);
+  if (!done && no_descriptor(done.error())) {
+    kept_open_.let_go_all();
+    done = wanted->open(files, directory_, direct_);
+  }
+  if (!done) {
+    if (no_descriptor(done.error()))
+      return fail(errc::log_opening, done.error().system);
+    if (done.error().code != errc::bad_format && done.error().system != ENOENT)
+      return done;
+    damage_.doubt(wanted->facts().id.first); // The scrub rebuilds the index.
+    return fail(errc::corrupt);
+  }
+  kept_open_.used(wanted, environment_.clock->steady_ns());
+  return {};
+}
+
+result<segment_list::pointer> segment_list::segment_of(batch_number number) {
+  const auto* in = last_that(*this, [=](const auto& facts) { return facts.id.first <= number; });
+  if (in == nullptr || number >= (*in)->facts().end_number())
+    return fail(errc::offset_out_of_range);
+  if (const auto opened = open(*in); !opened)
+    return tl::unexpected(opened.error());
+  return *in;
+}
+
+result<located_batch> segment_list::find_number(batch_number number) {
+  const auto in = segment_of(number);
+  if (!in)
+    return tl::unexpected(in.error());
+  return located(**in, number.value - (*in)->facts().id.first.value);
+}
+
+result<located_batch> segment_list::find_offset(byte_offset offset) {
+  const auto* in =
+      last_that(*this, [=](const auto& facts) { return facts.first_offset <= offset; });
+  if (in == nullptr)
+    return fail(errc::offset_out_of_range);
+  if (const auto opened = open(*in); !opened)
+    return tl::unexpected(opened.error());
+  return located(**in, (*in)->index().find_offset(offset));
+}
+
+result<located_batch> segment_list::find_record(record_number record) {
+  const auto* in =
+      last_that(*this, [=](const auto& facts) { return facts.first_record <= record; });
+  if (in == nullptr)
+    return fail(errc::offset_out_of_range);
+  if (const auto opened = open(*in); !opened)
+    return tl::unexpected(opened.error());
+  return located(**in, (*in)->index().find_record(record));
+}
+
+// The batch begins a segment, or lies in the previous one.
+result<located_batch> segment_list::find_time(std::uint64_t time_ns, const moment& now) {
+  const auto count = size() - (!empty() && back()->facts().batches == 0 ? 1 : 0);
+  const auto first_of = [&](std::size_t at) { return segments_[at]->facts().first_moment(); };
+  const auto next = first_since(time_ns, count, first_of, now);
+  for (auto at = next - std::min<std::size_t>(next, 1); at < std::min(next + 1, count); ++at) {
+    if (const auto opened = open(segments_[at]); !opened)
+      return tl::unexpected(opened.error());
+    const auto& in = *segments_[at];
+    if (at == next)
+      return located(in, 0);
+    const auto& index = in.index();
+    const auto found = index.find_time(time_ns, now);
+    if (found || in.index_failed())
+      return located(in, found);
+    const auto& facts = in.facts();
+    if (index.entry(0).appended() != facts.first_moment() ||
+        index.entry(facts.batches - 1).appended() != facts.last_moment()) {
+      if (index.failed())
+        return fail(errc::io_failed, EIO);
+      damage_.doubt(facts.id.first);
+      return fail(errc::corrupt);
+    }
+  }
+  return fail(errc::offset_out_of_range);
+}
+
+} // namespace lance::storage

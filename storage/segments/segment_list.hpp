@@ -1,0 +1,73 @@
+// The list holds the segments of a log in ascending order. It finds batches in them, opens their
+// files within the bound of open segments, and replaces a range of them in one step.
+//
+// The list is a part of a log, on its thread. A lookup may open a segment, and then blocks briefly.
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "storage/segments/damage.hpp"
+#include "storage/segments/log_policy.hpp"
+#include "storage/segments/open_segments.hpp"
+#include "storage/segments/segment.hpp"
+
+namespace lance::storage {
+
+class segment_list {
+ public:
+  using pointer = std::shared_ptr<segment>;
+
+  /// `environment` and `damage` outlive the list.
+  segment_list(const log_environment& environment, const log_policy& policy, damage_list& damage,
+               std::vector<pointer> segments);
+
+  [[nodiscard]] bool empty() const noexcept { return segments_.empty(); }
+  [[nodiscard]] std::size_t size() const noexcept { return segments_.size(); }
+  [[nodiscard]] auto begin() const noexcept { return segments_.begin(); }
+  [[nodiscard]] auto end() const noexcept { return segments_.end(); }
+  [[nodiscard]] const pointer& operator[](std::size_t at) const noexcept { return segments_[at]; }
+  [[nodiscard]] const pointer& front() const noexcept { return segments_.front(); }
+  [[nodiscard]] const pointer& back() const noexcept { return segments_.back(); }
+  [[nodiscard]] std::uint64_t file_bytes() const noexcept;
+  /// Returns the closed segment with this name, or null.
+  [[nodiscard]] segment* find_closed(segment_id id) const noexcept;
+
+  void push_back(pointer fresh) { segments_.push_back(std::move(fresh)); }
+  /// Puts `others` in the place of the segments [from, to), and returns those. A returned segment
+  /// that is open stays open while a reader holds it.
+  std::vector<pointer> replace(std::size_t from, std::size_t to, std::span<const pointer> others);
+
+  /// Opens the files of a listed segment. The errors are log_opening (descriptors have run out, and
+  /// the reader retries), corrupt (the index is in doubt) and io_failed.
+  [[nodiscard]] result<> open(const pointer& wanted);
+  [[nodiscard]] open_segments& kept_open() noexcept { return kept_open_; }
+  [[nodiscard]] const open_segments& kept_open() const noexcept { return kept_open_; }
+
+  // The lookups fail as open() does, or with offset_out_of_range.
+  /// Returns the open segment that has the batch.
+  [[nodiscard]] result<pointer> segment_of(batch_number number);
+  [[nodiscard]] result<located_batch> find_number(batch_number number);
+  [[nodiscard]] result<located_batch> find_offset(byte_offset offset);
+  [[nodiscard]] result<located_batch> find_record(record_number record);
+  /// Returns the first batch that was appended at or after the wall time.
+  [[nodiscard]] result<located_batch> find_time(std::uint64_t time_ns, const moment& now);
+
+  /// Adds the memory that a batch touches.
+  void list_memory(runtime::working_set& into) const noexcept {
+    into.add(&segments_, sizeof segments_ + sizeof kept_open_);
+    into.add(segments_.data());
+  }
+
+ private:
+  std::vector<pointer> segments_;
+  open_segments kept_open_;
+  const log_environment& environment_;
+  damage_list& damage_;
+  std::string directory_;
+  bool direct_;
+};
+
+} // namespace lance::storage
