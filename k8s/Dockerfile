@@ -15,7 +15,8 @@ FROM debian:12-slim
 RUN apt-get update \
   && apt-get install -y --no-install-recommends \
     ca-certificates libcaf-core0.17 libcaf-io0.17 libisal2 liblz4-1 libnuma1 \
-    libprometheus-cpp-core1.0 libre2-9 libssl3 libstdc++6 libtomlplusplus3 liburing2 libzstd1 \
+    libprometheus-cpp-core1.0 libre2-9 libsnappy1v5 libssl3 libstdc++6 libtomlplusplus3 \
+    liburing2 libzstd1 \
   && rm -rf /var/lib/apt/lists/*
 COPY --from=build /source/build/release/lance /source/build/release/lnc /usr/bin/
 USER 1992:1992

@@ -33,8 +33,8 @@ set_target_properties(lance_sdk PROPERTIES EXPORT_NAME client VERSION ${PROJECT_
 set_target_properties(lance_sdk_static PROPERTIES EXPORT_NAME client_static)
 target_link_options(lance_sdk PRIVATE
   "-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map" -Wl,--no-undefined)
-set(sdk_needs OpenSSL::SSL OpenSSL::Crypto PkgConfig::ISAL PkgConfig::LZ4 PkgConfig::ZSTD
-  Threads::Threads)
+set(sdk_needs OpenSSL::SSL OpenSSL::Crypto PkgConfig::ISAL PkgConfig::LZ4 PkgConfig::SNAPPY
+  PkgConfig::ZSTD Threads::Threads)
 target_link_libraries(lance_sdk PRIVATE ${sdk_needs})
 target_link_libraries(lance_sdk_static PRIVATE ${sdk_needs})
 

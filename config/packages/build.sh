@@ -29,7 +29,7 @@ git describe --tags --exact-match --match "v$version" >/dev/null 2>&1 ||
 
 # The upstream sources of libraries that Debian ships in shared form only.
 sources() {
-  local apt=$work/apt options isal_units="crc igzip" # LANCE uses the checksums, and inflate for gzip
+  local apt=$work/apt options isal_units="crc igzip" # LANCE uses the checksums and gzip.
   [ "$(cat "$work/sources/complete" 2>/dev/null)" != "$isal_units" ] || return 0
   say "fetching sources"
   rm -rf "$work/sources" && mkdir -p "$apt/lists/partial" "$apt/cache/archives/partial" "$work/sources"

@@ -289,7 +289,7 @@ class Client(Stories):
         machine.install(one(f"debian-{release}/liblance-client-dev_*.deb"),
                         one(f"debian-{release}/lance_*.deb"))
         machine.apt("install", "g++", "clang", "cmake", "make", "git", "pkg-config", "libssl-dev",
-                    "libisal-dev", "liblz4-dev", "libzstd-dev", "nlohmann-json3-dev")
+                    "libisal-dev", "liblz4-dev", "libsnappy-dev", "libzstd-dev", "nlohmann-json3-dev")
         install_test.repository(machine.file("lance"))
         with open(machine.file("CMakeLists.txt"), "w", encoding="ascii") as file:
             file.write(install_test.PROJECT)

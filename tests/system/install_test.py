@@ -12,7 +12,7 @@ import certificates
 import harness
 from auth_test import Access
 
-FOREIGN = re.compile(r"(^|/)(caf|openssl|spdlog|prometheus|nlohmann)/|liburing|isa-l|/lz4|/zstd")
+FOREIGN = re.compile(r"(^|/)(caf|openssl|spdlog|prometheus|nlohmann)/|liburing|isa-l|/lz4|/snappy|/zstd")
 STRANGERS = re.compile(r"lib(caf|uring|spdlog|prometheus|numa|civetweb)")
 with open(os.path.join(harness.source_dir(), "CMakeLists.txt"), encoding="utf-8") as project:
     VERSION = re.search(r"(?m)^project\(lance VERSION (\S+) ", project.read())[1]
