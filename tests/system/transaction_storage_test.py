@@ -85,7 +85,7 @@ class Files(writes.Partition):
             self.send(producer, value)
             self.assertEqual(producer.end(commits), 0)
         self.assertTrue(harness.wait_until(lambda: self.ends() == (4, 4), writes.SECONDS, 0.1))
-        cluster.wait_whole().kill([1])
+        cluster.wait_whole().stop([1])
         segment = self.segment_of(cluster[1])
         dump = harness.lnc("--json", "segment", "dump", str(segment)).json_lines()
         position = next(each["position"] for each in dump if each.get("marker") == "abort")
