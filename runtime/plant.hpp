@@ -111,6 +111,16 @@ enum class plant : std::uint8_t {
   open_transaction_forgotten,   ///< A partition forgets a producer with an open transaction.
   missing_aborts_as_empty,      ///< A deleted `.abt` file counts as an empty one.
   old_instance_not_fenced,      ///< InitProducerId gives a new instance the old epoch.
+  // These bugs are in compaction by key.
+  horizon_of_leader_alone, ///< The horizon ignores the clean ends of the followers.
+  clean_end_moved_early,   ///< The clean end moves before the last file of a pass.
+  aborted_record_mapped,   ///< An aborted record supersedes older ones.
+  last_record_removed,     ///< The last record below the border is treated as any other.
+  trim_before_switch,      ///< Segments are deleted before the list is durable.
+  rebase_before_files,     ///< A follower answers a rebase before the copied files are durable.
+  shorter_original_kept,   ///< A batch keeps all records if it would grow without some.
+  start_moves_with_border, ///< A switch moves the start of the readers.
+  backup_stops_early,      ///< A backup stops at the end that it took at its start.
   count
 };
 
@@ -122,6 +132,8 @@ inline constexpr plant first_replica_plant = plant::vote_not_awaited;
 inline constexpr plant first_group_plant = plant::handed_over_at_once;
 /// The bugs of transactions begin here.
 inline constexpr plant first_transaction_plant = plant::marker_needs_open;
+/// The bugs of compaction begin here.
+inline constexpr plant first_compaction_plant = plant::horizon_of_leader_alone;
 
 #ifdef LANCE_PLANTS
 #ifndef LANCE_PLANT

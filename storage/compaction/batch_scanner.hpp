@@ -1,0 +1,62 @@
+// The scanner reads all batches of a closed segment or a compacted file in their order, and
+// verifies each one. It needs no index. Its reads are direct, so they take no page cache, and the
+// caller decides how much the device does at a time.
+//
+// The scanner blocks, and has one owner on any thread. Its memory holds one read and one batch.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "storage/compaction/batch_image.hpp"
+#include "storage/compaction/block_buffer.hpp"
+#include "storage/compaction/compacted_list.hpp"
+#include "storage/format/batch_checker.hpp"
+
+namespace lance::storage {
+
+class batch_scanner {
+ public:
+  /// `directory` is that of the log.
+  batch_scanner(disk& files, std::string directory, log_id log)
+      : disk_(files), directory_(std::move(directory)), log_(log) {}
+
+  /// Both functions begin with another file. The error is io_failed.
+  result<> open(const segment_facts& closed);
+  result<> open(const compacted_facts& compacted);
+
+  /// Reads about so many further bytes, which ends the views of earlier batches. The errors are
+  /// io_failed, and corrupt if the file is too short.
+  result<std::size_t> read(std::size_t bytes);
+  /// Returns the next batch, or nothing if its bytes have not been read. The error is corrupt.
+  [[nodiscard]] result<std::optional<batch_image>> next();
+
+  [[nodiscard]] bool at_end() const noexcept { return position_ == facts_.file_bytes; }
+  /// Returns the file position of the next batch, which is the corrupted one after an error.
+  [[nodiscard]] std::uint64_t position() const noexcept { return position_; }
+  /// Returns the number of batches that next() has returned.
+  [[nodiscard]] std::uint64_t batches() const noexcept { return batches_; }
+  [[nodiscard]] const std::string& path() const noexcept { return path_; }
+
+ private:
+  result<> open_path(std::string path, const segment_facts& facts);
+  [[nodiscard]] byte_view bytes_from(std::uint64_t position) const noexcept;
+
+  disk& disk_;
+  std::string directory_;
+  log_id log_;
+
+  std::string path_;
+  std::unique_ptr<file> data_;
+  segment_facts facts_;
+  std::optional<batch_checker> checker_;
+  std::uint64_t position_ = 0;
+  std::uint64_t batches_ = 0;
+
+  block_buffer buffer_; // The buffer has the file's bytes in [buffer_begin_, buffer_end_).
+  std::uint64_t buffer_begin_ = 0;
+  std::uint64_t buffer_end_ = 0;
+};
+
+} // namespace lance::storage
