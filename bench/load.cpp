@@ -305,7 +305,9 @@ void describe_ingest(CLI::App& command, choices& chosen) {
   command.add_option("--frames", plan.frames, "per connection, instead of a time");
   command.add_option("--rate", plan.mb_per_s, "MB/s of payload per connection; 0: all there is");
   command.add_option("--warm-up", chosen.warm_up_seconds, "seconds that do not count");
-  command.add_flag("--kafka", chosen.kafka, "in Kafka's protocol")->excludes(into);
+  auto* as_kafka = command.add_flag("--kafka", chosen.kafka, "in Kafka's protocol")->excludes(into);
+  command.add_option("--keys", plan.keys, "give each record a random one of so many keys")
+      ->needs(as_kafka);
   command.add_flag("--keep", chosen.keep, "leave the topics")->excludes(into);
 }
 

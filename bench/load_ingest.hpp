@@ -22,6 +22,7 @@ struct ingest_plan {
   /// Frames are due at this rate of payload, and their latency counts from when they were due; 0:
   /// as fast as acknowledgements come. The window bounds what is in flight in either case.
   double mb_per_s = 0;
+  std::uint64_t keys = 0; ///< Each Kafka record draws one of so many keys. 0 means no keys.
 };
 
 /// The part of the run that counts, on the steady clock.

@@ -1,6 +1,8 @@
 #include "bench/load_kafka.hpp"
 
+#include <array>
 #include <chrono>
+#include <random>
 #include <string>
 
 #include "wire/kafka/error_code.hpp"
@@ -18,13 +20,14 @@ constexpr std::size_t correlation_at = 8;
 constexpr std::int16_t all_replicas = -1;
 constexpr std::int32_t replicas_wait_ms = 30'000;
 
-std::vector<std::byte> batch_of(const std::vector<std::vector<std::byte>>& values) {
+std::vector<std::byte> batch_of(const std::vector<std::vector<std::byte>>& values, bool keyed) {
+  const std::array<std::byte, 16> key{};
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   const auto now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
   std::vector<std::byte> batch;
   kafka::batch_builder builder(batch, {.first_timestamp = now_ms, .max_timestamp = now_ms});
   for (const auto& value : values)
-    builder.add(now_ms, std::nullopt, value);
+    builder.add(now_ms, keyed ? std::optional<byte_view>{key} : std::nullopt, value);
   if (!builder.finish())
     give_up("no record batch can be made of the records");
   return batch;
@@ -48,13 +51,19 @@ std::vector<std::byte> request_of(std::string_view topic, byte_view batch) {
 
 class kafka_speech final : public ingest_speech {
  public:
-  kafka_speech(std::string_view topic, const ingest_plan& plan) : ingest_speech(plan) {
-    for (std::uint32_t slot = 0; slot < plan.window_frames; ++slot)
-      add_frame(request_of(topic, batch_of(random_values(plan, slot))));
+  kafka_speech(std::string_view topic, const ingest_plan& plan)
+      : ingest_speech(plan), keys_(plan.keys) {
+    for (std::uint32_t slot = 0; slot < plan.window_frames; ++slot) {
+      const auto batch = batch_of(random_values(plan, slot), keys_ > 0);
+      batch_bytes_ = batch.size();
+      add_frame(request_of(topic, batch));
+    }
   }
 
   void number(std::byte* request, std::uint64_t id) const override {
     kafka::store_be(request + correlation_at, static_cast<std::uint32_t>(id));
+    if (keys_ > 0)
+      draw_keys(byte_span{request, frame_bytes()}.last(batch_bytes_), id);
   }
 
   std::optional<ingest_answer> next(byte_view received) override {
@@ -77,6 +86,19 @@ class kafka_speech final : public ingest_speech {
               std::string{answer.error_message.value_or("")});
     return ingest_answer{kafka::length_bytes + bytes, id, true};
   }
+
+ private:
+  void draw_keys(byte_span batch, std::uint64_t seed) const {
+    std::mt19937_64 random{seed};
+    auto head = kafka::read_batch_head(batch.data());
+    kafka::record_reader walk{head, batch.subspan(kafka::batch_head_bytes)};
+    while (const auto each = walk.next())
+      store_le(batch.data() + (each->key->data() - batch.data()), random() % keys_);
+    kafka::seal_batch(batch, head);
+  }
+
+  std::uint64_t keys_;
+  std::size_t batch_bytes_ = 0; // Each request ends with a batch of this size.
 };
 
 } // namespace
