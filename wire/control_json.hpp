@@ -18,6 +18,7 @@
 #include "runtime/formats.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
+#include "wire/compaction_status.hpp"
 #include "wire/control.hpp"
 #include "wire/finding.hpp"
 #include "wire/policy.hpp"
@@ -43,6 +44,9 @@ struct topic_policy {
   std::optional<std::uint64_t> max_age_secs{}; ///< 0: no limit
   std::optional<std::uint64_t> max_bytes{};    ///< 0: no limit
   topic_settings settings{};                   ///< in a change: those that change
+  /// The member switches compaction on or off, and needs format level 4. A topic that is described
+  /// with cleanup.policy=compact and without this member keeps all its records.
+  std::optional<bool> compact{};
   static void layout(auto& self, auto& io) {
     io("partitions", self.partitions, {.sparse = true, .least = 1, .most = topic_partitions_max});
     io("replicas", self.replicas, {.sparse = true, .least = 1, .most = topic_replicas_max});
@@ -51,6 +55,7 @@ struct topic_policy {
     io("max_age_secs", self.max_age_secs, {.sparse = true});
     io("max_bytes", self.max_bytes, {.sparse = true});
     io.dictionary("settings", self.settings, {.count_max = topic_settings_max});
+    io("compact", self.compact, {.sparse = true});
   }
   friend bool operator==(const topic_policy&, const topic_policy&) = default;
 };
@@ -185,6 +190,8 @@ struct partition_info {
   std::vector<node_id> replicas{}; ///< as placed, at most topic_replicas_max
   std::optional<ack_mode> mode{};
   std::optional<pending_deletion> deletes{};
+  /// The status is absent if compaction is off and the partition has no compacted part.
+  std::optional<compaction_status> compaction{};
   static void layout(auto& self, auto& io) {
     io("partition", self.partition);
     io("log_id", self.log);
@@ -202,6 +209,7 @@ struct partition_info {
     io("replicas", self.replicas, {.sparse = true, .count_max = topic_replicas_max});
     io("mode", self.mode, {.sparse = true});
     io("deletes", self.deletes, {.sparse = true});
+    io("compaction", self.compaction, {.sparse = true});
   }
   friend bool operator==(const partition_info&, const partition_info&) = default;
 };

@@ -124,6 +124,22 @@ std::string flaw_of(std::string_view name, std::string_view value) {
   return {};
 }
 
+std::string bounds_flaw_of(const known_setting& setting, std::string_view value) {
+  auto least = setting.least;
+  auto most = setting.most;
+  if (setting.type == setting_type::integer) {
+    least = std::max<std::int64_t>(least, std::numeric_limits<std::int32_t>::min());
+    most = std::min<std::int64_t>(most, std::numeric_limits<std::int32_t>::max());
+  }
+  const bool in_bounds = setting.type == setting_type::real
+                             ? real_in(value) >= static_cast<double>(least) &&
+                                   real_in(value) <= static_cast<double>(most)
+                             : number_in(value) >= least && number_in(value) <= most;
+  return in_bounds
+             ? ""
+             : "the value has to be from " + std::to_string(least) + " to " + std::to_string(most);
+}
+
 std::uint32_t level_of_setting(std::string_view name, std::string_view value) noexcept {
   // A node of level 3 would ignore LogAppendTime, take an empty cleanup policy for `delete`, and
   // leave a retention setting in place when the policy changes.

@@ -47,6 +47,9 @@ struct known_setting {
 /// compared with Kafka's bounds, because backups hold numbers that earlier versions accepted.
 [[nodiscard]] std::string flaw_of(std::string_view name, std::string_view value);
 
+/// Returns why Kafka refuses the value of a numeric setting, or an empty text if it is in bounds.
+[[nodiscard]] std::string bounds_flaw_of(const known_setting& setting, std::string_view value);
+
 /// Returns the format level from which all nodes understand this value.
 [[nodiscard]] std::uint32_t level_of_setting(std::string_view name,
                                              std::string_view value) noexcept;

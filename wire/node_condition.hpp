@@ -10,6 +10,7 @@
 
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
+#include "wire/compaction_status.hpp"
 #include "wire/layout.hpp"
 
 namespace lance::wire {
@@ -72,7 +73,8 @@ struct node_condition {
   std::optional<unready_reason> unready{}; ///< none: it is ready, or for a reason unknown here
   bool disk_full = false;
   std::optional<stall_cause> stall{}; ///< none: nothing stalls, or for a cause unknown here
-  std::optional<held_transaction> transaction{}; ///< Only other nodes get it, clients do not.
+  std::optional<held_transaction> transaction{};  ///< Only other nodes get it, clients do not.
+  std::optional<blocked_compaction> compaction{}; ///< Clients get a finding instead.
   static void layout(auto& self, auto& io) {
     io("version", self.version, {.bytes_max = condition_text_bytes_max});
     io("commit", self.commit, {.sparse = true, .bytes_max = condition_text_bytes_max});
@@ -80,6 +82,7 @@ struct node_condition {
     io.marked("disk", "full", self.disk_full);
     io("stall", self.stall, {.sparse = true, .open = true});
     io("transaction", self.transaction, {.sparse = true});
+    io("compaction", self.compaction, {.sparse = true});
   }
   friend bool operator==(const node_condition&, const node_condition&) = default;
 };

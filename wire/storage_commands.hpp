@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
+#include "wire/compaction_status.hpp"
 
 namespace lance::wire {
 
@@ -15,10 +17,12 @@ struct stored_partition {
   std::string topic{};
   std::uint32_t partition = 0;
   std::uint64_t bytes = 0; ///< of disk
+  std::optional<compaction_status> compaction{};
   static void layout(auto& self, auto& io) {
     io("topic", self.topic);
     io("partition", self.partition);
     io("bytes", self.bytes);
+    io("compaction", self.compaction, {.sparse = true});
   }
   friend bool operator==(const stored_partition&, const stored_partition&) = default;
 };
