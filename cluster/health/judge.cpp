@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/health/cluster_view.hpp"
+#include "cluster/health/compaction_findings.hpp"
 #include "cluster/health/held_readers.hpp"
 #include "cluster/health/stalls.hpp"
 
@@ -19,6 +20,7 @@ health_report judge(const health_facts& facts) {
   // A stall follows the findings that may explain it, and comes before mere advice.
   const auto advice = std::ranges::find(report.findings, false, &wire::finding::degraded);
   report.findings.insert(advice, stalls.begin(), stalls.end());
+  find_compaction_problems(facts, report.findings);
   find_held_readers(facts, report);
   report.stops = judge_stops(facts, view ? &*view : nullptr);
   return report;

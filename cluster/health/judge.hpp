@@ -28,6 +28,19 @@ struct leaving_replicas {
   std::vector<node_id> lost; ///< those of them whose loss an operator has declared
 };
 
+struct compaction_facts {
+  struct blocked_replica {
+    node_id node;
+    std::string partition; ///< The name has the form `orders/0`.
+    wire::blocked_compaction report;
+  };
+  std::vector<blocked_replica> blocked = {}; ///< Each node reports at most one.
+  /// These topics have cleanup.policy=compact, and compaction was neither switched on nor off.
+  std::vector<std::string> waiting_topics = {};
+  /// The compacted partitions have these indexes in the logs of health_facts::cluster.
+  std::vector<std::size_t> compacted_logs = {};
+};
+
 /// As far as the judging node knows them: all that follow `status` may be missing.
 struct health_facts {
   wire::cluster_status status;
@@ -46,6 +59,7 @@ struct health_facts {
   std::map<log_id, leaving_replicas> moving = {}; ///< for the partitions of `cluster` that have any
   std::optional<wire::stall_cause> stall = std::nullopt; ///< this node's
   std::vector<wire::held_transaction> transactions = {}; ///< Each node reports at most one.
+  compaction_facts compaction = {};
 };
 
 struct health_report {

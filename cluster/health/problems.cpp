@@ -23,19 +23,6 @@ std::string nodes_counted(std::size_t count) {
   return std::to_string(count) + (count == 1 ? " node" : " nodes");
 }
 
-finding about(std::string_view kind, std::string problem, std::string remedy,
-              std::vector<std::string> concerns) {
-  const auto count = static_cast<std::uint32_t>(concerns.size());
-  concerns.resize(std::min(concerns.size(), wire::finding_concerns_max));
-  return {std::string{kind},  std::move(problem), std::move(remedy), true, count,
-          std::move(concerns)};
-}
-
-finding advice(finding what) {
-  what.degraded = false;
-  return what;
-}
-
 std::vector<std::string> names_of(const node_ids& nodes) {
   std::vector<std::string> names;
   for (const auto node : nodes)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace lance::cluster {
 
@@ -47,6 +48,19 @@ std::string name_of(const std::string& topic, std::uint32_t partition) {
 
 std::string name_of(const wire::cluster_log& log) {
   return name_of(log.topic, log.partition);
+}
+
+wire::finding about(std::string_view kind, std::string problem, std::string remedy,
+                    std::vector<std::string> concerns) {
+  const auto count = static_cast<std::uint32_t>(concerns.size());
+  concerns.resize(std::min(concerns.size(), wire::finding_concerns_max));
+  return {std::string{kind},  std::move(problem), std::move(remedy), true, count,
+          std::move(concerns)};
+}
+
+wire::finding advice(wire::finding what) {
+  what.degraded = false;
+  return what;
 }
 
 const unready_text& text_of(wire::unready_reason why) noexcept {

@@ -23,6 +23,12 @@ namespace lance::cluster {
 [[nodiscard]] std::string name_of(const std::string& topic, std::uint32_t partition);
 [[nodiscard]] std::string name_of(const wire::cluster_log& log);
 
+/// Returns a problem that counts all `concerns`, and names the first of them.
+[[nodiscard]] wire::finding about(std::string_view kind, std::string problem, std::string remedy,
+                                  std::vector<std::string> concerns);
+/// Returns the finding as advice, which leaves the cluster healthy.
+[[nodiscard]] wire::finding advice(wire::finding what);
+
 /// Why a node is not ready. Both texts follow its name.
 struct unready_text {
   std::string_view problem;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/check.hpp"
+#include "wire/compaction_settings.hpp"
 #include "wire/topic_names.hpp"
 
 namespace lance::cluster {
@@ -51,7 +52,10 @@ wire::topic_info info_of(const topic& row) {
                             .durability = row.policy.level,
                             .max_age_secs = {},
                             .max_bytes = {},
-                            .settings = row.policy.settings};
+                            .settings = row.policy.settings,
+                            .compact = wire::compaction_switch_of(row.policy.settings)};
+  std::erase_if(policy.settings,
+                [](const auto& each) { return each.name == wire::compaction_switch_setting; });
   if (row.policy.limits) {
     policy.max_age_secs = row.policy.limits->max_age_secs;
     policy.max_bytes = row.policy.limits->max_bytes;

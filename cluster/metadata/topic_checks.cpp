@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "cluster/metadata/compaction_switch.hpp"
 #include "cluster/metadata/duties.hpp"
 #include "runtime/formats.hpp"
+#include "wire/compaction_settings.hpp"
 #include "wire/known_settings.hpp"
 
 namespace lance::cluster {
@@ -74,10 +76,37 @@ topic_verdict check_settings(const topic_facts& facts, const wire::topic_policy&
                        "them from other topics, they have no effect"};
 }
 
+topic_verdict check_compaction_switch(const topic_facts& facts, const wire::topic_policy& policy) {
+  if (policy.compact && facts.formats < runtime::compaction_level)
+    return needs_upgrade("compact topics");
+  const bool names_policy = std::ranges::any_of(
+      policy.settings, [](const auto& each) { return each.name == "cleanup.policy"; });
+  if (policy.compact.value_or(false) && names_policy && !wire::is_compacted(policy.settings))
+    return topic_refusal{errc::invalid_request, kafka_error::invalid_config,
+                         "compaction needs a cleanup.policy with compact"};
+  return std::nullopt;
+}
+
+topic_verdict check_compaction_settings(const wire::topic_settings& current,
+                                        const wire::topic_settings& changes) {
+  auto flaw = wire::compaction_flaw_of(current, changes);
+  if (flaw.empty())
+    return std::nullopt;
+  return topic_refusal{errc::invalid_request, kafka_error::invalid_config, std::move(flaw)};
+}
+
+wire::topic_policy members_to_store(const topic_facts& facts, const topic_policy* current,
+                                    const wire::topic_policy& members) {
+  return facts.formats < runtime::compaction_level ? members
+                                                   : with_compaction_switch(current, members);
+}
+
 // `new_partitions` is 0 for a change that adds none.
 topic_verdict check_policy(const topic_facts& facts, const wire::topic_policy& policy,
                            std::uint32_t new_partitions) {
   if (auto refusal = check_settings(facts, policy))
+    return refusal;
+  if (auto refusal = check_compaction_switch(facts, policy))
     return refusal;
   const auto nodes = replicas_possible(facts.places);
   if (new_partitions > 0 && nodes == 0)
@@ -190,13 +219,18 @@ plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& 
     return tl::unexpected{needs_upgrade("create partitions that continue at an offset")};
   if (auto refusal = check_name_format(facts, request.name))
     return tl::unexpected{*std::move(refusal)};
-  auto planned = facts.topics.plan_create({request.name, request.policy, request.begins}, now_s);
+  auto planned = facts.topics.plan_create(
+      {request.name, members_to_store(facts, nullptr, request.policy), request.begins}, now_s);
   // Applications create their topics at each start, and accept only "it exists" as an error.
   if (planned || planned.error().code != errc::topic_exists)
     if (auto refusal = check_policy(facts, request.policy, request.policy.partitions.value_or(1)))
       return tl::unexpected{*std::move(refusal)};
   if (!planned)
     return tl::unexpected{refusal_of_creation(planned.error().code, request.name)};
+  // A topic without compaction may come from a backup, with values that an earlier version took.
+  if (request.policy.compact.value_or(false))
+    if (auto refusal = check_compaction_settings({}, request.policy.settings))
+      return tl::unexpected{*std::move(refusal)};
   const auto& policy = std::get<topic_created>(*planned).row.policy;
   if (auto refusal =
           check_assignments(facts, request.assignments, policy.partitions, policy.replicas))
@@ -217,7 +251,10 @@ plan_topic_change(const topic_facts& facts, topic_id id,
   const auto new_partitions = std::max(policy.partitions.value_or(before), before) - before;
   if (auto refusal = check_policy(facts, policy, new_partitions))
     return tl::unexpected{*std::move(refusal)};
-  auto planned = facts.topics.plan_set_policy(id, policy);
+  const auto members = members_to_store(facts, &row->policy, policy);
+  if (auto refusal = check_compaction_settings(row->policy.settings, members.settings))
+    return tl::unexpected{*std::move(refusal)};
+  auto planned = facts.topics.plan_set_policy(id, members);
   if (!planned)
     return tl::unexpected{refusal_of_change(planned.error().code, *row, policy)};
   if (auto refusal =
