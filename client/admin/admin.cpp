@@ -23,12 +23,19 @@ constexpr std::chrono::milliseconds other_clusters_patience{2'000};
 
 bool only_retention(const wire::topic_policy& policy) noexcept {
   return !policy.partitions && !policy.replicas && !policy.mode && !policy.durability &&
-         policy.settings.empty();
+         policy.settings.empty() && !policy.compact;
 }
 
 wire::describe_topic_request named(const std::string& topic) {
   return topic == default_topic ? wire::describe_topic_request{{}, topic_id{0}}
                                 : wire::describe_topic_request{topic, {}};
+}
+
+tl::unexpected<failure> compaction_unsupported(const std::string& node, const std::string& topic) {
+  return refuse(
+      errc::unsupported,
+      "compaction needs format level 4: upgrade the servers, then run lnc cluster upgrade --finish",
+      node, topic);
 }
 
 tl::unexpected<failure> with_topic(failure what, std::string_view topic) {
@@ -58,13 +65,31 @@ outcome<wire::topic_info> admin::create_topic(const std::string& name,
                   "'" + name + "' is not a topic name: " + std::string{wire::topic_name_rule}, {},
                   name);
   forget(name);
-  const auto payload = wire::encode(wire::topic_change_request{name, policy, begins});
-  auto made = ask({wire::command::create_topic_x, as_bytes(payload), wire::command::topic_response,
-                   effect::changes, name},
-                  wire::decode_topic);
-  if (!made && made.error().code == errc::unsupported && begins.empty() && only_retention(policy))
+  wire::topic_change_request creation{name, policy, begins};
+  const auto create = [&](bool compact) {
+    creation.policy.compact = compact ? std::optional{true} : std::nullopt;
+    const auto payload = wire::encode(creation);
+    return ask({wire::command::create_topic_x, as_bytes(payload), wire::command::topic_response,
+                effect::changes, name},
+               wire::decode_topic);
+  };
+  auto made = create(policy.compact.value_or(wire::is_compacted(policy.settings)));
+  if (!made && creation.policy.compact && lacks_compaction(made.error())) {
+    if (policy.compact)
+      return compaction_unsupported(node(), name);
+    made = create(false); // Below format level 4, the policy is accepted and keeps every record.
+  }
+  if (!made && made.error().code == errc::unsupported && begins.empty() &&
+      only_retention(creation.policy))
     return create_published(name, policy);
   return made;
+}
+
+bool admin::lacks_compaction(const failure& refusal) {
+  if (refusal.code != errc::unsupported && refusal.code != errc::invalid_request)
+    return false;
+  const auto status = cluster_status();
+  return status && status->formats < runtime::compaction_level;
 }
 
 outcome<wire::topic_info> admin::create_published(const std::string& name,
@@ -158,6 +183,8 @@ outcome<wire::topic_info> admin::set_topic(const std::string& name,
                      wire::decode_topic);
   if (!changed && changed.error().code == errc::unsupported && only_retention(policy))
     return set_published(name, policy);
+  if (!changed && policy.compact && lacks_compaction(changed.error()))
+    return compaction_unsupported(node(), name);
   return changed;
 }
 
@@ -249,6 +276,11 @@ outcome<wire::offset_lookup_reply> admin::published_end(log_id log) {
   if (!end)
     return tl::unexpected{end.error()};
   return wire::offset_lookup_reply{end->head.next, {}, 0};
+}
+
+outcome<wire::node_storage> admin::describe_storage() {
+  return ask({wire::command::describe_storage, {}, wire::command::topic_response},
+             wire::decode_node_storage);
 }
 
 outcome<wire::hello_reply> admin::hello() {

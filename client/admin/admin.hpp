@@ -21,6 +21,7 @@
 #include "wire/access_commands.hpp"
 #include "wire/cluster_commands.hpp"
 #include "wire/control_json.hpp"
+#include "wire/storage_commands.hpp"
 #include "wire/tee_commands.hpp"
 
 namespace lance::client {
@@ -36,10 +37,13 @@ class admin {
   /// Who answers. Errors: unsupported from a server that speaks LWP v1 only.
   [[nodiscard]] outcome<wire::hello_reply> hello();
   [[nodiscard]] outcome<wire::cluster_status> cluster_status();
+  /// Returns the replicas of the node that answers, as far as the client may see their topics.
+  [[nodiscard]] outcome<wire::node_storage> describe_storage();
 
   /// Errors: topic_exists, invalid_name. `begins`: where the log of each partition begins that
   /// continues another one; the others begin at 0. unsupported, before the servers write format
-  /// level 2.
+  /// level 2. A topic with cleanup.policy=compact is compacted if the servers write format level 4,
+  /// unless `policy.compact` is false. The reply has `compact` if it is.
   [[nodiscard]] outcome<wire::topic_info>
   create_topic(const std::string& name, const wire::topic_policy& policy = {},
                const std::vector<wire::log_begin>& begins = {});
@@ -170,6 +174,8 @@ class admin {
   [[nodiscard]] outcome<reply_frame> try_once(const request& what, deadline until, bool& sent);
   [[nodiscard]] outcome<> ensure_connected(deadline until);
   [[nodiscard]] outcome<reply_frame> ask_other_clusters(const request& what, failure why);
+  /// Returns whether the format level of the servers explains why they refused `compact`.
+  [[nodiscard]] bool lacks_compaction(const failure& refusal);
   [[nodiscard]] outcome<wire::topic_info> create_published(const std::string& name,
                                                            const wire::topic_policy& policy);
   [[nodiscard]] outcome<wire::topic_info> set_published(const std::string& name,

@@ -11,6 +11,8 @@
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/cluster_text.hpp"
 #include "client/cli/servers/cluster_look.hpp"
+#include "client/cli/servers/compaction_look.hpp"
+#include "cluster/health/compaction_findings.hpp"
 
 namespace lance::client::cli {
 
@@ -30,12 +32,14 @@ std::vector<wire::finding> without_advice(std::vector<wire::finding> findings) {
   return findings;
 }
 
-// Returns the advice that names the topics which the loss of one node would stop, and the
-// transactions for which readers wait.
+// Returns the advice that names the topics which the loss of one node would stop, the
+// transactions for which readers wait, and what compaction does not remove.
 std::vector<wire::finding> urgent_advice(std::vector<wire::finding> findings) {
   std::erase_if(findings, [](const auto& each) {
-    return each.degraded || (each.kind != "one_disk" && each.kind != "two_replicas" &&
-                             each.kind != "transaction_open");
+    return each.degraded ||
+           (each.kind != "one_disk" && each.kind != "two_replicas" &&
+            each.kind != "transaction_open" && each.kind != cluster::compaction_off_kind &&
+            each.kind != cluster::tombstones_held_kind);
   });
   return findings;
 }
@@ -114,12 +118,14 @@ void add_cluster_health(CLI::App& cluster, const CLI::App& app, context& shared)
     shared.action = [&shared, stop, timeout] {
       const auto patience = timeout->count() > 0 ? shared.patience() : health_wait;
       std::string notice;
-      const auto picture =
-          look_at_cluster(shared.connection(), deadline::after(patience), false, notice);
+      const auto until = deadline::after(patience);
+      auto picture = look_at_cluster(shared.connection(), until, false, notice);
       if (!picture)
         return no_answer(shared, picture.error());
       if (!notice.empty())
         shared.complain(notice);
+      else if (!*stop)
+        add_sizes_to_advice(picture->findings, shared.connection(), until.half());
       return *stop ? show_stop(shared, *picture, node_id{**stop})
                    : show_health(shared, *picture, notice.empty());
     };

@@ -15,6 +15,8 @@
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/retention_notice.hpp"
 #include "client/cli/output/topic_text.hpp"
+#include "client/cli/servers/compaction_look.hpp"
+#include "wire/compaction_settings.hpp"
 
 namespace lance::client::cli {
 
@@ -30,6 +32,8 @@ struct topic_options {
   std::optional<std::string> max_age;
   std::optional<std::string> max_bytes;
   std::vector<std::string> settings;
+  bool compact = false;
+  bool no_compact = false;
   bool yes = false;
   bool all = false;
   bool no_wait = false;
@@ -49,6 +53,8 @@ wire::topic_policy policy_of(const topic_options& options) {
   }
   if (options.max_bytes)
     policy.max_bytes = parse_bytes(*options.max_bytes);
+  if (options.compact || options.no_compact)
+    policy.compact = options.compact;
   for (const auto& each : options.settings) {
     const auto equals = each.find('=');
     wire::set(policy.settings, each.substr(0, equals), each.substr(equals + 1));
@@ -73,7 +79,13 @@ exit_code tell(context& shared, const outcome<wire::topic_info>& topic, std::str
 }
 
 exit_code create(context& shared, const topic_options& options) {
-  const auto made = admin{shared.brief()}.create_topic(options.name, policy_of(options));
+  const auto policy = policy_of(options);
+  // Servers accept such values for a new topic without compaction, because backups may have them.
+  if (const auto flaw = wire::compaction_flaw_of({}, policy.settings); !flaw.empty())
+    return tell(shared, refuse(errc::invalid_request, flaw, {}, options.name), "created");
+  const auto made = admin{shared.brief()}.create_topic(options.name, policy);
+  if (made)
+    tell_of_waiting_compaction(shared, *made);
   if (made && has_bare_limit(options))
     shared.notice("topic '" + made->name + "': " + retention_text(made->policy));
   return tell(shared, made, "created");
@@ -86,6 +98,11 @@ exit_code change(context& shared, const topic_options& options) {
     return shared.wrong_usage("topic set: nothing to change; see 'lnc topic set -h'");
   if (options.name.empty() != options.all)
     return shared.wrong_usage("topic set: name one topic, or change every topic with --all");
+  if (options.all && wanted.policy.compact &&
+      wanted.policy != wire::topic_policy{.compact = options.compact})
+    return shared.wrong_usage(
+        "topic set: with --all, --compact and --no-compact change only topics that have "
+        "cleanup.policy=compact; make other changes in a second command");
   return set_topics(shared, wanted);
 }
 
@@ -150,6 +167,7 @@ exit_code describe(context& shared, const topic_options& options) {
     return shared.give_up(topic.error());
   const auto cluster = cluster_of(server, *topic);
   take_deletions(shared, *topic);
+  leader_compactions{shared.brief()}.complete(*topic);
   shared.io.out.put(shared.json ? printable_json(as_json(*topic, cluster.logs)) + "\n"
                                 : printable(many_lines(*topic, cluster)));
   return exit_code::done;
@@ -203,6 +221,7 @@ void add_policy(CLI::App& command, topic_options& options) {
                   "delete the oldest data above this size; 0: no limit")
       ->type_name("SIZE")
       ->check(is_bytes());
+  command.add_flag("--compact", options.compact, "keep only the newest value of each key");
   command
       .add_option(
           "--setting", options.settings,
@@ -234,12 +253,19 @@ void add_set(CLI::App& topic, context& shared) {
                    "new number of replicas of each partition; waits until enough of them are "
                    "complete")
       ->check(CLI::Range(1U, wire::topic_replicas_max));
-  changed->add_flag("--all", options->all, "change every topic that you may change")
+  changed
+      ->add_flag("--all", options->all,
+                 "change every topic that you may change; with --compact, those that got "
+                 "cleanup.policy=compact with an earlier version")
       ->excludes(name)
       ->excludes(partitions); // keys would go to other partitions everywhere
   changed->add_flag("--no-wait", options->no_wait,
                     "do not wait for new replicas: they are completed in the background");
   add_policy(*changed, *options);
+  changed
+      ->add_flag("--no-compact", options->no_compact,
+                 "stop compaction, and keep cleanup.policy as it is")
+      ->excludes("--compact");
   act(*changed, shared, std::move(options), change);
 }
 

@@ -8,6 +8,7 @@
 
 #include "client/admin/admin.hpp"
 #include "client/cli/input/units.hpp"
+#include "client/cli/servers/compaction_look.hpp"
 #include "runtime/clock.hpp"
 
 namespace lance::client::cli {
@@ -20,27 +21,29 @@ constexpr std::chrono::seconds details_wait{5};
 
 class topic_details {
  public:
-  explicit topic_details(const connection_options& settings) : server_(settings) {}
+  explicit topic_details(const connection_options& settings)
+      : server_(settings), leaders_(settings) {}
 
   void add_sizes(std::vector<listed_topic>& to) {
     for (auto& each : to) {
-      const auto found = until_.passed() || !tells_ ? refuse(errc::timed_out, "not asked")
-                                                    : server_.describe_topic(each.topic.name);
+      auto found = until_.passed() || !tells_ ? refuse(errc::timed_out, "not asked")
+                                              : server_.describe_topic(each.topic.name);
       if (!found) {
         tells_ = tells_ && found.error().code != errc::unsupported; // LWP v1
         continue;
       }
       each.partitions = found->partitions.size();
-      std::uint64_t bytes = 0;
-      bool all = true;
+      each.topic.policy.compact = found->topic.policy.compact;
+      bool elsewhere = false;
       for (const auto& one : found->partitions) {
-        all = all && one.state != wire::partition_unreachable;
-        bytes += one.end.value - one.start.value;
+        elsewhere = elsewhere || one.state == wire::partition_elsewhere;
         clustered_ = clustered_ || !one.replicas.empty();
       }
-      if (!all)
+      if (elsewhere)
+        leaders_.complete(*found);
+      each.bytes = stored_bytes(*found);
+      if (!each.bytes)
         continue;
-      each.bytes = bytes;
       looked_at_[each.topic.name] = {clock_.wall_ns(), found->partitions};
     }
   }
@@ -89,6 +92,7 @@ class topic_details {
   }
 
   admin server_;
+  leader_compactions leaders_;
   runtime::real_clock clock_;
   deadline until_ = deadline::after(details_wait);
   bool tells_ = true;

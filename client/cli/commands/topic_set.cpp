@@ -9,6 +9,7 @@
 #include "client/cli/output/retention_notice.hpp"
 #include "client/cli/output/topic_text.hpp"
 #include "client/cli/output/waiting.hpp"
+#include "client/cli/servers/compaction_look.hpp"
 
 namespace lance::client::cli {
 
@@ -40,7 +41,7 @@ class topic_setter {
     if (!wanted_.name.empty()) {
       set({.name = wanted_.name});
     } else {
-      const auto topics = server_.list_topics();
+      const auto topics = wanted_.policy.compact ? topics_to_switch() : server_.list_topics();
       if (!topics)
         return shared_.give_up(topics.error());
       for (const auto& topic : *topics)
@@ -52,9 +53,21 @@ class topic_setter {
   }
 
  private:
+  // `--all --compact` leaves out the topics whose compaction an operator has switched off.
+  outcome<std::vector<wire::topic_info>> topics_to_switch() {
+    auto topics = topics_with_compact_policy(server_);
+    if (topics && *wanted_.policy.compact)
+      std::erase_if(*topics, [](const auto& each) { return each.policy.compact.has_value(); });
+    if (topics && topics->empty())
+      shared_.notice("nothing was changed: no topic with cleanup.policy=compact waits for this");
+    return topics;
+  }
+
   void set(const wire::topic_info& topic) {
     if (wanted_.name.empty())
       before_ = topic.policy;
+    if (wanted_.name.empty() && !wanted_.policy.settings.empty()) // The list has no settings.
+      (void)server_.partitions(topic.name, before_);
     auto changed = quick_.set_topic(topic.name, wanted_.policy);
     bool waits = waits_for_replicas(topic.name, changed);
     if (!changed && !waits && changed.error().retriable &&
@@ -77,7 +90,7 @@ class topic_setter {
     admin server{impatient(shared_)};
     const auto& policy = wanted_.policy;
     if (!wanted_.name.empty() &&
-        (policy.max_age_secs || policy.max_bytes || !policy.settings.empty()))
+        (policy.max_age_secs || policy.max_bytes || !policy.settings.empty() || policy.compact))
       (void)server.partitions(wanted_.name, before_);
     const auto cluster = policy.replicas ? server.describe_cluster({.topic = wanted_.name})
                                          : outcome<wire::cluster_description>{};
@@ -108,6 +121,7 @@ class topic_setter {
   void tell(wire::topic_info topic, const std::string& how_many = {}) {
     if (!tell_of_deletion(shared_, topic, before_, wanted_.policy) && wanted_.spelled_out)
       shared_.notice("topic '" + topic.name + "': " + retention_text(topic.policy));
+    tell_of_compaction(shared_, topic, before_, wanted_.policy);
     topic.deletes.reset(); // told
     if (shared_.json)
       return shared_.io.out.put(

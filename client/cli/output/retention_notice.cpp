@@ -5,6 +5,7 @@
 #include "client/admin/admin.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/losses.hpp"
+#include "client/cli/servers/compaction_look.hpp"
 #include "runtime/clock.hpp"
 
 namespace lance::client::cli {
@@ -70,13 +71,24 @@ std::string command_to_undo(const std::string& topic, const wire::topic_policy& 
   return command;
 }
 
+// A topic that gets cleanup.policy=compact back would be compacted, also if it never was before.
+bool undo_would_compact(const context& shared, const wire::topic_policy& before,
+                        const wire::topic_policy& now) {
+  if (!wire::is_compacted(before.settings) || before.compact.value_or(false) ||
+      wire::is_compacted(now.settings))
+    return false;
+  const auto status = admin{impatient(shared)}.cluster_status();
+  return !status || status->formats >= runtime::compaction_level;
+}
+
 } // namespace
 
 std::string retention_text(const wire::topic_policy& policy) {
   const auto age = policy.max_age_secs.value_or(0);
   const auto bytes = policy.max_bytes.value_or(0);
   if ((age == 0 && bytes == 0) || !wire::has_retention(policy.settings))
-    return "records are kept for ever";
+    return policy.compact.value_or(false) ? "the newest value of each key is kept for ever"
+                                          : "records are kept for ever";
   const auto size = show_bytes(bytes) + " in a partition";
   if (age == 0)
     return "the oldest records are deleted above " + size;
@@ -98,9 +110,43 @@ bool tell_of_deletion(const context& shared, const wire::topic_info& now,
   if (gone.in_secs == 0)
     warn_of_loss(shared, what + ", at once because the disk is nearly full");
   else
-    warn_of_loss(shared, what + ", in " + spell_seconds(gone.in_secs) +
-                             "; this keeps them: " + command_to_undo(now.name, before, changed));
+    warn_of_loss(shared,
+                 what + ", in " + spell_seconds(gone.in_secs) +
+                     "; this keeps them: " + command_to_undo(now.name, before, changed) +
+                     (undo_would_compact(shared, before, now.policy) ? " --no-compact" : ""));
   return true;
+}
+
+void tell_of_waiting_compaction(const context& shared, const wire::topic_info& topic) {
+  if (wire::is_compacted(topic.policy.settings) && !topic.policy.compact)
+    shared.notice("topic '" + topic.name +
+                  "' is not compacted yet: once the upgrade is finished, run lnc topic set " +
+                  topic.name + " --compact");
+}
+
+void tell_of_compaction(const context& shared, const wire::topic_info& now,
+                        const wire::topic_policy& before, const wire::topic_policy& changed) {
+  const bool names_policy = wire::is_compacted(changed.settings);
+  if (names_policy)
+    tell_of_waiting_compaction(shared, now);
+  if ((!names_policy && !changed.compact) || !now.policy.compact.value_or(false) ||
+      before.compact.value_or(false))
+    return;
+  const auto topic = admin{impatient(shared)}.describe_topic(now.name);
+  const auto bytes = topic ? stored_bytes(*topic) : std::nullopt;
+  if (bytes == 0U)
+    return;
+  std::string when = "after retention.grace_s";
+  if (topic)
+    for (const auto& each : topic->partitions)
+      if (each.compaction && each.compaction->state == wire::compaction_state::grace)
+        when = "in " + spell_seconds(each.compaction->due_in_secs);
+  const auto undo = wire::is_compacted(before.settings)
+                        ? "lnc topic set " + now.name + " --no-compact"
+                        : command_to_undo(now.name, before, {.settings = {{"cleanup.policy", {}}}});
+  warn_of_loss(shared, "all values but the newest of each key in topic '" + now.name + "'" +
+                           (bytes ? " (" + show_bytes(*bytes) + ")" : "") + ", " + when +
+                           "; this keeps them: " + undo);
 }
 
 } // namespace lance::client::cli

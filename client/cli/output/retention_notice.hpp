@@ -18,4 +18,12 @@ namespace lance::client::cli {
 bool tell_of_deletion(const context& shared, const wire::topic_info& now,
                       const wire::topic_policy& before, const wire::topic_policy& changed);
 
+/// Says so if the topic has cleanup.policy=compact, and waits for `lnc topic set --compact`.
+void tell_of_waiting_compaction(const context& shared, const wire::topic_info& topic);
+
+/// Warns if the change has switched compaction on for a topic with records, and names the command
+/// that undoes the change.
+void tell_of_compaction(const context& shared, const wire::topic_info& now,
+                        const wire::topic_policy& before, const wire::topic_policy& changed);
+
 } // namespace lance::client::cli

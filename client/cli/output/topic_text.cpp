@@ -4,6 +4,7 @@
 
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/cluster_text.hpp"
+#include "client/cli/output/compaction_text.hpp"
 #include "client/cli/output/table.hpp"
 
 namespace lance::client::cli {
@@ -11,13 +12,13 @@ namespace lance::client::cli {
 namespace {
 
 std::string limit_text(const wire::topic_policy& policy) {
+  std::string text = policy.compact.value_or(false) ? "newest per key" : "";
   if (!wire::has_retention(policy.settings))
-    return "everything";
+    return text.empty() ? "everything" : text;
   const auto age = policy.max_age_secs.value_or(0);
   const auto bytes = policy.max_bytes.value_or(0);
-  std::string text;
   if (age != 0)
-    text += show_seconds(age);
+    text += (text.empty() ? "" : ", ") + show_seconds(age);
   if (bytes != 0)
     text += (text.empty() ? "" : ", ") + show_bytes(bytes);
   return text.empty() ? "everything" : text;
@@ -51,10 +52,13 @@ void add_partition(fact_lines& to, const wire::partition_info& one,
   to.add("  start", one.start);
   to.add("  end", one.end);
   to.add("  durable end", one.durable_end);
-  to.add("  records", number(one.records) + ", from number " + number(one.first_record.value));
+  to.add("  records", number(one.records) + ", from number " + number(one.first_record.value) +
+                          (one.compaction ? " (counts removed ones too)" : ""));
   if (one.missing_records > 0)
     to.add("  missing",
            number(one.missing_records) + " records, whose files another program deleted");
+  if (one.compaction)
+    add_compaction(to, *one.compaction);
   if (one.state == wire::partition_elsewhere)
     return; // of its files the node that was asked knows nothing
   to.add("  segments", one.segments);
@@ -133,6 +137,7 @@ std::string many_lines(const wire::topic_description& topic,
   else
     lines.add("replicas", info.policy.replicas);
   lines.add("keeps", limit_text(info.policy));
+  add_compaction(lines, info);
   for (const auto& [name, value] : info.policy.settings)
     lines.add("setting", name + "=" + value);
   for (const auto& one : topic.partitions)
