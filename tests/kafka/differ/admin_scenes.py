@@ -187,6 +187,14 @@ def settings(s):
         ("segment.bytes", "4294967296"),
         ("min.insync.replicas", "0"),
         ("min.cleanable.dirty.ratio", "7"),
+        ("min.cleanable.dirty.ratio", "0"),
+        ("min.cleanable.dirty.ratio", "1e-2"),
+        ("min.cleanable.dirty.ratio", "-0.1"),
+        ("delete.retention.ms", "0"),
+        ("delete.retention.ms", "-1"),
+        ("min.compaction.lag.ms", "-1"),
+        ("max.compaction.lag.ms", "0"),
+        ("segment.ms", "0"),
         ("unclean.leader.election.enable", "TRUE"),
         ("max.message.bytes", "20971520"),
         ("max.message.bytes", "2147483647"),
@@ -203,6 +211,13 @@ def settings(s):
         ("segment.ms", "=", "80000"),
         validate_only=True,
     )
+    for most in ("9", "10"):
+        change(
+            f"compaction lags from 10 to {most}",
+            ("min.compaction.lag.ms", "=", "10"),
+            ("max.compaction.lag.ms", "=", most),
+            validate_only=True,
+        )
     change("good beside bad", ("segment.ms", "=", "90000"), ("none", "=", "1"))
     change(
         "remove",

@@ -32,6 +32,7 @@ def batch(
 ):
     """A record batch; `times`: one for all records, or one each; `producer`: id, epoch, first sequence."""
     times = [times] * len(values) if isinstance(times, int) else times
+    keys = key if isinstance(key, list) else [key] * len(values)
 
     def blob(x):
         return varint(-1) if x is None else varint(len(x)) + x
@@ -42,7 +43,7 @@ def batch(
             b"\0"
             + varint(at - times[0])
             + varint(i)
-            + blob(key)
+            + blob(keys[i])
             + blob(value)
             + varint(len(headers))
             + b"".join(blob(k) + blob(v) for k, v in headers)
