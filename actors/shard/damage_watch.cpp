@@ -4,6 +4,7 @@
 #include "actors/shard/log_state_reports.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/log.hpp"
+#include "storage/compaction/compacted_list.hpp"
 
 namespace lance::actors {
 
@@ -11,29 +12,39 @@ using runtime::counter;
 using runtime::gauge;
 using runtime::log_level;
 
+namespace {
+
+// Returns the first compacted file or closed segment that begins at or behind the batch.
+std::optional<scrub_target> scrub_target_from(const storage::log& log, batch_number from) {
+  if (const auto* list = log.compacted())
+    for (const auto& each : list->files)
+      if (each.stored.id.first >= from)
+        return scrub_target{log.id(), log.directory(), each.stored, each.id,
+                            storage::compacted_path(log.directory(), each)};
+  from = std::max(from, log.border());
+  for (std::size_t at = 0; at < log.segment_count(); ++at)
+    if (const auto& facts = log.segment_at(at);
+        facts.id.first >= from && log.is_closed_segment(facts.id))
+      return scrub_target{log.id(), log.directory(), facts};
+  return std::nullopt;
+}
+
+} // namespace
+
 damage_watch::damage_watch(shard_context& shard)
     : shard_(shard),
       scrubber_(*this, shard.lane, shard.metrics, shard.options.storage, shard.options.direct) {}
 
 std::optional<scrub_target> damage_watch::closed_after(log_id log, batch_number after) {
-  const auto first_behind = [](const storage::log& one,
-                               batch_number behind) -> std::optional<scrub_target> {
-    const auto closed = one.segment_count() - (one.has_active() ? 1 : 0);
-    for (std::size_t i = 0; i < closed; ++i)
-      if (const auto& facts = one.segment_at(i);
-          facts.id.first > behind && one.is_closed_segment(facts.id))
-        return scrub_target{one.id(), one.directory(), facts};
-    return std::nullopt;
-  };
   std::optional<scrub_target> best;
   if (auto* here = log_of(log); here != nullptr)
-    best = first_behind(*here, after);
+    best = scrub_target_from(*here, batch_number{after.value + 1});
   if (best)
     return best;
   for (const auto& [id, other] : shard_.logs)
     if (id > log.value && (!best || id < best->log.value) && !other.is<shard_log::deleting>() &&
         other.files != nullptr)
-      if (auto found = first_behind(*other.files, batch_number{}))
+      if (auto found = scrub_target_from(*other.files, batch_number{}))
         best = std::move(found);
   return best;
 }
@@ -42,11 +53,8 @@ std::optional<scrub_target> damage_watch::closed_at(log_id log, batch_number fir
   const auto* found = log_of(log);
   if (found == nullptr)
     return std::nullopt;
-  for (std::size_t i = 0; i < found->segment_count(); ++i)
-    if (const auto& facts = found->segment_at(i);
-        facts.id.first == first && found->is_closed_segment(facts.id))
-      return scrub_target{log, found->directory(), facts};
-  return std::nullopt;
+  auto target = scrub_target_from(*found, first);
+  return target && target->facts.id.first == first ? target : std::nullopt;
 }
 
 std::uint64_t damage_watch::closed_bytes() {

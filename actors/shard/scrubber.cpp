@@ -57,32 +57,36 @@ struct scrubber::job final : runtime::blocking_job {
   }
 
   result<> open() {
-    namespace layout = storage::layout;
-    const auto& facts = target.facts;
-    const auto path = layout::join(target.directory, layout::closed_name(facts.id, facts.last_ns));
-    auto opened = door->open(path, {.direct = true, .read_only = true});
+    auto opened = door->open(path(), {.direct = true, .read_only = true});
     if (!opened)
       return tl::unexpected{opened.error()};
     data = std::move(*opened);
     index = storage::load_index(*door, index_path());
-    judge.emplace(target.log, facts, index ? index->bytes() : byte_view{});
+    judge.emplace(target.log, target.facts, index ? index->bytes() : byte_view{});
     return {};
   }
 
   // Beside the old one, which readers have mapped, and then over it.
   result<> write_index() {
-    namespace layout = storage::layout;
-    const auto& facts = target.facts;
-    auto buffered =
-        door->open(layout::join(target.directory, layout::closed_name(facts.id, facts.last_ns)),
-                   {.read_only = true});
+    auto buffered = door->open(path(), {.read_only = true});
     if (!buffered)
       return tl::unexpected{buffered.error()};
-    return storage::replace_index(*door, index_path(), **buffered, target.log, facts);
+    return storage::replace_index(*door, index_path(), **buffered, target.log, target.facts);
   }
 
+  [[nodiscard]] std::string path() const {
+    namespace layout = storage::layout;
+    if (target.compacted_id)
+      return target.compacted_path;
+    return layout::join(target.directory,
+                        layout::closed_name(target.facts.id, target.facts.last_ns));
+  }
   [[nodiscard]] std::string index_path() const {
-    return storage::layout::join(target.directory, storage::layout::index_name(target.facts.id));
+    return storage::layout::index_beside(path(), target.facts.id);
+  }
+  /// Returns false if retention or compaction has removed the file meanwhile.
+  [[nodiscard]] bool is_part_of(const storage::log* log) const noexcept {
+    return log != nullptr && log->is_closed_segment(target.facts.id, target.compacted_id);
   }
 
   scrubber& home;
@@ -207,8 +211,7 @@ void scrubber::piece_done() {
   pass_bytes_ += job_->piece;
   job_->piece = 0;
   if (!job_->outcome) {
-    auto* log = host_.log_of(job_->target.log);
-    if (log != nullptr && log->is_closed_segment(job_->target.facts.id)) { // else it just went
+    if (job_->is_part_of(host_.log_of(job_->target.log))) {
       ++pass_errors_;
       metrics_.add(counter::scrub_errors);
       runtime::log(log_level::error, "segment_unreadable",
@@ -228,7 +231,7 @@ void scrubber::conclude() {
   const auto& target = job_->target;
   const auto& verdict = job_->judge->verdict();
   auto* log = host_.log_of(target.log);
-  if (log == nullptr || !log->is_closed_segment(target.facts.id))
+  if (!job_->is_part_of(log))
     return end_segment();
   ++pass_segments_;
   metrics_.add(counter::scrub_segments);
@@ -250,7 +253,7 @@ void scrubber::rebuilt() {
   auto* log = host_.log_of(target.log);
   auto done = job_->outcome;
   if (done && log != nullptr)
-    done = log->reload_index(target.facts.id);
+    done = log->reload_index(target.facts.id, target.compacted_id);
   if (done) {
     metrics_.add(counter::scrub_indexes_rebuilt);
     runtime::log(log_level::warning, "index_rebuilt",

@@ -23,6 +23,8 @@ struct scrub_target {
   log_id log;
   std::string directory;
   storage::segment_facts facts;
+  std::optional<std::uint64_t> compacted_id{}; ///< A segment has neither this id nor this path.
+  std::string compacted_path{};
 };
 
 /// The storage actor, as its scrubber sees it.

@@ -107,9 +107,9 @@ class file {
   /// on its own account. With, as a file is opened, it is as fast as it gets. Any number of times:
   /// what changes nothing costs nothing.
   virtual void set_read_ahead(bool wanted) noexcept = 0;
-  /// Cold; a buffered file. Fewer bytes than asked only where the file ends.
+  /// Both calls are cold. With a direct file, position, length and memory are multiples of
+  /// block_bytes. A read is short only where the file ends, and a write is complete or fails.
   virtual result<std::size_t> read_now(std::uint64_t position, byte_span into) = 0;
-  /// Cold; a buffered file. All of it or an error.
   virtual result<> write_now(std::uint64_t position, byte_view data) = 0;
   /// Cold. The first position at or after `position` that may hold something else than zero; the
   /// file's size if there is none. Skips holes without reading them where the system can.

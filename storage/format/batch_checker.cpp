@@ -13,6 +13,8 @@ batch_header header_of(const index_entry& entry, log_id log, batch_number number
   if (entry.transactional && entry.record_batch && !entry.control)
     header.flags |=
         entry.marker ? batch_flag::transactional | batch_flag::marker : batch_flag::transactional;
+  if (entry.sparse)
+    header.flags |= batch_flag::sparse;
   header.header_crc = entry.header_crc;
   header.log = log;
   header.number = number;
@@ -97,9 +99,7 @@ batch_fault batch_checker::judge(const batch_header& header) const noexcept {
                         position_ + header.payload_length <= file_bytes_;
   const bool in_order = is_first()
                             ? header.append_time_ns == segment_.first_ns
-                            : header.offset == previous_.end_offset() &&
-                                  header.first_record == previous_.end_record() &&
-                                  header.in_term >= previous_.in_term && header.key > previous_.key;
+                            : may_follow(previous_, header) && header.in_term >= previous_.in_term;
   return in_place && in_order ? batch_fault::none : batch_fault::chain;
 }
 
@@ -111,14 +111,12 @@ std::optional<index_entry> batch_checker::indexed() const noexcept {
   const auto entry = index_.entry(at);
   if (entry.position != position_ - batch_header_bytes || entry.file_end() > file_bytes_)
     return std::nullopt;
-  if (!is_first() && (entry.offset != previous_.end_offset() ||
-                      entry.first_record != previous_.end_record() || entry.key <= previous_.key))
+  if (!is_first() && !may_follow(previous_, entry))
     return std::nullopt;
   if (at + 1 == index_.size())
     return entry.file_end() == file_bytes_ ? std::optional{entry} : std::nullopt;
   const auto next = index_.entry(at + 1);
-  const bool leads_on = next.position == entry.file_end() && next.offset == entry.end_offset() &&
-                        next.first_record == entry.end_record() && next.key > entry.key;
+  const bool leads_on = next.position == entry.file_end() && may_follow(entry, next);
   return leads_on ? std::optional{entry} : std::nullopt;
 }
 

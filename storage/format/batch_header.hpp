@@ -62,8 +62,11 @@ inline constexpr std::uint16_t counts_records = 64;
 inline constexpr std::uint16_t transactional = 128;
 /// The transactional batch ends its transaction. It has one record, and no sequence.
 inline constexpr std::uint16_t marker = 256;
+/// The records of the record batch do not fill its record numbers. The flag needs format level 4.
+inline constexpr std::uint16_t sparse = 512;
 inline constexpr std::uint16_t all = control | starts_segment | source_compressed | castagnoli |
-                                     lost | record_batch | counts_records | transactional | marker;
+                                     lost | record_batch | counts_records | transactional | marker |
+                                     sparse;
 } // namespace batch_flag
 
 /// So that an index entry has room for it in seconds.
@@ -76,6 +79,14 @@ inline constexpr std::uint64_t record_sequences = std::uint64_t{1} << 31;
 [[nodiscard]] constexpr std::uint64_t sequence_in_transaction(std::uint32_t number,
                                                               std::uint64_t sequence) noexcept {
   return (std::uint64_t{number} << 32U) | sequence;
+}
+
+/// A batch of a compacted file has this mark and its original payload length in the low word of its
+/// sort key. No appender makes such a key, which would take 10^12 batches with one timestamp.
+inline constexpr std::uint64_t compacted_key_mark = 0xffff'ffff'0000'0000;
+
+[[nodiscard]] constexpr bool is_compacted(const wire::sort_key& key) noexcept {
+  return key.low >= compacted_key_mark;
 }
 
 struct batch_header {
@@ -118,6 +129,13 @@ struct batch_header {
   [[nodiscard]] std::uint32_t stream_bytes() const noexcept {
     return has(batch_flag::control) ? 0 : payload_length;
   }
+  /// Returns the number of offsets that the batch takes, also in a compacted file.
+  [[nodiscard]] std::uint32_t original_length() const noexcept {
+    return is_compacted(key) ? static_cast<std::uint32_t>(key.low) : stream_bytes();
+  }
+  [[nodiscard]] byte_offset original_end() const noexcept {
+    return byte_offset{offset.value + original_length()};
+  }
   /// Bytes it takes in its file.
   [[nodiscard]] std::uint64_t image_bytes() const noexcept {
     return batch_header_bytes + payload_length;
@@ -143,6 +161,11 @@ struct batch_header {
                                        : wire::checksum_kind::iso_hdlc;
   }
 };
+
+/// Makes the header one of a compacted file, where gaps lie between batches.
+inline void mark_compacted(batch_header& header, std::uint32_t original_length) noexcept {
+  header.key.low = compacted_key_mark | original_length;
+}
 
 /// Returns whether the other fields fit a header with the flag `transactional` or `marker`.
 [[nodiscard]] bool is_valid_in_transaction(const batch_header& header) noexcept;

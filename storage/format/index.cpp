@@ -68,6 +68,7 @@ index_entry entry_of(const sealed_batch& batch) noexcept {
           .record_batch = header.has(batch_flag::record_batch),
           .transactional = header.has(batch_flag::transactional),
           .marker = header.has(batch_flag::marker),
+          .sparse = header.has(batch_flag::sparse),
           .first_record = header.first_record,
           .record_count = header.record_count,
           .header_crc = header.header_crc,
@@ -111,9 +112,8 @@ std::size_t coherent_entries(byte_view file, const index_header& header) noexcep
   std::uint64_t position = 0;
   for (std::size_t i = 0; i < count; ++i) {
     const auto entry = decode_entry(file.data() + index_header_bytes + i * index_entry_bytes);
-    if (entry.position != position || entry.offset != previous.end_offset() ||
-        entry.first_record != previous.end_record() || entry.in_term < previous.in_term ||
-        entry.key <= previous.key || entry.payload_length > max_payload_bytes ||
+    if (entry.position != position || !may_follow(previous, entry) ||
+        entry.in_term < previous.in_term || entry.payload_length > max_payload_bytes ||
         (entry.record_time_s != 0 && !entry.record_batch) || entry.offset.value >= numbers_end ||
         entry.first_record.value >= numbers_end ||
         (i == 0 &&
@@ -150,6 +150,14 @@ std::optional<std::size_t> index_view::find_record(record_number record) const n
   if (end <= record)
     return std::nullopt;
   return after - 1;
+}
+
+std::size_t index_view::first_from(byte_offset offset) const noexcept {
+  return partition(*this, [=](const auto& entry) { return entry.original_end() <= offset; });
+}
+
+std::size_t index_view::first_from(record_number record) const noexcept {
+  return partition(*this, [=](const auto& entry) { return entry.end_record() <= record; });
 }
 
 std::optional<std::size_t> index_view::find_time(std::uint64_t time_ns, const moment& now) const {

@@ -19,7 +19,8 @@
 //                28  payload length u32; bit 31: a control batch, which takes no offsets;
 //                    bit 30: its header has the stamp of an idempotent producer, or
 //                    deletes records;
-//                    bit 29: a Kafka record batch; bit 28: transactional; bit 27: a marker
+//                    bit 29: a Kafka record batch; bit 28: transactional; bit 27: a marker;
+//                    bit 26: sparse
 //                32  first record u64
 //                40  record count u32
 //                44  header_crc u32
@@ -63,6 +64,7 @@ struct index_entry {
   bool record_batch = false;
   bool transactional = false; ///< A marker is transactional, too.
   bool marker = false;
+  bool sparse = false;
   record_number first_record;
   std::uint32_t record_count = 0;
   std::uint32_t header_crc = 0;
@@ -72,7 +74,7 @@ struct index_entry {
   static constexpr void layout(auto& self, auto& io) {
     io.all(self.key, self.offset, self.position);
     io.with_bits(self.payload_length, self.control, self.stamped, self.record_batch,
-                 self.transactional, self.marker);
+                 self.transactional, self.marker, self.sparse);
     io.all(self.first_record, self.record_count, self.header_crc);
     io.halves(self.in_term, self.record_time_s);
     io(self.append_time_ns);
@@ -89,11 +91,27 @@ struct index_entry {
   [[nodiscard]] byte_offset end_offset() const noexcept {
     return byte_offset{offset.value + stream_bytes()};
   }
+  /// Returns where the batch's offsets end, also in a compacted file.
+  [[nodiscard]] byte_offset original_end() const noexcept {
+    return is_compacted(key) ? byte_offset{offset.value + static_cast<std::uint32_t>(key.low)}
+                             : end_offset();
+  }
   [[nodiscard]] record_number end_record() const noexcept {
     return record_number{first_record.value + record_count};
   }
   [[nodiscard]] moment appended() const noexcept { return {append_time_ns, key.timestamp_ns()}; }
 };
+
+/// Returns whether `next` may be the batch behind `previous`; each is a header or an index entry.
+/// Only a compacted file has gaps.
+[[nodiscard]] bool may_follow(const auto& previous, const auto& next) noexcept {
+  if (is_compacted(previous.key))
+    return is_compacted(next.key) && next.offset >= previous.original_end() &&
+           next.first_record >= previous.end_record() &&
+           next.key.timestamp_ns() >= previous.key.timestamp_ns();
+  return next.offset == previous.end_offset() && next.first_record == previous.end_record() &&
+         next.key > previous.key;
+}
 
 [[nodiscard]] index_entry entry_of(const sealed_batch& batch) noexcept;
 void encode(const index_entry& entry, std::byte* to) noexcept;
@@ -140,6 +158,9 @@ class index_view {
   [[nodiscard]] std::optional<std::size_t> find_offset(byte_offset offset) const noexcept;
   /// The batch that holds the record.
   [[nodiscard]] std::optional<std::size_t> find_record(record_number record) const noexcept;
+  /// Returns the first batch that ends behind the place, or size(). The index may have gaps.
+  [[nodiscard]] std::size_t first_from(byte_offset offset) const noexcept;
+  [[nodiscard]] std::size_t first_from(record_number record) const noexcept;
   /// The first batch appended at or after the time (storage/format/times.hpp, first_since).
   [[nodiscard]] std::optional<std::size_t> find_time(std::uint64_t time_ns,
                                                      const moment& now) const;

@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::size_t digits = 20; // of 2^64 - 1
 constexpr std::string_view segment_suffix = ".lnc";
+constexpr std::string_view compacted_suffix = ".cmp";
 constexpr std::string_view index_suffix = ".idx";
 constexpr std::string_view outcomes_suffix = ".abt";
 constexpr std::string_view recycled_prefix = "recycled-";
@@ -79,6 +80,16 @@ std::string outcomes_name(segment_id segment) {
 std::string recycled_name(segment_id segment) {
   return std::string{recycled_prefix} + number_text(segment.first.value) +
          std::string{spare_suffix};
+}
+
+bool is_compacted_name(std::string_view name) noexcept {
+  return name.ends_with(compacted_suffix);
+}
+
+std::string index_beside(const std::string& path, segment_id segment) {
+  if (is_compacted_name(path))
+    return path.substr(0, path.size() - compacted_suffix.size()).append(index_suffix);
+  return join(parent(path), index_name(segment));
 }
 
 file_name parse(std::string_view name) noexcept {

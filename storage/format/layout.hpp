@@ -18,6 +18,7 @@
 //       replica.next                            the same, of a new start that is under way
 //       log.start                               where the numbers go on when no segment is left
 //       recycled-<first batch>.spare            a dropped segment's file, kept to be the next
+//       compacted/                              the compacted part (compacted_list.hpp)
 // clang-format on
 #pragma once
 
@@ -68,6 +69,11 @@ inline constexpr std::string_view deferred_name = "deferred";
 [[nodiscard]] std::string outcomes_name(segment_id segment);
 /// Of a dropped segment's file that is kept.
 [[nodiscard]] std::string recycled_name(segment_id segment);
+
+/// Returns whether the name, or the path, is that of a compacted file.
+[[nodiscard]] bool is_compacted_name(std::string_view name) noexcept;
+/// Returns the path of the index that belongs to the segment or the compacted file at `path`.
+[[nodiscard]] std::string index_beside(const std::string& path, segment_id segment);
 
 enum class file_kind : std::uint8_t {
   active_segment,

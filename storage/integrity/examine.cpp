@@ -18,6 +18,10 @@ bool introduce(examined_segment& found, const batch_header& first) {
   found.log = first.log;
   found.segment = {first.number, first.append_time_ns};
   const auto name = layout::parse(layout::last_part(found.path));
+  if (layout::is_compacted_name(found.path)) {
+    found.closed = true;
+    return is_compacted(first.key);
+  }
   found.closed = name.kind == layout::file_kind::closed_segment;
   return (name.kind != layout::file_kind::active_segment && !found.closed) ||
          name.segment == found.segment;
@@ -89,7 +93,8 @@ result<void> judge_end(examined_segment& found, file& data, std::size_t indexed)
     const auto last_ns = layout::parse(layout::last_part(found.path)).last_ns;
     if (found.batch_bytes != found.file_bytes)
       damage(found, at_batch(found) + " is corrupted");
-    else if (found.batches.back().header.append_time_ns != last_ns)
+    else if (!layout::is_compacted_name(found.path) &&
+             found.batches.back().header.append_time_ns != last_ns)
       damage(found, "the last batch does not match the file name");
     return {};
   }
@@ -124,7 +129,7 @@ result<void> judge(examined_segment& found, file& data, const index_loader& load
     const auto data_at = first_byte(data, 0);
     if (!data_at)
       return tl::unexpected{data_at.error()};
-    if (*data_at >= found.file_bytes)
+    if (*data_at >= found.file_bytes && !layout::is_compacted_name(found.path))
       found.state = segment_state::empty;
     else
       damage(found, "the file does not begin with a batch header");
@@ -173,7 +178,7 @@ std::string_view to_text(index_state state) noexcept {
 }
 
 std::string examined_segment::index_path() const {
-  return layout::join(layout::parent(path), layout::index_name(segment));
+  return layout::index_beside(path, segment);
 }
 
 std::uint64_t examined_segment::records() const noexcept {

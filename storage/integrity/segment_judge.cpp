@@ -42,8 +42,8 @@ void segment_judge::take(const checked_batch& found) {
        (verdict_.batches == 0 && !has_header_of(index_file_, log_, facts_.id, entry))))
     verdict_.index_wrong = true;
   if (!found.intact())
-    note_damage({found.batch.header.number, entry.offset, entry.end_offset()});
-  end_offset_ = entry.end_offset();
+    note_damage({found.batch.header.number, entry.offset, entry.original_end()});
+  end_offset_ = entry.original_end();
   if (each_)
     each_(found);
   ++verdict_.batches;

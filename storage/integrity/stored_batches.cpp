@@ -1,9 +1,11 @@
 #include "storage/integrity/stored_batches.hpp"
 
+#include <algorithm>
 #include <vector>
 
 #include "storage/format/batch_walk.hpp"
 #include "storage/format/log_files.hpp"
+#include "storage/integrity/compacted_check.hpp"
 
 namespace lance::storage {
 
@@ -32,9 +34,7 @@ result<> for_each_batch(disk& disk, const std::string& directory, log_id log,
   }
 }
 
-} // namespace
-
-result<stored_log> look_at_log(disk& disk, const std::string& directory, log_id log) {
+result<stored_log> look_at_segments(disk& disk, const std::string& directory, log_id log) {
   const auto files = list_log_files(disk, directory);
   if (!files)
     return tl::unexpected{files.error()};
@@ -62,6 +62,22 @@ result<stored_log> look_at_log(disk& disk, const std::string& directory, log_id 
                                       return false;
                                     });
   return begun ? result<stored_log>{found} : tl::unexpected{begun.error()};
+}
+
+} // namespace
+
+result<stored_log> look_at_log(disk& disk, const std::string& directory, log_id log) {
+  const auto list = load_compacted_list(disk, directory);
+  if (!list)
+    return tl::unexpected{list.error()};
+  auto found = look_at_segments(disk, directory, log);
+  if (!found || !*list)
+    return found;
+  for (const auto& each : (*list)->files) {
+    found->compacted_records += each.records;
+    found->newest_ns = std::max(found->newest_ns, each.covers.last_ns);
+  }
+  return found;
 }
 
 result<> read_stored_batches(disk& disk, const std::string& directory, log_id log,

@@ -12,14 +12,15 @@ namespace lance::storage {
 
 /// Batches with intact headers, from the first segment to the last.
 struct stored_log {
-  std::uint64_t batches = 0; ///< 0: the other members say nothing
+  std::uint64_t batches = 0; ///< Without batches the next three members are 0.
   batch_number first;
   record_number first_record;
   record_number end_record;
   std::uint64_t newest_ns = 0; ///< wall time at which the last batch was appended
+  std::uint64_t compacted_records = 0;
 
   [[nodiscard]] std::uint64_t records() const noexcept {
-    return end_record.value - first_record.value;
+    return end_record.value - first_record.value + compacted_records;
   }
 };
 

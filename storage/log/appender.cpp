@@ -26,7 +26,9 @@ bool flags_hold(const append_request& request) noexcept {
   using namespace batch_flag;
   constexpr auto of_kafka = record_batch | counts_records;
   const auto has = [&](std::uint32_t flag) { return (request.flags & flag) != 0; };
-  if (has(~std::uint32_t{control | source_compressed | of_kafka | transactional | marker}))
+  if (has(~std::uint32_t{control | source_compressed | of_kafka | transactional | marker |
+                         sparse}) ||
+      (request.flags & (sparse | record_batch)) == sparse)
     return false;
   if (has(transactional | marker)) {
     batch_header header;
@@ -70,7 +72,8 @@ result<sealed_batch> appender::append(const append_request& request) {
   if (request.formats < runtime::kafka_level &&
       (deletes || (request.flags & (batch_flag::record_batch | batch_flag::counts_records)) != 0))
     return fail(errc::unsupported);
-  if ((request.flags & batch_flag::transactional) != 0 &&
+  static_assert(runtime::compaction_level == runtime::transactions_level);
+  if ((request.flags & (batch_flag::transactional | batch_flag::sparse)) != 0 &&
       request.formats < runtime::transactions_level)
     return fail(errc::unsupported);
   const auto where = find_place(batch_header_bytes + length, rolling::when_ready,

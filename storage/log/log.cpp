@@ -4,7 +4,9 @@
 
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
+#include "storage/compaction/pass.hpp"
 #include "storage/format/layout.hpp"
+#include "storage/log/compacted_part.hpp"
 #include "storage/log/log_writer.hpp"
 #include "storage/recovery/open_log.hpp"
 #include "storage/segments/time_search.hpp"
@@ -17,11 +19,42 @@ using runtime::planted;
 struct log::core {
   core(const log_environment& around, const log_policy& policy, opened_log&& opened)
       : environment(around), report(opened.report), recovered_term(opened.start.last_term),
-        start(std::make_unique<append_start>(opened.start)),
-        segments(environment, policy, damage, std::move(opened.segments)),
+        start(std::make_unique<append_start>(opened.start)), kept_open(around.chosen.open_segments),
+        segments(environment, policy, damage, kept_open, std::move(opened.segments)),
         writer(environment, policy, opened, segments, [this] { changed(); }) {
     for (const auto& each : opened.unreadable)
       damage.note(each);
+    if (opened.compacted)
+      make_part(std::move(*opened.compacted), opened.compacted_lost);
+  }
+
+  void make_part(compacted_list list, bool lost) {
+    part = std::make_unique<compacted_part>(environment, writer.policy(), damage, segments,
+                                            std::move(list), lost);
+  }
+  [[nodiscard]] bool may_change_part() const noexcept {
+    return writer.state() != log_state::damaged && !writer.closed();
+  }
+  // Segments stay below the border from a switch until their trim.
+  [[nodiscard]] std::span<const segment_list::pointer> from_border() const noexcept {
+    const auto below = [border = home->border()](const auto& each) {
+      return each->facts().id.first < border;
+    };
+    return {std::ranges::partition_point(segments, below), segments.end()};
+  }
+  [[nodiscard]] std::vector<aging_segment> retained_ages(const moment& now) const {
+    auto aging = home->dirty_segments(now);
+    if (part != nullptr) {
+      const auto files = part->ages(now);
+      aging.insert(aging.begin(), files.begin(), files.end());
+    }
+    return aging;
+  }
+  [[nodiscard]] segment* find_closed(segment_id id,
+                                     std::optional<std::uint64_t> compacted_id) const noexcept {
+    if (!compacted_id)
+      return segments.find_closed(id);
+    return part != nullptr ? part->file_with(*compacted_id) : nullptr;
   }
 
   void changed() {
@@ -32,11 +65,11 @@ struct log::core {
   // Segments that are not read any more make room for the files of others.
   void release_unread(std::uint64_t now_ns) {
     released_ns = now_ns;
-    segments.kept_open().let_go_idle(now_ns);
+    kept_open.let_go_idle(now_ns);
   }
   [[nodiscard]] std::uint64_t release_due_ns() const noexcept {
     // Some may still be read when their time has come.
-    return segments.kept_open().size() == 0 ? ~std::uint64_t{0} : released_ns + segment_idle_ns / 2;
+    return kept_open.size() == 0 ? ~std::uint64_t{0} : released_ns + segment_idle_ns / 2;
   }
 
   log_environment environment;
@@ -44,11 +77,13 @@ struct log::core {
   term recovered_term;
   std::unique_ptr<append_start> start; // until it is taken
   damage_list damage;
+  open_segments kept_open;
   segment_list segments;
   std::uint64_t released_ns = 0; // The open segments were checked at this time.
   log* home = nullptr;
   bool live = false; // progress before open() returns is told by start()
   log_writer writer;
+  std::unique_ptr<compacted_part> part;
 };
 
 result<std::unique_ptr<log>> log::open(const log_environment& environment,
@@ -63,7 +98,8 @@ result<std::unique_ptr<log>> log::open(const log_environment& environment,
   return made;
 }
 
-log::log(std::unique_ptr<core> made) : core_(std::move(made)) {}
+log::log(std::unique_ptr<core> made)
+    : core_(std::move(made)), compacted_(core_->part != nullptr ? core_->part->list() : nullptr) {}
 log::~log() = default;
 
 const recovery_report& log::recovered() const noexcept {
@@ -153,6 +189,9 @@ void log::set_level(durability level, std::uint64_t linger_ns) {
 void log::set_retention(const retention_policy& policy) {
   core_->writer.set_retention(policy);
 }
+void log::set_compaction(const std::optional<wire::compaction_settings>& settings) {
+  core_->writer.set_compaction(settings);
+}
 void log::set_replicated(bool replicated) {
   core_->writer.set_replicated(replicated);
 }
@@ -199,12 +238,21 @@ record_number log::start_record() const noexcept {
   return core_->segments.empty() ? durable_records()
                                  : core_->segments.front()->facts().first_record;
 }
+batch_number log::first_number() const noexcept {
+  return compacted_ != nullptr ? compacted_->start.number : start_number();
+}
+byte_offset log::first_offset() const noexcept {
+  return compacted_ != nullptr ? compacted_->start.offset : start_offset();
+}
+record_number log::first_record() const noexcept {
+  return compacted_ != nullptr ? compacted_->start.record : start_record();
+}
 std::uint64_t log::disk_bytes() const noexcept {
-  return core_->segments.file_bytes();
+  return core_->segments.file_bytes() + (compacted_ != nullptr ? compacted_->bytes() : 0);
 }
 
 byte_offset log::readable_from(byte_offset offset) const noexcept {
-  const auto from = std::max(offset, start_offset());
+  const auto from = std::max(offset, first_offset());
   for (const auto& gap : core_->report.missing)
     if (gap.from.offset <= from && from < gap.to.offset)
       return gap.to.offset;
@@ -218,7 +266,7 @@ byte_offset log::readable_to(byte_offset from) const noexcept {
   return end;
 }
 record_number log::readable_from(record_number record) const noexcept {
-  const auto from = std::max(record, start_record());
+  const auto from = std::max(record, first_record());
   for (const auto& gap : core_->report.missing)
     if (gap.from.record <= from && from < gap.to.record)
       return gap.to.record;
@@ -243,23 +291,34 @@ result<located_batch> log::find_number(batch_number number) {
 }
 
 result<located_batch> log::find_offset(byte_offset offset) {
+  return compacted_ != nullptr ? core_->part->find_offset(offset)
+                               : core_->segments.find_offset(offset);
+}
+
+result<located_batch> log::find_in_segments(byte_offset offset) {
   return core_->segments.find_offset(offset);
 }
 
 result<located_batch> log::find_record(record_number record) {
-  return core_->segments.find_record(record);
+  return compacted_ != nullptr ? core_->part->find_record(record)
+                               : core_->segments.find_record(record);
 }
 
 result<located_batch> log::find_time(std::uint64_t time_ns) {
-  return core_->segments.find_time(time_ns, now());
+  return compacted_ != nullptr ? core_->part->find_time(time_ns, now())
+                               : core_->segments.find_time(time_ns, now());
 }
 
 result<located_batch> log::find_record_time(std::uint64_t time_ms) {
+  if (compacted_ != nullptr)
+    return core_->part->find_record_time(time_ms, now());
   return storage::find_record_time(core_->segments, time_ms, start_number(), now());
 }
 
 result<std::pair<located_batch, located_batch>> log::find_newest_records(batch_number from,
                                                                          batch_number end) {
+  if (compacted_ != nullptr)
+    return core_->part->find_newest_records(from, end, now());
   return storage::find_newest_records(core_->segments, from, end, now());
 }
 
@@ -282,7 +341,7 @@ log_place log::stable_end(const log_place& committed) {
 // A batch below the stable end is still open only if its marker was lost after the table of
 // producers had seen it.
 result<bool> log::is_aborted(const located_batch& batch) {
-  if (!batch.entry.transactional || batch.entry.marker)
+  if (!batch.entry.transactional || batch.entry.marker || is_compacted(batch.entry.key))
     return false;
   const auto in = segment_of(batch.number);
   if (!in)
@@ -301,15 +360,76 @@ damage_list& log::damage() noexcept {
   return core_->damage;
 }
 
-bool log::is_closed_segment(segment_id segment) const noexcept {
-  return core_->segments.find_closed(segment) != nullptr;
+bool log::is_closed_segment(segment_id segment,
+                            std::optional<std::uint64_t> compacted_id) const noexcept {
+  return core_->find_closed(segment, compacted_id) != nullptr;
 }
 
-result<> log::reload_index(segment_id segment) {
-  auto* found = core_->segments.find_closed(segment);
+result<> log::reload_index(segment_id segment, std::optional<std::uint64_t> compacted_id) {
+  auto* found = core_->find_closed(segment, compacted_id);
   if (found == nullptr)
     return {};
   return found->reload_index(*core_->environment.door, directory());
+}
+
+// -- compaction ----------------------------------------------------------------------------------
+
+compacted_list log::compacted_or_empty() const {
+  return compacted_ != nullptr
+             ? *compacted_
+             : compacted_list::empty_at(id(), {start_number(), start_offset(), start_record()});
+}
+
+batch_number log::border() const noexcept {
+  return compacted_ != nullptr ? compacted_->border.number : start_number();
+}
+
+result<std::shared_ptr<segment>> log::compacted_file_of(const located_batch& batch) {
+  return compacted_ != nullptr ? core_->part->file_of(batch) : fail(errc::offset_out_of_range);
+}
+
+std::vector<aging_segment> log::dirty_segments(const moment& now) {
+  std::vector<aging_segment> aging;
+  for (const auto& each : core_->from_border()) {
+    each->seen.look(each->facts().batches, now.elapsed_ns);
+    aging.push_back({each->facts(), each->seen});
+  }
+  return aging;
+}
+
+// Retention deletes whole files, so a file is kept to a quarter of its limits, as a segment is.
+pass_input log::input_of_pass() const {
+  const auto& retention = core_->writer.policy().retention;
+  pass_input input{.directory = directory(), .list = compacted_or_empty()};
+  input.file_bytes = roll_position(retention, core_->environment.chosen);
+  input.file_span_ns = retention.max_age_ns / 4;
+  for (const auto& each : core_->from_border()) {
+    auto& added = input.segments.emplace_back();
+    added.facts = each->facts();
+    if (each->growing() != nullptr)
+      added.unclosed = each->outcomes ? *each->outcomes : segment_outcomes{added.facts.id.first};
+  }
+  return input;
+}
+
+result<compacted_job> log::begin_switch(const compaction_switch& change) {
+  if (core_->part == nullptr)
+    core_->make_part(compacted_or_empty(), false);
+  return core_->part->begin_switch(compacted_or_empty(), change, core_->may_change_part(), now());
+}
+
+bool log::has_compacted_job(batch_number start) const noexcept {
+  return core_->part != nullptr && core_->part->has_job(start) && core_->may_change_part();
+}
+
+compacted_job log::take_compacted_job(batch_number start) {
+  LANCE_CHECK(has_compacted_job(start), start.value);
+  return core_->part->take_job(compacted_or_empty(), start);
+}
+
+void log::finish_compacted_job(compacted_job& job) {
+  core_->part->finish(job);
+  compacted_ = core_->part->list();
 }
 
 // -- retention -----------------------------------------------------------------------------------
@@ -318,15 +438,6 @@ namespace {
 
 bool is_closed(const std::shared_ptr<segment>& one) noexcept {
   return one->growing() == nullptr;
-}
-
-std::vector<aging_segment> ages_of(const segment_list& segments, const moment& now) {
-  std::vector<aging_segment> aging;
-  for (const auto& each : segments) {
-    each->seen.look(each->facts().batches, now.elapsed_ns);
-    aging.push_back({each->facts(), each->seen});
-  }
-  return aging;
 }
 
 log_start numbers_after(log_id log, const segment& last) {
@@ -350,16 +461,28 @@ log_start numbers_between(log_id log, const segment_facts& gone,
 }
 
 // A file that is full, and will be: no more of the disk is taken than the next segment takes
-// anyway. Other nodes, and earlier starts of this one, may have made longer segments.
+// anyway. Other nodes, and earlier starts of this one, may have made longer segments. The
+// files of a compacted log are not kept, because its deleted records must leave the disk.
 bool worth_keeping(const segment& one, const log_policy& policy, const options& chosen) noexcept {
   const auto full =
       chosen.segment_bytes - chosen.segment_bytes / 8; // the largest batch did not fit
   const auto bytes = one.facts().file_bytes;
   return bytes >= full && bytes <= chosen.segment_bytes && policy.allocate_bytes == 0 &&
-         roll_position(policy.retention, chosen) == chosen.segment_bytes;
+         roll_position(policy.retention, chosen) == chosen.segment_bytes && !policy.compaction;
 }
 
 } // namespace
+
+std::size_t log::retained_count() const noexcept {
+  return (compacted_ != nullptr ? compacted_->files.size() : 0) + core_->from_border().size();
+}
+
+const segment_facts& log::retained_at(std::size_t at) const noexcept {
+  if (compacted_ == nullptr)
+    return segment_at(at);
+  const auto& files = compacted_->files;
+  return at < files.size() ? files[at].covers : core_->from_border()[at - files.size()]->facts();
+}
 
 retention_plan log::plan_retention(const moment& now) {
   return plan_retention(now, core_->writer.policy().retention);
@@ -368,15 +491,18 @@ retention_plan log::plan_retention(const moment& now) {
 retention_plan log::plan_retention(const moment& now, const retention_policy& policy) {
   if (!policy.limited() || core_->writer.state() == log_state::damaged)
     return {};
-  const auto closed = std::ranges::count_if(core_->segments, is_closed);
-  return storage::plan_retention(ages_of(core_->segments, now), static_cast<std::size_t>(closed),
-                                 has_active() && !ending(), policy, durable_next(), now);
+  const auto aging = core_->retained_ages(now);
+  const auto dirty = core_->from_border();
+  const auto closed = static_cast<std::size_t>(std::ranges::count_if(dirty, is_closed));
+  return storage::plan_retention(aging, aging.size() - dirty.size() + closed,
+                                 has_active() && !dirty.empty() && !ending(), policy,
+                                 durable_next(), now);
 }
 
 deleted_part log::deleted_by(const moment& then, const retention_policy& policy) {
   if (!policy.limited() || core_->writer.state() == log_state::damaged)
     return {};
-  const auto segments = ages_of(core_->segments, now());
+  const auto segments = core_->retained_ages(now());
   const auto gone =
       storage::plan_retention(segments, segments.size(), false, policy, durable_next(), then).drop;
   if (gone == 0)
@@ -391,6 +517,10 @@ segment_removal log::take_before(batch_number number) {
   auto& segments = core_->segments;
   segment_removal removal;
   removal.directory = directory();
+  if (core_->part != nullptr && core_->part->in_doubt())
+    return removal;
+  if (compacted_ != nullptr) // Old values must not outlast the tombstones in the segments.
+    number = std::min(number, border());
   auto end = std::find_if(segments.begin(), segments.end(), [=](const auto& each) {
     const bool passed = planted(plant::durable_end_passed) && each->facts().batches > 0;
     return (!is_closed(each) && !passed) || each->facts().end_number() > number;
@@ -416,6 +546,8 @@ segment_removal log::take_before(batch_number number) {
     else
       --end; // its numbers cannot be read now: it stays, and carries them
   }
+  if (removal.numbers)
+    removal.numbers->compacted = compacted_ != nullptr;
   removal.segments = segments.replace(0, static_cast<std::size_t>(end - segments.begin()), {});
   for (const auto& gone : removal.segments)
     core_->writer.images().drop(gone->facts().id);

@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "runtime/blocking_thread.hpp"
 #include "runtime/clock.hpp"
@@ -35,6 +36,11 @@
 #include "storage/segments/tail_cache.hpp"
 
 namespace lance::storage {
+
+struct compacted_job;
+struct compacted_list;
+struct compaction_switch;
+struct pass_input;
 
 /// What happened since the last take_progress().
 struct log_progress {
@@ -147,11 +153,17 @@ class log {
   [[nodiscard]] durability level() const noexcept;
   void set_level(durability level, std::uint64_t linger_ns); ///< from the next group on
   void set_retention(const retention_policy& policy);
+  void set_compaction(const std::optional<wire::compaction_settings>& settings);
   void set_replicated(bool replicated); ///< as log_policy::replicated
   [[nodiscard]] log_state state() const noexcept;
-  [[nodiscard]] batch_number start_number() const noexcept; ///< first batch kept
+  /// The segments, and so the Raft log, start here.
+  [[nodiscard]] batch_number start_number() const noexcept;
   [[nodiscard]] byte_offset start_offset() const noexcept;
   [[nodiscard]] record_number start_record() const noexcept;
+  /// Readers start here: at the compacted part, if there is one. Compaction never moves this place.
+  [[nodiscard]] batch_number first_number() const noexcept;
+  [[nodiscard]] byte_offset first_offset() const noexcept;
+  [[nodiscard]] record_number first_record() const noexcept;
   /// The first place from this one on that the log has, or will have: readers pass over what
   /// retention has removed, and over gaps (recovery_report::missing).
   [[nodiscard]] byte_offset readable_from(byte_offset offset) const noexcept;
@@ -161,7 +173,7 @@ class log {
   [[nodiscard]] batch_number durable_next() const noexcept;
   [[nodiscard]] byte_offset durable_end() const noexcept;
   [[nodiscard]] record_number durable_records() const noexcept;
-  [[nodiscard]] std::uint64_t disk_bytes() const noexcept; ///< of all batches kept
+  [[nodiscard]] std::uint64_t disk_bytes() const noexcept; ///< Compacted files count, too.
   [[nodiscard]] std::size_t segment_count() const noexcept;
   /// `at` < segment_count(); ascending; the last may be active.
   [[nodiscard]] const segment_facts& segment_at(std::size_t at) const noexcept;
@@ -170,6 +182,10 @@ class log {
   // -- finding: durable batches only; may open a segment or read its index, which blocks briefly --
   /// Errors of all: offset_out_of_range (below the start or not durable), io_failed; corrupt when
   /// the index of a segment is no index (the segment is doubted then).
+  ///
+  /// find_number() and segment_of() know only segments. Below the border the other lookups return
+  /// the first batch at or after the place, which may be the first one behind the border. A batch
+  /// of a compacted file has a number of that file's own, and is_compacted(entry.key) holds.
   [[nodiscard]] result<located_batch> find_number(batch_number number);
   [[nodiscard]] result<located_batch> find_offset(byte_offset offset);
   [[nodiscard]] result<located_batch> find_record(record_number record);
@@ -197,7 +213,37 @@ class log {
   /// log_opening (a file is being rebuilt, and the reader retries), and corrupt (a marker is lost).
   [[nodiscard]] result<bool> is_aborted(const located_batch& batch);
 
+  // -- compaction ------------------------------------------------------------------------------
+  /// Returns the list of the compacted part, or null without one. The next finished job ends the
+  /// pointer's life.
+  [[nodiscard]] const compacted_list* compacted() const noexcept { return compacted_; }
+  /// Returns a copy of that list, or an empty list at the start of the segments.
+  [[nodiscard]] compacted_list compacted_or_empty() const;
+  /// Returns the first batch that is not compacted. The owner trims the segments in front of it.
+  [[nodiscard]] batch_number border() const noexcept;
+  /// Returns the open compacted file of a batch that a lookup has just found. The file stays
+  /// readable while the caller holds it, also behind a switch. The errors are those of finding.
+  [[nodiscard]] result<std::shared_ptr<segment>> compacted_file_of(const located_batch& batch);
+  /// Returns the segments from the border on.
+  [[nodiscard]] std::vector<aging_segment> dirty_segments(const moment& now);
+  /// Returns what the log knows of a pass: directory, list, segments and the bounds of a file.
+  [[nodiscard]] pass_input input_of_pass() const;
+
+  /// Returns the job that makes a switch durable. The error is invalid_request if the log cannot
+  /// take the switch any more: the pass must end then, and the next job deletes its file.
+  [[nodiscard]] result<compacted_job> begin_switch(const compaction_switch& change);
+  /// Returns whether a job is due: replaced files are to be deleted, a failed write has left the
+  /// list in doubt, or files lie below `start`, which retention or DeleteRecords has decided.
+  [[nodiscard]] bool has_compacted_job(batch_number start) const noexcept;
+  [[nodiscard]] compacted_job take_compacted_job(batch_number start);
+  /// Takes a job back after its run(), also a failed one. Readers use a written list from now on.
+  void finish_compacted_job(compacted_job& job);
+
   // -- retention -------------------------------------------------------------------------------
+  /// Retention sees the compacted files, with the ranges that they cover, and then the segments
+  /// from the border on. retention_plan::drop counts these.
+  [[nodiscard]] std::size_t retained_count() const noexcept;
+  [[nodiscard]] const segment_facts& retained_at(std::size_t at) const noexcept;
   /// What the log's policy asks for now.
   [[nodiscard]] retention_plan plan_retention(const moment& now);
   /// What another policy would ask for.
@@ -207,7 +253,7 @@ class log {
   /// Takes the leading closed segments all of whose batches are below `number` out of the log, to
   /// be removed with run(); one removal at a time. When nothing would stay that outlives a crash,
   /// the removal keeps the numbers, so that they never start again. Blocks briefly then, to look
-  /// into the last index.
+  /// into the last index. While the log has a compacted part, only segments below the border go.
   [[nodiscard]] segment_removal take_before(batch_number number);
   /// After run(), always: what could not be removed becomes the front of the log again, and files
   /// that were kept its next segments.
@@ -241,15 +287,20 @@ class log {
   /// What is known to be damaged, and what is doubted. Reads add to it; whoever looks through whole
   /// segments adds and takes off.
   [[nodiscard]] damage_list& damage() noexcept;
-  /// True if the segment is one of ours, and closed.
-  [[nodiscard]] bool is_closed_segment(segment_id segment) const noexcept;
+  /// Returns whether the log has this closed segment, or the compacted file with this id.
+  [[nodiscard]] bool
+  is_closed_segment(segment_id segment,
+                    std::optional<std::uint64_t> compacted_id = {}) const noexcept;
   /// The index of a closed segment was written anew (and renamed over the old): reads go on with
   /// it. Blocks briefly. Nothing happens when there is no such segment.
-  [[nodiscard]] result<> reload_index(segment_id segment);
+  [[nodiscard]] result<> reload_index(segment_id segment,
+                                      std::optional<std::uint64_t> compacted_id = {});
 
   // -- for storage::reader ---------------------------------------------------------------------
   /// The segment that holds the batch, open, or an error as above.
   [[nodiscard]] result<std::shared_ptr<segment>> segment_of(batch_number number);
+  /// Does what find_offset() does, but also in the segments that wait for their trim.
+  [[nodiscard]] result<located_batch> find_in_segments(byte_offset offset);
   /// Bytes of the segment's file from `position` on that are in memory: not written yet, or in a
   /// cache. Empty when not. Holds until the next call that is not const.
   [[nodiscard]] byte_view in_memory(segment_id segment, std::uint64_t position) noexcept;
@@ -263,6 +314,7 @@ class log {
   struct core;
   explicit log(std::unique_ptr<core> made);
   std::unique_ptr<core> core_;
+  const compacted_list* compacted_ = nullptr; // The core owns the list.
 };
 
 /// Of which other programs have deleted the files, as far as recovery noticed.

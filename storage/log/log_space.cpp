@@ -70,7 +70,7 @@ bool log_space::wants_longer(const space_needs& needs) const noexcept {
 
 bool log_space::wants_spare(const space_needs& needs) const noexcept {
   const auto& chosen = shared_.environment.chosen;
-  const auto roll_at = roll_position(shared_.policy.retention, chosen);
+  const auto roll_at = roll_position(shared_.policy, chosen);
   const bool near_end = active_ == nullptr || needs.end + 2 * ahead() > chosen.segment_bytes ||
                         (roll_at < chosen.segment_bytes && needs.end >= roll_at / 2);
   return !has_spare() && near_end && needs.spare_is_free;

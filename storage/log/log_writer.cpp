@@ -399,6 +399,13 @@ void log_writer::set_level(durability level, std::uint64_t linger_ns) {
   expose_what_may();
 }
 
+void log_writer::set_compaction(const std::optional<wire::compaction_settings>& settings) {
+  if (std::exchange(policy_.compaction, settings) == settings)
+    return;
+  note_change(); // The grant has the position at which the log rolls.
+  keep_space();
+}
+
 void log_writer::set_retention(const retention_policy& policy) {
   if (policy_.retention == policy)
     return;
@@ -464,7 +471,7 @@ append_grant log_writer::grant() const noexcept {
           ordinal_,
           space_.limit(),
           space_.next_limit(),
-          roll_position(policy_.retention, environment_.chosen),
+          roll_position(policy_, environment_.chosen),
           descriptors_short_ || policy_.linger_ns > environment_.chosen.tick_ns};
 }
 

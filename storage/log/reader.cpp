@@ -28,7 +28,7 @@ struct file_range {
 constexpr std::uint64_t largest_kept_part = 16;
 
 damaged_batch damaged_batch_of(batch_number number, const index_entry& entry) noexcept {
-  return {number, entry.offset, entry.end_offset()};
+  return {number, entry.offset, entry.original_end()};
 }
 
 } // namespace
@@ -42,6 +42,10 @@ struct read_operation::progress final : read_request {
   void run();
   step advance();
   step find_batch();
+  void begin_compacted();
+  step find_compacted_batch();
+  [[nodiscard]] index_entry packed_entry(batch_number number) const noexcept;
+  [[nodiscard]] index_entry stored_entry() const noexcept;
   step choose(const index_entry& entry);
   [[nodiscard]] std::uint64_t room() const noexcept;
   [[nodiscard]] bool kept(const index_entry& one) const noexcept;
@@ -80,6 +84,7 @@ struct read_operation::progress final : read_request {
 
   std::shared_ptr<segment> in;
   index_entry entry;
+  bool packed = false;    // The read is in a compacted file, and `entry` has a packed offset.
   bool chosen = false;    // entry and want are of the batch in work
   bool judged = false;    // and header too
   bool from_disk = false; // and it comes through the buffer
@@ -115,7 +120,7 @@ void read_operation::progress::begin(reader& with, read_operation& wanted, log& 
   in.reset();
   have = intact = covers = {};
   head.clear();
-  chosen = from_disk = slot = running = returned = waited = false;
+  packed = chosen = from_disk = slot = running = returned = waited = false;
 }
 
 void read_operation::progress::run() {
@@ -136,7 +141,7 @@ void read_operation::progress::run() {
 
 read_operation::progress::step read_operation::progress::advance() {
   if (!chosen)
-    return find_batch();
+    return packed ? find_compacted_batch() : find_batch();
   if (from_disk)
     return consume();
   if (copy_from_memory()) {
@@ -167,6 +172,43 @@ read_operation::progress::step read_operation::progress::find_batch() {
   in->retry_index(); // Another lookup may have failed while this read waited.
   const auto found = in->index().entry(at.value - in->facts().id.first.value);
   return in->index_failed() ? stop({errc::io_failed, EIO}) : choose(found);
+}
+
+index_entry read_operation::progress::packed_entry(batch_number number) const noexcept {
+  auto found = in->index().entry(number.value - in->facts().id.first.value);
+  found.offset = packed_offset(*in, {number, found});
+  return found;
+}
+
+index_entry read_operation::progress::stored_entry() const noexcept {
+  return packed ? in->index().entry(at.value - in->facts().id.first.value) : entry;
+}
+
+void read_operation::progress::begin_compacted() {
+  LANCE_CHECK(operation->shape == read_shape::bytes || operation->shape == read_shape::batches);
+  packed = true;
+  in = operation->compacted;
+  started = offset = operation->start;
+  at = in->facts().id.first;
+  for (auto end = in->facts().end_number(); at < end;) {
+    const batch_number middle{at.value + (end.value - at.value) / 2};
+    if (packed_entry(middle).end_offset() <= offset)
+      at = batch_number{middle.value + 1};
+    else
+      end = middle;
+  }
+  run();
+}
+
+read_operation::progress::step read_operation::progress::find_compacted_batch() {
+  if (at == in->facts().end_number())
+    return step::done;
+  const auto found = packed_entry(at);
+  if (in->index_failed())
+    return stop({errc::io_failed, EIO});
+  if (found.control || found.offset > offset || found.end_offset() <= offset)
+    return doubtful_index();
+  return choose(found);
 }
 
 // What of the batch is wanted, if anything still is.
@@ -217,11 +259,14 @@ std::uint64_t read_operation::progress::room() const noexcept {
 
 // Whether the cache takes the batch when it was read.
 bool read_operation::progress::kept(const index_entry& one) const noexcept {
-  return one.file_end() - one.position <= from->images().bound_bytes() / largest_kept_part;
+  return !packed &&
+         one.file_end() - one.position <= from->images().bound_bytes() / largest_kept_part;
 }
 
 bool read_operation::progress::copy_from_memory() {
   const bool index_from_disk = in->growing() == nullptr;
+  if (index_from_disk && packed) // The caches know the segment that had the file's first number.
+    return false;
   if (index_from_disk || entry.payload_length >= operation->sums_from_bytes) {
     std::array<std::byte, batch_header_bytes> bytes;
     if ((!gather(entry.position, bytes) || !judge_header(bytes)) && index_from_disk)
@@ -312,7 +357,7 @@ read_operation::progress::step read_operation::progress::consume() {
     if (at_header && !judge_header({buffer.data() + (consumed - have.begin), batch_header_bytes}))
       return not_what_it_was();
     if (at_header && header.has(batch_flag::lost)) { // known since its repair: no news
-      operation->damaged = damaged_batch_of(at, entry);
+      operation->damaged = damaged_batch_of(at, stored_entry());
       return stop(errc::corrupt);
     }
     const auto end = at_header ? consumed + batch_header_bytes : std::min(have.end, stop_at);
@@ -327,7 +372,7 @@ bool read_operation::progress::judge_header(byte_view bytes) {
   bytes = bytes.first(batch_header_bytes);
   const auto decoded = decode(bytes);
   if (!decoded || decoded->number != at || decoded->log != from->id() ||
-      entry_of({*decoded, in->facts().id, entry.position}) != entry)
+      entry_of({*decoded, in->facts().id, entry.position}) != stored_entry())
     return false;
   const auto place = at.value - in->facts().id.first.value;
   in->retry_index();
@@ -389,7 +434,7 @@ void read_operation::progress::remember() {
 // Its next part comes from the cache, or it would be read whole for each.
 void read_operation::progress::remember_large() {
   remember();
-  if (from->in_memory(in->facts().id, entry.payload_position()).empty())
+  if (packed || from->in_memory(in->facts().id, entry.payload_position()).empty())
     in->verified.set(at.value - in->facts().id.first.value);
 }
 
@@ -467,8 +512,8 @@ read_operation::progress::step read_operation::progress::not_what_it_was() {
 read_operation::progress::step read_operation::progress::damaged_batch() {
   if (in->index().failed()) // the header was compared with an entry that could not be read
     return stop({errc::io_failed, EIO});
-  operation->damaged = damaged_batch_of(at, entry);
-  if (from->damage().note(*operation->damaged) && in->growing() == nullptr)
+  operation->damaged = damaged_batch_of(at, stored_entry());
+  if (!in->replaced && from->damage().note(*operation->damaged) && in->growing() == nullptr)
     // It may be the index after all.
     from->damage().doubt(in->facts().id.first);
   return stop(errc::corrupt);
@@ -514,6 +559,8 @@ void reader::start(read_operation& operation, log& from) {
   operation.batches.clear();
   operation.sums.clear();
   operation.damaged.reset();
+  if (operation.compacted != nullptr)
+    return progress.begin_compacted();
   const auto end = std::min(from.durable_end(), operation.limit);
   if (operation.shape == read_shape::image && operation.start_number) {
     progress.at = std::max(*operation.start_number, from.start_number());
@@ -525,12 +572,14 @@ void reader::start(read_operation& operation, log& from) {
     return progress.run();
   }
   progress.started = progress.offset = from.readable_from(operation.start);
+  if (from.compacted() != nullptr)
+    progress.started = progress.offset = std::max(progress.offset, from.start_offset());
   if (progress.offset > end)
     return operation.finished(fail(errc::offset_out_of_range));
   if (progress.offset == end)
     return operation.finished(
         read_outcome{progress.offset, progress.offset, from.durable_next(), 0, true});
-  const auto first = from.find_offset(progress.offset);
+  const auto first = from.find_in_segments(progress.offset);
   if (!first)
     return operation.finished(tl::unexpected(first.error()));
   progress.at = first->number;

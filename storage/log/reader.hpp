@@ -41,12 +41,24 @@ struct payload_sum {
   std::uint32_t value = 0;
 };
 
+/// Returns where a batch begins if the payloads of its compacted file are laid end to end.
+[[nodiscard]] inline byte_offset packed_offset(const segment& in,
+                                               const located_batch& batch) noexcept {
+  return byte_offset{batch.entry.position -
+                     (batch.number.value - in.facts().id.first.value) * batch_header_bytes};
+}
+
 /// One read. The owner fills in the request, keeps operation, `into` and the log alive until
 /// finished(), and may start it again from within.
 class read_operation {
  public:
   read_shape shape = read_shape::bytes;
   byte_offset start;
+  /// With a file of log::compacted_file_of(), the read stays in that file, and has the shape
+  /// `bytes` or `batches`. All its offsets but those of `damaged` are then packed ones
+  /// (packed_offset()), so they have no gaps. The owner resets the pointer. Other reads never go
+  /// below start_offset().
+  std::shared_ptr<segment> compacted;
   /// Shape image: starts at this batch, and `start` is ignored.
   std::optional<batch_number> start_number;
   byte_offset limit{~std::uint64_t{0}};         ///< not past this offset (the committed end)

@@ -11,6 +11,7 @@
 #include "storage/format/batch_header.hpp"
 #include "storage/format/flat_object.hpp"
 #include "storage/format/layout.hpp"
+#include "storage/format/log_start.hpp"
 #include "storage/node/ballast.hpp"
 
 namespace lance::storage {
@@ -336,6 +337,12 @@ result<std::optional<std::string>> data_dir::set_aside_other(const std::string& 
       return std::nullopt;
     return set_aside(directory, "log-" + std::to_string(header->log.value));
   }
+  // A compacted log may have all its records below the border, and no segment.
+  if (const auto text =
+          read_small_file(door_, layout::join(directory, layout::log_start_name), log_start_bytes))
+    if (const auto start = decode_log_start(as_bytes(*text));
+        start && start->compacted && start->log != log)
+      return set_aside(directory, "log-" + std::to_string(start->log.value));
   return std::nullopt;
 }
 

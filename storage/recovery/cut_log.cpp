@@ -5,6 +5,7 @@
 #include "storage/format/fence_note.hpp"
 #include "storage/format/index_file.hpp"
 #include "storage/format/log_files.hpp"
+#include "storage/recovery/compacted_recovery.hpp"
 #include "storage/recovery/open_log.hpp"
 #include "storage/recovery/producer_recovery.hpp"
 #include "storage/recovery/recovery.hpp"
@@ -114,6 +115,7 @@ result<> cutting::keep_numbers() {
   const auto& facts = edge_.facts;
   log_start numbers{wish_.log, wish_.end, facts.first_offset, facts.first_record, wish_.base_term,
                     {},        0};
+  numbers.compacted = has_compacted_list(disk_, directory_);
   return write_log_start(disk_, directory_, numbers);
 }
 
@@ -215,6 +217,8 @@ result<> begin_log_at(disk& disk, const std::string& directory, const log_start&
   // Has no meaning while there is a segment.
   if (const auto noted = write_log_start(disk, directory, start); !noted)
     return noted;
+  if (const auto installed = install_compacted_part(disk, directory, start); !installed)
+    return installed;
   // Oldest first: what remains after a crash ends where the log ended.
   for (std::size_t at = 0; at < segments.size(); ++at) {
     const auto& one = segments[at];

@@ -10,6 +10,7 @@
 #include "storage/format/batch_walk.hpp"
 #include "storage/format/index_file.hpp"
 #include "storage/format/log_start.hpp"
+#include "storage/recovery/compacted_recovery.hpp"
 #include "storage/recovery/deferred_file.hpp"
 #include "storage/recovery/missing_files.hpp"
 #include "storage/recovery/opening_log.hpp"
@@ -315,6 +316,8 @@ result<opened_log> open_log_directory(const log_environment& environment,
   }
   if (done)
     done = find_missing_files(log);
+  if (done && log.files.directory_exists)
+    done = recover_compacted_part(log);
   const bool takes_writes = !log.made.damaged && !log.fenced(); // else the files stay as they are
   if (done && log.files.directory_exists && takes_writes)
     done = prepare_for_writes(log);

@@ -15,7 +15,8 @@
 //    is cut off. Batches that the index has were durable once: if one of them does not verify,
 //    nothing is cut, and the log is damaged.
 // 4. The numbers continue behind the last batch. If another program deleted files of the log, that
-//    is reported, and their numbers are not used again (missing_files.hpp).
+//    is reported, and their numbers are not used again (missing_files.hpp). Then the list of the
+//    compacted part is read and compared with the files (compacted_recovery.hpp).
 // 5. If the log takes writes, leftovers are removed and the table of producers is recovered.
 // 6. The outcomes of the transactions in the active segment are recovered (outcomes_file.hpp).
 #pragma once
@@ -23,6 +24,7 @@
 #include <memory>
 #include <vector>
 
+#include "storage/compaction/compacted_list.hpp"
 #include "storage/segments/damage.hpp"
 #include "storage/segments/log_policy.hpp"
 #include "storage/segments/segment.hpp"
@@ -44,6 +46,8 @@ struct opened_log {
   std::vector<std::byte> producers_owed;
   bool producers_saved = true;           ///< what the log says of producers is in a file
   std::vector<damaged_batch> unreadable; ///< See recovered_producers.
+  std::optional<compacted_list> compacted;
+  bool compacted_lost = false; ///< The list is missing, and `compacted` has only a border.
   bool damaged = false;
   recovery_report report;
 };
@@ -57,8 +61,8 @@ inline constexpr batch_number first_batch_number{1};
 ///
 /// No byte of data is deleted: what does not belong to the log goes to the quarantine, and when
 /// that is full everything stays in its place and the log is fenced. Only indexes without a segment
-/// are deleted, because they are derived. Errors: io_failed; bad_format when two segments begin
-/// with the same batch.
+/// and unlisted compacted files are deleted, because they are derived. Errors: io_failed;
+/// bad_format when two segments begin with the same batch.
 result<opened_log> open_log_directory(const log_environment& environment, const log_policy& policy);
 
 } // namespace lance::storage

@@ -9,6 +9,7 @@
 #include "storage/format/batch_walk.hpp"
 #include "storage/format/index_file.hpp"
 #include "storage/format/log_files.hpp"
+#include "storage/integrity/compacted_check.hpp"
 #include "storage/recovery/quarantine.hpp"
 #include "storage/recovery/recovery.hpp"
 #include "storage/segments/segment_files.hpp"
@@ -65,7 +66,7 @@ result<repair_plan> planning::run() {
   if (!opened)
     return tl::unexpected(opened.error());
   data_ = std::move(*opened);
-  index_ = load_index(disk_, layout::join(directory_, layout::index_name(name_.segment)));
+  index_ = load_index(disk_, layout::index_beside(plan_.path, name_.segment));
   if (auto learnt = learn_extent(); !learnt)
     return tl::unexpected(learnt.error());
   if (auto judged = judge(); !judged)
@@ -233,10 +234,10 @@ bool planning::fill_up_to(const batch_header& next) {
 void planning::conclude() {
   for (const auto& each : plan_.batches)
     if (const auto& header = each.batch.header; !each.intact())
-      plan_.lost.push_back({header.number, header.offset, header.end_offset()});
+      plan_.lost.push_back({header.number, header.offset, header.original_end()});
   plan_.end_number = batch_number{name_.segment.first.value + plan_.batches.size()};
   plan_.end_offset =
-      plan_.batches.empty() ? byte_offset{} : plan_.batches.back().batch.header.end_offset();
+      plan_.batches.empty() ? byte_offset{} : plan_.batches.back().batch.header.original_end();
   if (plan_.need == repair_need::impossible)
     return;
   if (plan_.batches.empty() && !(blank_ && !plan_.closed))
@@ -292,7 +293,7 @@ result<std::string> repairing::run(const std::string& aside) {
     if (!copied)
       return copied;
     kept = std::move(*copied);
-    if (plan_.closed)
+    if (plan_.closed && !layout::is_compacted_name(place))
       place = layout::join(directory_, layout::closed_name(plan_.segment, last_ns_));
     if (const auto renamed = disk_.rename(fresh, place); !renamed)
       return tl::unexpected(renamed.error());
@@ -303,9 +304,8 @@ result<std::string> repairing::run(const std::string& aside) {
     for (const auto& each : plan_.batches)
       entries_.push_back(entry_of(each.batch));
   }
-  if (const auto written =
-          write_index(disk_, layout::join(directory_, layout::index_name(plan_.segment)), plan_.log,
-                      plan_.segment, entry_list{entries_}, 0);
+  if (const auto written = write_index(disk_, layout::index_beside(place, plan_.segment), plan_.log,
+                                       plan_.segment, entry_list{entries_}, 0);
       !written)
     return tl::unexpected(written.error());
   if (const auto synced = disk_.sync_directory(directory_); !synced)
@@ -353,6 +353,17 @@ result<> repairing::write() {
 } // namespace
 
 result<repair_plan> plan_repair(disk& disk, const std::string& path) {
+  if (layout::is_compacted_name(path)) {
+    const auto list = load_compacted_list(disk, log_directory_of(path));
+    if (!list)
+      return tl::unexpected(list.error());
+    const auto* listed = *list ? find_listed(**list, path) : nullptr;
+    if (listed == nullptr)
+      return fail(errc::bad_format);
+    return planning{
+        disk, path, {layout::file_kind::closed_segment, listed->stored.id, listed->stored.last_ns}}
+        .run();
+  }
   const auto name = layout::parse(layout::last_part(path));
   if (name.kind != layout::file_kind::active_segment &&
       name.kind != layout::file_kind::closed_segment)

@@ -6,7 +6,8 @@
 //
 // Where neither header nor index say how far a corrupted batch reached, everything up to the
 // segment's end is lost. If another segment follows, its first batch says how much that was, and
-// lost batches take the place; else the log ends there.
+// lost batches take the place; else the log ends there. A compacted file ends there, too, and its
+// list must be repaired next (list_repair.hpp).
 //
 // What the device cannot return counts as corrupted (gap_file.hpp).
 //
@@ -45,8 +46,8 @@ struct repair_plan {
   byte_offset end_offset;
 };
 
-/// What is to be done; changes nothing. The name of the file must be a segment's. Errors:
-/// io_failed; bad_format for another name.
+/// What is to be done; changes nothing. The name of the file must be that of a segment or of a
+/// listed compacted file. Errors: io_failed; bad_format for another name.
 [[nodiscard]] result<repair_plan> plan_repair(disk& disk, const std::string& path);
 
 /// Does it: the original is copied to `aside` (a directory, made when missing) under its name with

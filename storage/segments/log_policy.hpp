@@ -1,6 +1,7 @@
 // How a log is kept, what it shares with the others of its shard, and what recovery found of it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 #include "storage/segments/retention.hpp"
 #include "storage/segments/spare_shelf.hpp"
 #include "storage/segments/tail_cache.hpp"
+#include "wire/compaction_settings.hpp"
 
 namespace lance::storage {
 
@@ -89,7 +91,17 @@ struct log_policy {
   /// The log is read from end to end at each start: it ends before the first batch that the device
   /// has lost. Others keep such batches as lost ones, and go on behind them.
   bool read_whole = false;
+  /// The log is compacted with these settings. Without them an existing compacted part stays.
+  std::optional<wire::compaction_settings> compaction{};
 };
+
+/// Returns the position behind which the log goes on in a new segment as soon as one is ready.
+[[nodiscard]] inline std::uint64_t roll_position(const log_policy& policy,
+                                                 const options& chosen) noexcept {
+  const auto by_retention = roll_position(policy.retention, chosen);
+  return policy.compaction ? std::min(by_retention, policy.compaction->segment_bytes)
+                           : by_retention;
+}
 
 /// What recovery found; for the log line and the metrics.
 struct recovery_report {

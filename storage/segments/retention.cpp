@@ -21,14 +21,9 @@ std::uint64_t roll_position(const retention_policy& policy, const options& chose
   return std::min(std::max(policy.max_bytes / 4, min_roll_bytes), chosen.segment_bytes);
 }
 
-namespace {
-
-// Of a batch whose time lies ahead of both clocks: it was there when it was first seen.
 std::uint64_t age_or_seen(const moment& then, std::uint64_t seen_ns, const moment& now) noexcept {
   return age_ns(then, now).value_or(now.elapsed_ns - std::min(seen_ns, now.elapsed_ns));
 }
-
-} // namespace
 
 retention_plan plan_retention(std::span<const aging_segment> segments, std::size_t closed,
                               bool last_is_active, const retention_policy& policy,

@@ -46,6 +46,10 @@ struct aging_segment {
   seen_segment seen;
 };
 
+/// Returns the age of a batch. One whose time lies ahead of both clocks counts from `seen_ns`.
+[[nodiscard]] std::uint64_t age_or_seen(const moment& then, std::uint64_t seen_ns,
+                                        const moment& now) noexcept;
+
 struct retention_plan {
   std::size_t drop = 0;    ///< so many leading segments
   bool end_active = false; ///< the active segment takes no more batches

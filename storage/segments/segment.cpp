@@ -9,11 +9,18 @@ segment::segment(const segment_facts& facts, std::unique_ptr<file> data,
                  std::unique_ptr<active_index> index)
     : facts_(facts), data_(std::move(data)), growing_(std::move(index)), index_(growing_.get()) {}
 
+std::string segment::closed_path(const std::string& directory) const {
+  return compacted_path_.empty()
+             ? layout::join(directory, layout::closed_name(facts_.id, facts_.last_ns))
+             : compacted_path_;
+}
+
+// The log's caches do not hold compacted files, so the page cache does.
 result<> segment::open(disk& door, const std::string& directory, bool direct) {
   if (is_open())
     return {};
-  auto data = door.open(layout::join(directory, layout::closed_name(facts_.id, facts_.last_ns)),
-                        {.direct = direct, .read_only = true});
+  auto data = door.open(closed_path(directory),
+                        {.direct = direct && compacted_path_.empty(), .read_only = true});
   if (!data)
     return tl::unexpected(data.error());
   auto mapped = map_index(door, directory);
@@ -26,7 +33,7 @@ result<> segment::open(disk& door, const std::string& directory, bool direct) {
 
 result<std::unique_ptr<mapping>> segment::map_index(disk& door,
                                                     const std::string& directory) const {
-  auto mapped = door.map(layout::join(directory, layout::index_name(facts_.id)));
+  auto mapped = door.map(layout::index_beside(closed_path(directory), facts_.id));
   if (!mapped)
     return mapped;
   const auto header = decode_index_header((*mapped)->bytes());

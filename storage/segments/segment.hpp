@@ -48,6 +48,9 @@ class segment {
           std::unique_ptr<active_index> index);
   /// A closed one, opened later.
   explicit segment(const segment_facts& facts) : facts_(facts) {}
+  /// A compacted file has the format of a closed segment, under another name.
+  segment(const segment_facts& facts, std::string compacted_path)
+      : facts_(facts), compacted_path_(std::move(compacted_path)) {}
 
   [[nodiscard]] const segment_facts& facts() const noexcept { return facts_; }
   [[nodiscard]] bool is_open() const noexcept { return data_ != nullptr && index_ != nullptr; }
@@ -83,9 +86,10 @@ class segment {
   /// After the close job: from now on the index is the mapped file. Returns the growing one.
   std::unique_ptr<active_index> become_closed(std::unique_ptr<mapping> index);
 
-  batch_marks verified; ///< the reader's: large batches whose payload has been verified
-  seen_segment seen;    ///< retention's
-  time_summary times;   ///< for lookups by the times of records
+  batch_marks verified;  ///< the reader's: large batches whose payload has been verified
+  seen_segment seen;     ///< retention's
+  time_summary times;    ///< for lookups by the times of records
+  bool replaced = false; ///< The compacted file has left its log, and only readers hold it.
 
   /// A growing segment has outcomes from its first transactional batch on. A closed one has them
   /// from when a reader needs them until it is released.
@@ -96,6 +100,7 @@ class segment {
   void forget_outcomes() noexcept;
 
  private:
+  [[nodiscard]] std::string closed_path(const std::string& directory) const;
   [[nodiscard]] result<std::unique_ptr<mapping>> map_index(disk& door,
                                                            const std::string& directory) const;
   void use_mapping(std::unique_ptr<mapping> index);
@@ -107,6 +112,7 @@ class segment {
   std::unique_ptr<mapping> mapped_;
   encoded_index closed_;
   const index_view* index_ = nullptr;
+  std::string compacted_path_;
 };
 
 } // namespace lance::storage

@@ -25,13 +25,23 @@ result<located_batch> located(const segment& in, std::optional<std::size_t> at) 
   return in.index_failed() ? fail(errc::io_failed, EIO) : found;
 }
 
+// Returns whether an entry of a compacted file fits behind the previous one.
+bool is_in_order(const segment& in, std::size_t at) {
+  const auto entry = in.index().entry(at);
+  if (!is_compacted(entry.key) || entry.original_end() == entry.offset)
+    return false;
+  return at > 0 ? may_follow(in.index().entry(at - 1), entry)
+                : entry.offset == in.facts().first_offset &&
+                      entry.first_record == in.facts().first_record;
+}
+
 } // namespace
 
 segment_list::segment_list(const log_environment& environment, const log_policy& policy,
-                           damage_list& damage, std::vector<pointer> segments)
-    : segments_(std::move(segments)), kept_open_(environment.chosen.open_segments),
-      environment_(environment), damage_(damage), directory_(policy.directory),
-      direct_(policy.direct) {}
+                           damage_list& damage, open_segments& kept_open,
+                           std::vector<pointer> segments)
+    : segments_(std::move(segments)), kept_open_(kept_open), environment_(environment),
+      damage_(damage), directory_(policy.directory), direct_(policy.direct) {}
 
 std::uint64_t segment_list::file_bytes() const noexcept {
   std::uint64_t sum = 0;
@@ -118,6 +128,34 @@ result<located_batch> segment_list::find_record(record_number record) {
   if (const auto opened = open(*in); !opened)
     return tl::unexpected(opened.error());
   return located(**in, (*in)->index().find_record(record));
+}
+
+// Gaps are legal here, so a reader would not notice if a corrupted entry had led the search past
+// some batches. Such an entry is the last one that the search passes over, and is checked.
+template <class Place>
+result<located_batch> segment_list::first_from(Place place, Place segment_facts::*file_end) {
+  const auto file = std::ranges::partition_point(
+      segments_, [&](const auto& each) { return each->facts().*file_end <= place; });
+  if (file == segments_.end())
+    return fail(errc::offset_out_of_range);
+  if (const auto opened = open(*file); !opened)
+    return tl::unexpected(opened.error());
+  const auto& in = **file;
+  const auto at = in.index().first_from(place);
+  if (at < in.index().size() && is_in_order(in, at) && (at == 0 || is_in_order(in, at - 1)))
+    return located(in, at);
+  if (in.index_failed())
+    return fail(errc::io_failed, EIO);
+  damage_.doubt(in.facts().id.first);
+  return fail(errc::corrupt);
+}
+
+result<located_batch> segment_list::first_from(byte_offset offset) {
+  return first_from(offset, &segment_facts::end_offset);
+}
+
+result<located_batch> segment_list::first_from(record_number record) {
+  return first_from(record, &segment_facts::end_record);
 }
 
 // The batch begins a segment, or lies in the previous one.

@@ -20,9 +20,9 @@ class segment_list {
  public:
   using pointer = std::shared_ptr<segment>;
 
-  /// `environment` and `damage` outlive the list.
+  /// `environment`, `damage` and `kept_open` outlive the list.
   segment_list(const log_environment& environment, const log_policy& policy, damage_list& damage,
-               std::vector<pointer> segments);
+               open_segments& kept_open, std::vector<pointer> segments);
 
   [[nodiscard]] bool empty() const noexcept { return segments_.empty(); }
   [[nodiscard]] std::size_t size() const noexcept { return segments_.size(); }
@@ -44,7 +44,6 @@ class segment_list {
   /// the reader retries), corrupt (the index is in doubt) and io_failed.
   [[nodiscard]] result<> open(const pointer& wanted);
   [[nodiscard]] open_segments& kept_open() noexcept { return kept_open_; }
-  [[nodiscard]] const open_segments& kept_open() const noexcept { return kept_open_; }
 
   // The lookups fail as open() does, or with offset_out_of_range.
   /// Returns the open segment that has the batch.
@@ -52,18 +51,25 @@ class segment_list {
   [[nodiscard]] result<located_batch> find_number(batch_number number);
   [[nodiscard]] result<located_batch> find_offset(byte_offset offset);
   [[nodiscard]] result<located_batch> find_record(record_number record);
+  /// Returns the first batch that ends behind the place, in a list of compacted files.
+  [[nodiscard]] result<located_batch> first_from(byte_offset offset);
+  [[nodiscard]] result<located_batch> first_from(record_number record);
   /// Returns the first batch that was appended at or after the wall time.
   [[nodiscard]] result<located_batch> find_time(std::uint64_t time_ns, const moment& now);
 
   /// Adds the memory that a batch touches.
   void list_memory(runtime::working_set& into) const noexcept {
-    into.add(&segments_, sizeof segments_ + sizeof kept_open_);
+    into.add(&segments_);
+    into.add(&kept_open_);
     into.add(segments_.data());
   }
 
  private:
+  template <class Place>
+  result<located_batch> first_from(Place place, Place segment_facts::*file_end);
+
   std::vector<pointer> segments_;
-  open_segments kept_open_;
+  open_segments& kept_open_;
   const log_environment& environment_;
   damage_list& damage_;
   std::string directory_;

@@ -1,0 +1,70 @@
+// The compacted part of an open log has the list, the files that readers use, and the files that
+// wait for their deletion. storage::log describes the lookups and the jobs.
+//
+// The part belongs to a log, on its thread. A log that was never compacted has none.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "storage/integrity/compacted_check.hpp"
+#include "storage/log/compacted_job.hpp"
+#include "storage/segments/segment_list.hpp"
+
+namespace lance::storage {
+
+class compacted_part {
+ public:
+  /// The arguments in front of `list` outlive the part, which shares the bound of open files with
+  /// `segments`. With `lost` the list stands for one that is missing, and all lookups below the
+  /// border fail with corrupt.
+  compacted_part(const log_environment& environment, const log_policy& policy, damage_list& damage,
+                 segment_list& segments, compacted_list list, bool lost);
+
+  /// Returns null while the part covers no batches.
+  [[nodiscard]] const compacted_list* list() const noexcept {
+    return covers_batches(list_) ? &list_ : nullptr;
+  }
+  /// Returns whether a crash may leave another list. No segment may be removed meanwhile.
+  [[nodiscard]] bool in_doubt() const noexcept { return in_doubt_; }
+  /// Returns the file with this id, or null.
+  [[nodiscard]] segment* file_with(std::uint64_t id) const noexcept;
+  /// Returns the files with the ranges that they cover.
+  [[nodiscard]] std::vector<aging_segment> ages(const moment& now);
+
+  // The lookups cover the whole log, and pass over the segments below the border.
+  [[nodiscard]] result<located_batch> find_offset(byte_offset offset);
+  [[nodiscard]] result<located_batch> find_record(record_number record);
+  [[nodiscard]] result<located_batch> find_time(std::uint64_t time_ns, const moment& now);
+  [[nodiscard]] result<located_batch> find_record_time(std::uint64_t time_ms, const moment& now);
+  [[nodiscard]] result<std::pair<located_batch, located_batch>>
+  find_newest_records(batch_number from, batch_number end, const moment& now);
+  [[nodiscard]] result<segment_list::pointer> file_of(const located_batch& batch);
+
+  // `current` is what log::compacted_or_empty() returns.
+  [[nodiscard]] result<compacted_job> begin_switch(compacted_list current,
+                                                   const compaction_switch& change, bool writable,
+                                                   const moment& now);
+  [[nodiscard]] bool has_job(batch_number start) const noexcept;
+  [[nodiscard]] compacted_job take_job(compacted_list current, batch_number start);
+  void finish(compacted_job& job);
+
+ private:
+  [[nodiscard]] std::optional<log_place> later_start(batch_number start) const noexcept;
+  template <class Otherwise>
+  result<located_batch> found_or(result<located_batch> found, Otherwise otherwise) const;
+  void adopt(compacted_list next);
+
+  const log_policy& policy_;
+  damage_list& damage_;
+  segment_list& segments_;
+  compacted_list list_;
+  segment_list files_; // The files have the order of the list.
+  std::vector<compacted_facts> obsolete_;
+  bool lost_;
+  bool in_doubt_ = false;
+};
+
+} // namespace lance::storage
