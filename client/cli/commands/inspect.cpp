@@ -7,6 +7,7 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include "client/cli/commands/inspect_compacted.hpp"
 #include "client/cli/commands/inspect_files.hpp"
 #include "client/cli/commands/inspect_wal.hpp"
 #include "client/cli/input/units.hpp"
@@ -45,7 +46,7 @@ json described(const examined_segment& found) {
   told["bytes"] = found.batch_bytes;
   told["first_batch"] = first.number.value;
   told["offset"] = first.offset.value;
-  told["end_offset"] = last.end_offset().value;
+  told["end_offset"] = last.original_end().value;
   told["first_record"] = first.first_record.value;
   return told;
 }
@@ -63,7 +64,8 @@ std::string line_of(const examined_segment& found) {
 
 // Segments of one log follow one another; the first may begin anywhere (retention).
 void check_succession(examined_segment& found, const std::optional<examined_segment>& before) {
-  if (!before || found.batches.empty() || before->batches.empty() ||
+  if (!before || storage::layout::is_compacted_name(found.path) || found.batches.empty() ||
+      before->batches.empty() ||
       storage::layout::parent(before->path) != storage::layout::parent(found.path))
     return;
   if (before->end_number() != found.segment.first) {
@@ -85,7 +87,8 @@ exit_code verify(context& shared, const std::string& path) {
     return not_found(shared, path);
   const auto door = storage::make_posix_disk({.owner_of_directory = true});
   note_waiting_wal(shared, *door, path);
-  const auto paths = segments_at(path);
+  auto paths = log_of_compacted_list(path).empty() ? segments_at(path) : std::vector<std::string>{};
+  const auto of_lists = verify_compacted_lists(shared, *door, path, paths);
   std::optional<examined_segment> before;
   std::size_t damaged = 0;
   std::size_t wrong_indexes = 0;
@@ -117,7 +120,7 @@ exit_code verify(context& shared, const std::string& path) {
   if (wrong_indexes > 0)
     shared.complain(std::to_string(wrong_indexes) + " of " + std::to_string(paths.size()) +
                     " indexes are wrong; rebuild them with 'lnc segment rebuild-index'");
-  return damaged + wrong_indexes > 0 ? exit_code::damaged : exit_code::done;
+  return damaged + wrong_indexes > 0 ? exit_code::damaged : of_lists;
 }
 
 // --- dump ----------------------------------------------------------------------------------------
@@ -139,6 +142,13 @@ json described(const storage::sealed_batch& batch) {
             {"control", header.has(storage::batch_flag::control)},
             {"compressed_at_source", header.has(storage::batch_flag::source_compressed)},
             {"record_batch", header.has(storage::batch_flag::record_batch)}};
+  if (storage::is_compacted(header.key)) { // The original length has the place of these two.
+    told.erase("node");
+    told.erase("sequence");
+    told["original_bytes"] = header.original_length();
+  }
+  if (header.has(storage::batch_flag::sparse))
+    told["sparse"] = true;
   if (header.producer_id != 0) {
     told["producer"] = header.producer_id;
     told["producer_epoch"] = header.producer_epoch;
@@ -173,7 +183,7 @@ std::string line_of(const storage::sealed_batch& batch) {
   if (const auto first = header.deletes_before())
     text += ": records before " + std::to_string(first->value) + " are deleted";
   if (header.has(storage::batch_flag::record_batch))
-    text += "  record batch";
+    text += header.has(storage::batch_flag::sparse) ? "  sparse record batch" : "  record batch";
   if (header.has(storage::batch_flag::transactional) && header.producer_id != 0) {
     const std::string ends = header.commits() ? ": commits" : ": aborts";
     text += (header.has(storage::batch_flag::marker) ? ends : ": in") + " transaction " +

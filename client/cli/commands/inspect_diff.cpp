@@ -1,17 +1,21 @@
 // `lnc segment diff`: where two copies of a segment, or of all segments below two directories,
-// differ. Replicas have the same bytes, so any difference is one too many.
+// differ. Replicas have the same bytes, so any difference is one too many. Compacted parts are
+// compared by their batches, because each replica divides its part into files in its own way.
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <memory>
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include "client/cli/commands/inspect_compacted.hpp"
 #include "client/cli/commands/inspect_files.hpp"
 #include "client/cli/commands/inspect_wal.hpp"
 #include "client/cli/output/json_text.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/format/layout.hpp"
+#include "storage/integrity/compacted_check.hpp"
 #include "storage/integrity/examine.hpp"
 
 namespace lance::client::cli {
@@ -80,8 +84,17 @@ class comparison {
         return not_found(shared_, path);
     for (const auto& path : {a, b})
       note_waiting_wal(shared_, *door_, path);
-    const auto of_a = by_name(a);
-    const auto of_b = by_name(b);
+    auto of_a = by_name(a);
+    auto of_b = by_name(b);
+    for (const auto& inside : compacted_logs_in(a, b)) {
+      const auto log_a = normal_path(a + "/" + inside);
+      const auto log_b = normal_path(b + "/" + inside);
+      const auto border = compare_compacted(log_a, log_b);
+      if (!border)
+        return disk_trouble(shared_, log_a + ", " + log_b, border.error());
+      forget_below(of_a, log_a, *border);
+      forget_below(of_b, log_b, *border);
+    }
     for (const auto& [name, path] : of_a) {
       const auto other = of_b.find(name);
       if (other == of_b.end())
@@ -109,6 +122,86 @@ class comparison {
       named[inside.substr(0, inside.find_first_of("-.", slash + 1))] = each;
     }
     return named;
+  }
+
+  // Returns the logs of both sides by their relative paths.
+  static std::set<std::string> compacted_logs_in(const std::string& a, const std::string& b) {
+    std::set<std::string> logs;
+    for (const auto& root : {a, b})
+      for (const auto& each : compacted_logs_at(root))
+        logs.insert(std::filesystem::path{normal_path(each)}
+                        .lexically_relative(normal_path(root))
+                        .string());
+    return logs;
+  }
+
+  // One side may still have segments that the other side has compacted.
+  static void forget_below(std::map<std::string, std::string>& segments, const std::string& log,
+                           batch_number border) {
+    namespace layout = storage::layout;
+    if (border == batch_number{})
+      return;
+    std::set<std::string> names;
+    for (const auto& each : segments_at(log))
+      if (auto name = layout::last_part(each); layout::parse(name).segment.first < border)
+        names.insert(std::move(name));
+    if (!names.empty())
+      std::erase_if(segments, [&](const auto& each) {
+        return names.contains(layout::last_part(each.second)) &&
+               layout::parent(normal_path(each.second)) == log;
+      });
+  }
+
+  // Returns the greater border, or 0 if neither log has a compacted part.
+  result<batch_number> compare_compacted(const std::string& a, const std::string& b) {
+    const auto loaded_a = sound_list(a, {.a = a, .b = {}, .reason = {}});
+    const auto loaded_b = sound_list(b, {.a = {}, .b = b, .reason = {}});
+    if (!loaded_a || !loaded_b)
+      return tl::unexpected{(loaded_a ? loaded_b : loaded_a).error()};
+    const auto& of_a = *loaded_a;
+    const auto& of_b = *loaded_b;
+    if (!storage::covers_batches(of_a) && !storage::covers_batches(of_b))
+      return batch_number{};
+    const auto state_of = [](const storage::compacted_list& list) {
+      return std::tuple{list.border, list.clean_end, list.mapped_end, list.removed_tombstones_end};
+    };
+    if (!exists(a) || !exists(b)) {
+      tell({exists(a) ? a : "", exists(b) ? b : "", 0, 0, false, false,
+            "the other side lacks the log"});
+    } else if (state_of(of_a) != state_of(of_b) || of_a.mapped_end != of_a.clean_end) {
+      shared_.notice(
+          a + ", " + b +
+          ": the compacted parts are not compared, because their passes have not come equally far");
+    } else {
+      const auto found = storage::first_compacted_difference(*door_, a, of_a, b, of_b);
+      if (!found)
+        return tl::unexpected{found.error()};
+      if (*found)
+        tell_compacted(a, b, **found);
+    }
+    return std::max(of_a.border.number, of_b.border.number);
+  }
+
+  // A damaged list is reported as a difference of its `side`, and counts as empty.
+  result<storage::compacted_list> sound_list(const std::string& log, difference side) {
+    const auto problem = storage::problem_of_compacted_list(*door_, log);
+    const auto list = storage::load_compacted_list(*door_, log);
+    if (!problem || !list)
+      return tl::unexpected{problem ? list.error() : problem.error()};
+    if (problem->empty())
+      return list->value_or(storage::compacted_list{});
+    side.reason = "the compacted part is damaged: " + *problem;
+    tell(side);
+    return {};
+  }
+
+  void tell_compacted(const std::string& a, const std::string& b, record_number record) {
+    differ_ = true;
+    const std::string reason = "the compacted parts differ";
+    const json report{{"a", a}, {"b", b}, {"reason", reason}, {"record", record.value}};
+    shared_.io.out.put(shared_.json ? json_text(report) + "\n"
+                                    : a + " " + b + ": " + reason + " from record " +
+                                          std::to_string(record.value) + " on\n");
   }
 
   result<> compare(const std::string& a, const std::string& b) {

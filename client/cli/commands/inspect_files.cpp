@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "storage/format/layout.hpp"
+#include "storage/integrity/compacted_check.hpp"
 
 namespace lance::client::cli {
 
@@ -15,16 +16,26 @@ bool exists(const std::string& path) {
   return fs::exists(path, ignored);
 }
 
+std::string normal_path(const std::string& path) {
+  const auto normal = fs::absolute(path).lexically_normal();
+  return (normal.has_filename() ? normal : normal.parent_path()).string();
+}
+
 std::vector<std::string> segments_at(const std::string& path) {
   std::error_code fault;
   if (!fs::is_directory(path, fault))
     return {path};
+  return files_below(path, [](const std::string& each) { return each.ends_with(".lnc"); });
+}
+
+std::vector<std::string> files_below(const std::string& path, bool (*wanted)(const std::string&)) {
+  std::error_code fault;
   std::vector<std::string> paths;
   for (auto entry =
            fs::recursive_directory_iterator{path, fs::directory_options::skip_permission_denied,
                                             fault};
        entry != fs::recursive_directory_iterator{}; entry.increment(fault))
-    if (entry->path().extension() == ".lnc" && entry->is_regular_file(fault))
+    if (wanted(entry->path().string()) && entry->is_regular_file(fault))
       paths.push_back(entry->path().string());
   std::sort(paths.begin(), paths.end());
   return paths;
@@ -41,7 +52,7 @@ exit_code disk_trouble(const context& shared, const std::string& path, const err
 }
 
 std::string data_dir_of(storage::disk& door, const std::string& path) {
-  const auto log = layout::parent(fs::absolute(path).lexically_normal().string());
+  const auto log = storage::log_directory_of(fs::absolute(path).lexically_normal().string());
   const auto home = layout::parent(layout::parent(layout::parent(log)));
   return door.exists(layout::join(home, layout::lock_name)) ? home : std::string{};
 }

@@ -16,6 +16,11 @@ class App;
 namespace lance::client::cli {
 
 [[nodiscard]] bool exists(const std::string& path);
+/// Returns the absolute path without a slash at its end.
+[[nodiscard]] std::string normal_path(const std::string& path);
+/// Returns the wanted files below a directory, in order.
+[[nodiscard]] std::vector<std::string> files_below(const std::string& path,
+                                                   bool (*wanted)(const std::string&));
 /// The file itself, or every segment below the directory, in order.
 [[nodiscard]] std::vector<std::string> segments_at(const std::string& path);
 

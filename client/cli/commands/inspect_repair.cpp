@@ -4,11 +4,13 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include "client/cli/commands/inspect_compacted.hpp"
 #include "client/cli/commands/inspect_files.hpp"
 #include "client/cli/commands/inspect_wal.hpp"
 #include "client/cli/output/json_text.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/format/layout.hpp"
+#include "storage/integrity/compacted_check.hpp"
 #include "storage/recovery/repair.hpp"
 
 namespace lance::client::cli {
@@ -41,7 +43,7 @@ json described(const repair_plan& plan, bool done, const std::string& original) 
   json told{{"path", plan.path}, {"needed", to_text(plan.need)}, {"done", done}};
   told["kept_batches"] = plan.batches.size() - plan.lost.size();
   told["lost"] = lost;
-  if (plan.cut) {
+  if (plan.cut && !storage::layout::is_compacted_name(plan.path)) {
     told["log_ends_at_batch"] = plan.end_number.value;
     told["log_ends_at_offset"] = plan.end_offset.value;
   }
@@ -65,7 +67,8 @@ std::string in_words(const repair_plan& plan, bool done, const std::string& orig
             std::to_string(each.end.value) + "\n";
   if (plan.cut)
     text += plan.path + ": everything after offset " + std::to_string(plan.end_offset.value) + " " +
-            will + "removed: the log ends there\n";
+            will + "removed: the " +
+            (storage::layout::is_compacted_name(plan.path) ? "file" : "log") + " ends there\n";
   text += plan.path + ": " + std::to_string(plan.batches.size() - plan.lost.size()) +
           " intact batches " + will + "kept\n";
   if (!original.empty())
@@ -82,24 +85,16 @@ exit_code complete_segment(const context& shared, storage::disk& door, const std
   return code == exit_code::done && is_active ? repair_deferred_beside(shared, door, path) : code;
 }
 
-exit_code repair(context& shared, const std::string& path, bool dry_run) {
+exit_code repair_file(context& shared, storage::disk& door, const std::string& path, bool dry_run) {
   namespace layout = storage::layout;
-  if (!exists(path))
-    return not_found(shared, path);
-  const auto door = storage::make_posix_disk({.owner_of_directory = true});
-  if (!data_dir_to_repair(*door, path).empty())
-    return repair_data_dir(shared, *door, path, dry_run);
-  std::unique_ptr<storage::file_lock> held;
-  if (!lock_data_dir(*door, path, held))
-    return broker_runs(shared, path);
   if (dry_run)
-    note_waiting_wal(shared, *door, path);
-  else if (const auto code = complete_segment(shared, *door, path); code != exit_code::done)
+    note_waiting_wal(shared, door, path);
+  else if (const auto code = complete_segment(shared, door, path); code != exit_code::done)
     return code;
-  const auto plan = storage::plan_repair(*door, path);
+  const auto plan = storage::plan_repair(door, path);
   if (!plan && plan.error().code == errc::bad_format) {
-    shared.complain(path + ": this is not the name of a segment file, nor a data directory or one "
-                           "of its write-ahead logs");
+    shared.complain(path + ": this is not the name of a segment file, nor a listed compacted file, "
+                           "a data directory or one of its write-ahead logs");
     return exit_code::usage;
   }
   if (!plan)
@@ -108,14 +103,14 @@ exit_code repair(context& shared, const std::string& path, bool dry_run) {
   const bool done = needed && !dry_run;
   std::string original;
   if (done) {
-    const auto home = data_dir_of(*door, path);
+    const auto home = data_dir_of(door, path);
     const auto aside = layout::join(home.empty() ? layout::parent(path) : home, "quarantine");
     if (!plan->lost.empty() || plan->cut)
       shared.notice("will be lost from " + path + ": " + std::to_string(plan->lost.size()) +
                     " damaged batches" +
                     (plan->cut ? " and what follows the last intact one" : "") +
                     "; the original goes to " + aside);
-    auto repaired = storage::repair(*door, *plan, aside);
+    auto repaired = storage::repair(door, *plan, aside);
     if (!repaired)
       return disk_trouble(shared, path, repaired.error());
     original = std::move(*repaired);
@@ -124,6 +119,31 @@ exit_code repair(context& shared, const std::string& path, bool dry_run) {
                                 : in_words(*plan, done, original));
   const bool damaged = plan->need == repair_need::data || plan->need == repair_need::impossible;
   return damaged && !done ? exit_code::damaged : exit_code::done;
+}
+
+exit_code repair(context& shared, const std::string& path, bool dry_run) {
+  const auto log = log_of_compacted_list(path);
+  if (log.empty() && !exists(path))
+    return not_found(shared, path);
+  const auto door = storage::make_posix_disk({.owner_of_directory = true});
+  if (!data_dir_to_repair(*door, path).empty())
+    return repair_data_dir(shared, *door, path, dry_run);
+  std::unique_ptr<storage::file_lock> held;
+  if (!lock_data_dir(*door, log.empty() ? path : storage::compacted_directory(log), held))
+    return broker_runs(shared, path);
+  if (!log.empty())
+    return repair_compacted_list(shared, *door, log, dry_run);
+  if (!storage::layout::is_compacted_name(path))
+    return repair_file(shared, *door, path, dry_run);
+  const auto file = normal_path(path);
+  const auto code = repair_file(shared, *door, file, dry_run);
+  // The list's repair may give up other files, too, so it needs a command of its own.
+  const auto problem = storage::problem_of_compacted_list(*door, storage::log_directory_of(file));
+  if (problem && problem->empty())
+    return code;
+  shared.complain("the list does not fit the compacted files; next run 'lnc segment repair " +
+                  storage::layout::parent(file) + "'");
+  return exit_code::damaged;
 }
 
 } // namespace
@@ -138,7 +158,8 @@ void add_repair(CLI::App& segment, context& shared) {
   auto options = std::make_shared<repair_options>();
   command
       ->add_option("path", options->path,
-                   "a segment file; or a data directory, its write-ahead log or a file 'deferred'")
+                   "a segment or compacted file; a log's directory 'compacted'; or a data "
+                   "directory, its write-ahead log or a file 'deferred'")
       ->required();
   command->add_flag("--dry-run", options->dry_run, "show what would be done, but change nothing");
   command->callback([&shared, options] {

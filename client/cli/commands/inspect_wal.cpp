@@ -24,11 +24,6 @@ constexpr std::string_view numbers_are_reused =
     "skip new ones: before producers continue, reset each consumer group that is beyond the end of "
     "a partition";
 
-std::string normal_path(const std::string& path) {
-  const auto normal = std::filesystem::absolute(path).lexically_normal();
-  return (normal.has_filename() ? normal : normal.parent_path()).string();
-}
-
 // A file copy of a data directory may lack the lock file.
 bool is_data_dir(storage::disk& door, const std::string& path) {
   return door.exists(layout::join(path, layout::node_name));
