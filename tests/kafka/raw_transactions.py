@@ -12,6 +12,7 @@ raw_line.Line to an address; a test with authentication passes a function that a
 """
 
 import collections
+import gzip
 import struct
 import time
 
@@ -27,11 +28,11 @@ UNSTABLE_OFFSET_COMMIT, PRODUCER_FENCED, TRANSACTION_ABORTABLE = 88, 90, 120
 RETRIED_AT_COORDINATOR = {UNKNOWN_TOPIC, 14, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR,
                           CONCURRENT_TRANSACTIONS}
 RETRIED_AT_LEADER = {UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, 6, 7, 19, 20, CONCURRENT_TRANSACTIONS, 56, 78}
-TRANSACTIONAL, CONTROL = 16, 32  # The bits are attributes of a record batch.
+GZIP, TRANSACTIONAL, CONTROL = 1, 16, 32  # The bits are attributes of a record batch.
 GROUP_KEY, TRANSACTION_KEY = 0, 1  # FindCoordinator has these types of keys.
 
-# `marker` is "commit", "abort" or None. `records` are pairs of offset and value.
-Batch = collections.namedtuple("Batch", "first last producer_id epoch transactional marker records")
+# `marker` is "commit", "abort" or None. `records` are pairs of offset and value, and `keys` their keys.
+Batch = collections.namedtuple("Batch", "first last producer_id epoch transactional marker records keys")
 # `aborted` has pairs of producer id and first offset. Only Apache Kafka sends any.
 Fetched = collections.namedtuple("Fetched", "error high_watermark stable_end aborted batches")
 
@@ -47,13 +48,15 @@ def compact_partition(topic, fields):
 
 
 def decode_batches(data):
-    """Returns the complete batches of a fetch. They must not be compressed."""
+    """Returns the complete batches of a fetch. Their codec must be gzip or none."""
     rest, found = Bytes(data), []
     while rest.left() >= 12 and struct.unpack_from(">i", data, rest.at + 8)[0] + 12 <= rest.left():
         first, body = rest.fixed("q"), Bytes(rest.take(rest.fixed("i")))
         attributes, last_delta, producer_id, epoch, count = struct.unpack(">9xhi16xqh4xi", body.take(49))
-        assert attributes & 7 == 0, f"the batch at {first} is compressed"
-        marker, records = None, []
+        assert attributes & 7 <= GZIP, f"the batch at {first} has codec {attributes & 7}"
+        if attributes & GZIP:
+            body = Bytes(gzip.decompress(body.take(body.left())))
+        marker, records, keys = None, [], []
         for _ in range(count):
             record = Bytes(body.blob()[1:])
             _, delta, key, value = record.varint(), record.varint(), record.blob(), record.blob()
@@ -61,8 +64,9 @@ def decode_batches(data):
                 marker = ("abort", "commit")[key[3]]
             else:
                 records.append((first + delta, value))
+                keys.append(key)
         found.append(Batch(first, first + last_delta, producer_id, epoch,
-                           bool(attributes & TRANSACTIONAL), marker, records))
+                           bool(attributes & TRANSACTIONAL), marker, records, keys))
     return found
 
 
@@ -163,6 +167,8 @@ class Producer(Client):
         return pack("qh", self.producer_id, self.epoch)
 
     def _coordinate(self, *request, before_error="i"):
+        if self.id is None:  # Any node serves a producer that is only idempotent.
+            return self.ask_coordinator("any", GROUP_KEY, request, before_error)
         return self.ask_coordinator(self.id, TRANSACTION_KEY, request, before_error)
 
     def start(self):
@@ -187,9 +193,10 @@ class Producer(Client):
             self._added.add((topic, partition))
         return error
 
-    def produce(self, topic, values, partition=0, version=None, attributes=TRANSACTIONAL):
+    def produce(self, topic, values, partition=0, version=None, attributes=TRANSACTIONAL, keys=None):
         """Sends only Produce, in a version from 9 on."""
-        records = batch(values, time.time_ns() // 1_000_000, attributes=attributes,
+        records = batch(values, time.time_ns() // 1_000_000, keys, attributes=attributes,
+                        zipped=attributes & GZIP,
                         producer=(self.producer_id, self.epoch, self.sequences[topic, partition]))
         body = (compact(self.id if attributes & TRANSACTIONAL else None) + pack("hi", -1, 20_000) +
                 compact_partition(topic, pack("i", partition) + compact(records)))
@@ -200,11 +207,11 @@ class Producer(Client):
             self.sequences[topic, partition] += len(values)
         return error
 
-    def send(self, topic, values, partition=0):
+    def send(self, topic, values, partition=0, keys=None):
         """Writes one batch in the present transaction, or begins one with it."""
         joined = self.protocol == 2 or (topic, partition) in self._added
         error = 0 if joined else self.add_partition(topic, partition)
-        return error or self.produce(topic, values, partition)
+        return error or self.produce(topic, values, partition, keys=keys)
 
     def add_group(self, group):
         return self._coordinate(25, 2, text(self.id) + self._identity() + text(group))[0]
@@ -266,8 +273,8 @@ class Reader(Client):
         assert error == 0, f"ListOffsets of {topic}/{partition} failed with {error}"
         return answer.take("qq")[1]
 
-    def records(self, topic, partition=0, offset=0):
-        """Returns offset and value of each record that an application would get now."""
+    def keyed_records(self, topic, partition=0, offset=0):
+        """Returns offset, key and value of each record that an application would get now."""
         found, end = [], self.end(topic, partition)
         while True:
             fetched = self.fetch(topic, partition, offset, 20_000 if offset < end else 0)
@@ -282,8 +289,12 @@ class Reader(Client):
                 if each.marker:
                     aborted -= begun
                 elif not (begun and each.transactional):
-                    found += [record for record in each.records if record[0] >= offset]
+                    found += [(at, key, value) for (at, value), key in zip(each.records, each.keys, strict=True)
+                              if at >= offset]
             offset = fetched.batches[-1].last + 1
+
+    def records(self, topic, partition=0, offset=0):
+        return [(at, value) for at, _, value in self.keyed_records(topic, partition, offset)]
 
     def values(self, topic, partition=0, offset=0):
         return [value for _, value in self.records(topic, partition, offset)]

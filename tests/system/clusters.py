@@ -293,7 +293,15 @@ class Cluster:
         written while the nodes ended one after the other."""
         found = []
         files = {node.number: self._segments(node) for node in self}
+        # Each replica moves its own border, so it may lack segments that the others still have.
+        borders = {}
+        for node in self:
+            for name, path in files[node.number].items():
+                if os.path.isdir(os.path.join(os.path.dirname(path), "compacted")):
+                    borders.setdefault(os.path.dirname(name), {}).setdefault(node.number, name)
         for name in sorted(set().union(*files.values())):
+            if any(name < first for first in borders.get(os.path.dirname(name), {}).values()):
+                continue
             paths = {number: own[name] for number, own in files.items() if name in own}
             sizes = {number: _used(path) for number, path in paths.items()}
             # A new leader whose segments are shorter begins one for its term.
