@@ -1,2 +1,3 @@
 lance_library(wire PUBLIC lance::base
-  PRIVATE PkgConfig::ISAL PkgConfig::LZ4 PkgConfig::ZSTD nlohmann_json::nlohmann_json)
+  PRIVATE PkgConfig::ISAL PkgConfig::LZ4 PkgConfig::SNAPPY PkgConfig::ZSTD
+  nlohmann_json::nlohmann_json)

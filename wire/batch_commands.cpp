@@ -40,7 +40,10 @@ result<batches_view> batches_view::decode(byte_view payload) noexcept {
   const auto head = from_fixed<batches_head>(payload);
   if (!head)
     return tl::unexpected{head.error()};
-  const auto rest = payload.subspan(batches_head_bytes);
+  const auto front = batches_head_bytes + (head->compacted ? compaction_bounds_bytes : 0);
+  if (payload.size() < front)
+    return fail(errc::invalid_request);
+  const auto rest = payload.subspan(front);
   const auto entry_bytes = std::uint64_t{head->batch_count} * batch_entry_bytes;
   if (rest.size() < entry_bytes)
     return fail(errc::invalid_request);
@@ -51,7 +54,17 @@ result<batches_view> batches_view::decode(byte_view payload) noexcept {
     used += from_fixed<batch_entry>(entries.subspan(at))->payload_length;
   if (data.size() < used)
     return fail(errc::invalid_request);
-  return batches_view{*head, entries, data.first(used)};
+  return batches_view{*head, payload.data() + batches_head_bytes, entries, data.first(used)};
+}
+
+std::optional<compaction_bounds> batches_view::compaction() const noexcept {
+  if (!head_.compacted)
+    return std::nullopt;
+  return *from_fixed<compaction_bounds>({bounds_, compaction_bounds_bytes});
+}
+
+byte_offset batches_view::next_offset() const noexcept {
+  return entries_.empty() ? head_.next : from_fixed<batch_entry>(entries_)->offset;
 }
 
 std::optional<fetched_batch> batches_view::next() noexcept {

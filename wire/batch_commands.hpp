@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <variant>
 
 #include "runtime/bytes.hpp"
@@ -113,9 +114,10 @@ struct fetch_batches_request {
   std::uint32_t min_bytes = 0;
   bool formats = false; ///< batch_entry::record_batch is to be told; batches of one term only
   bool uncommitted = false;
+  bool gaps = false; ///< The client reads compacted parts and sparse batches. It needs `formats`.
   static constexpr void layout(auto& self, auto& io) {
     io(self.log);
-    io.flags({.width = 4}, self.formats, self.uncommitted);
+    io.flags({.width = 4}, self.formats, self.uncommitted, self.gaps);
     io(self.start);
     io(self.max_bytes);
     io(self.max_wait_ms, {.most = fetch_wait_ms_max});
@@ -134,12 +136,35 @@ struct batches_head {
   /// Only in answers to requests by record: the term of the batches that were read or found;
   /// without any, of the leader that answers.
   std::uint32_t leader_epoch = 0;
+  bool compacted = false; ///< A compaction_bounds follows the head.
   static constexpr void layout(auto& self, auto& io) {
-    io.all(self.next, self.start_record, self.end, self.batch_count, self.leader_epoch);
+    io.all(self.next, self.start_record, self.end);
+    io.with_bits(self.batch_count, self.compacted);
+    io(self.leader_epoch);
   }
   friend bool operator==(const batches_head&, const batches_head&) = default;
 };
 inline constexpr std::size_t batches_head_bytes = 32;
+
+/// From format level 4 on, Hello names this feature: the server knows the fetch flag `gaps`, and
+/// takes sparse batches.
+inline constexpr std::string_view compaction_feature = "compaction";
+
+/// A reply with batches tells these bounds if its log has a compacted part, and if the request has
+/// the flag `gaps` and is not by record. The bounds and the batches are of the same moment.
+struct compaction_bounds {
+  /// The partition begins here. Only retention and DeleteRecords move its beginning.
+  byte_offset first_offset{};
+  record_number first_record{};
+  record_number clean_end{}; ///< No record is left that a record below this one supersedes.
+  record_number horizon{};   ///< All tombstones that were removed lay below this record.
+  record_number border{};    ///< The compacted part ends here.
+  static constexpr void layout(auto& self, auto& io) {
+    io.all(self.first_offset, self.first_record, self.clean_end, self.horizon, self.border);
+  }
+  friend bool operator==(const compaction_bounds&, const compaction_bounds&) = default;
+};
+inline constexpr std::size_t compaction_bounds_bytes = 40;
 
 /// The facts of one batch. All entries come first, then all payloads in the same order: so a server
 /// reads payloads straight from its log into the reply.
@@ -150,9 +175,19 @@ struct batch_entry {
   std::uint32_t record_count = 0;
   std::uint32_t payload_length = 0;
   bool record_batch = false; ///< the payload is a Kafka record batch; told to those who ask for it
+  /// The record batch may lack records, and its length says nothing about the offsets that it
+  /// takes.
+  bool sparse = false;
+  /// Returns the base offset of a record batch whose head has this last offset delta. A sparse
+  /// batch may take further record numbers in front.
+  [[nodiscard]] constexpr std::int64_t base_offset(std::int32_t last_offset_delta) const noexcept {
+    return static_cast<std::int64_t>(sparse ? first_record.value + record_count - 1 -
+                                                  static_cast<std::uint64_t>(last_offset_delta)
+                                            : first_record.value);
+  }
   static constexpr void layout(auto& self, auto& io) {
     io.all(self.offset, self.first_record, self.time_ns, self.record_count);
-    io.with_bits(self.payload_length, self.record_batch);
+    io.with_bits(self.payload_length, self.record_batch, self.sparse);
   }
   friend bool operator==(const batch_entry&, const batch_entry&) = default;
 };
@@ -162,7 +197,7 @@ inline constexpr std::size_t batch_entry_bytes = 32;
 /// ingest payload of exactly payload_bytes_max must be readable too. Who sends FetchBatches accepts
 /// replies of this length.
 inline constexpr std::uint32_t batches_reply_bytes_max =
-    payload_bytes_max + batches_head_bytes + batch_entry_bytes;
+    payload_bytes_max + batches_head_bytes + compaction_bounds_bytes + batch_entry_bytes;
 
 [[nodiscard]] std::array<std::byte, 32> encode(const fetch_batches_request& request) noexcept;
 [[nodiscard]] std::array<std::byte, batches_head_bytes> encode(const batches_head& head) noexcept;
@@ -181,17 +216,22 @@ class batches_view {
   [[nodiscard]] static result<batches_view> decode(byte_view payload) noexcept;
 
   [[nodiscard]] const batches_head& head() const noexcept { return head_; }
+  [[nodiscard]] std::optional<compaction_bounds> compaction() const noexcept;
+  /// Returns the offset from which a fetch gets the batches that next() has not returned yet.
+  [[nodiscard]] byte_offset next_offset() const noexcept;
 
   /// The next batch, nothing after the last.
   [[nodiscard]] std::optional<fetched_batch> next() noexcept;
 
  private:
-  batches_view(const batches_head& head, byte_view entries, byte_view data) noexcept
-      : head_(head), entries_(entries), data_(data) {}
+  batches_view(const batches_head& head, const std::byte* bounds, byte_view entries,
+               byte_view data) noexcept
+      : head_(head), bounds_(bounds), entries_(entries), data_(data) {}
 
   batches_head head_;
-  byte_view entries_; ///< of the batches not yet taken
-  byte_view data_;    ///< their payloads
+  const std::byte* bounds_; ///< The compaction_bounds lie here if the head announces them.
+  byte_view entries_;       ///< of the batches not yet taken
+  byte_view data_;          ///< their payloads
 };
 
 // --- 38 RegisterProducer, 39 ProducerRegistered ------------------------------------------------

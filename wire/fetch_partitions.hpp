@@ -61,12 +61,13 @@ struct fetch_partitions_request {
   std::vector<wanted_partition> partitions{};
   bool uncommitted = false;
   bool both_ends = false; ///< A log_ends precedes each batches_head of the reply.
+  bool gaps = false;      ///< The flag means the same as in fetch_batches_request.
   static void layout(auto& self, auto& io) {
     io(self.max_bytes);
     io(self.max_wait_ms, {.most = fetch_wait_ms_max});
     io.all(self.min_bytes, self.first);
     io.flags({.width = 4}, self.goes_on, self.formats, self.by_record, self.ends, self.uncommitted,
-             self.both_ends);
+             self.both_ends, self.gaps);
     io(self.partitions, {.count_max = wide_fetch_partitions_max});
   }
   friend bool operator==(const fetch_partitions_request&,
@@ -131,7 +132,7 @@ struct partition_answer {
 struct partition_batches {
   std::optional<log_ends> ends;
   batches_view batches;
-  byte_view data; ///< The entries and payloads of the batches lie here.
+  byte_view data; ///< All bytes behind the batches_head lie here.
 };
 /// `both_ends` is the flag of the request. Errors: invalid_request, also for a refused partition.
 [[nodiscard]] result<partition_batches> decode_batches(const partition_answer& answer,

@@ -49,6 +49,9 @@ enum class payload_format : std::uint8_t {
   /// batches, and `batch_id` then has the hash of the transactional id.
   joining_batch = 3,
   marker = 4, ///< Only nodes send markers. `batch_id` has the number of the transaction.
+  /// A copy of a compacted log sends a record batch that may lack records. The frame counts the
+  /// record numbers that it takes; those beyond the batch's own range lie in front.
+  sparse_batch = 5,
 };
 
 /// The header's content. Checksum of the header, magic and version are made when it is written.

@@ -301,6 +301,7 @@ std::optional<wire::fetch_partitions_request> fetch_session::next(std::uint32_t 
   request.ends = format_level >= runtime::kafka_reads_level;
   request.both_ends = format_level >= runtime::transactions_level;
   request.uncommitted = request.both_ends && isolation_ == wire::isolation::uncommitted;
+  request.gaps = format_level >= runtime::compaction_level;
   request.goes_on = known_;
   if (known_) {
     for (std::size_t number = 0; number < asked_.size(); ++number)

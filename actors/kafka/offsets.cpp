@@ -8,13 +8,13 @@
 #include "actors/kafka/epochs.hpp"
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/locate.hpp"
-#include "actors/kafka/lwp_records.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/topic_commands.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/fetch_partitions.hpp"
 #include "wire/group_commands.hpp"
+#include "wire/kafka/lwp_records.hpp"
 
 namespace lance::actors::kafka {
 
@@ -37,7 +37,8 @@ read_batch(request_context& host, log_id log, byte_offset at) {
                                                .start = at,
                                                .max_bytes = 1,
                                                .formats = true,
-                                               .uncommitted = host.has_transactions()});
+                                               .uncommitted = host.has_transactions(),
+                                               .gaps = host.has_compaction()});
   const auto reply = co_await host.ask(command::fetch_batches, {bytes.begin(), bytes.end()});
   if (!reply)
     co_return tl::unexpected{reply.error()};
@@ -87,8 +88,9 @@ task<bool> count_records(request_context& host, wire::group_offset& offset) {
   }
   const auto& entry = (*batch)->entry;
   const auto inside = offset.offset.value - std::min(entry.offset, offset.offset).value;
-  offset.record = record_number{entry.first_record.value +
-                                records_before((*batch)->payload, inside, entry.record_count)};
+  offset.record =
+      record_number{entry.first_record.value +
+                    wire::kafka::records_before((*batch)->payload, inside, entry.record_count)};
   co_return true;
 }
 

@@ -7,9 +7,9 @@
 #include <optional>
 
 #include "actors/kafka/epochs.hpp"
-#include "actors/kafka/lwp_records.hpp"
 #include "wire/byte_layout.hpp"
 #include "wire/kafka/codec.hpp"
+#include "wire/kafka/lwp_records.hpp"
 #include "wire/kafka/marker_batch.hpp"
 #include "wire/kafka/record_batch.hpp"
 
@@ -61,6 +61,14 @@ void overwrite(std::span<const byte_span> spans, std::size_t at, byte_view what)
   }
 }
 
+wire::kafka::batch_head head_of_batch(std::span<const byte_span> batch) {
+  std::array<std::byte, wire::kafka::batch_head_bytes> bytes{};
+  span_cursor{batch}.take(bytes.size(), [to = bytes.data()](byte_span some) mutable {
+    to = std::ranges::copy(some, to).out;
+  });
+  return wire::kafka::read_batch_head(bytes.data());
+}
+
 // Returns the head of a record batch if the batch is blank.
 std::optional<wire::kafka::batch_head> head_if_blank(std::span<const byte_span> batch) {
   constexpr auto head_bytes = wire::kafka::batch_head_bytes;
@@ -68,11 +76,7 @@ std::optional<wire::kafka::batch_head> head_if_blank(std::span<const byte_span> 
   if (!batch.empty() && batch.front().size() >= head_bytes &&
       wire::kafka::load_be<std::int32_t>(batch.front().data() + count_at) != 0)
     return std::nullopt;
-  std::array<std::byte, head_bytes> bytes{};
-  span_cursor{batch}.take(head_bytes, [to = bytes.data()](byte_span some) mutable {
-    to = std::ranges::copy(some, to).out;
-  });
-  const auto head = wire::kafka::read_batch_head(bytes.data());
+  const auto head = head_of_batch(batch);
   return head.records == 0 ? std::optional{head} : std::nullopt;
 }
 
@@ -101,7 +105,9 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
     cursor.take(entry->payload_length, [&](byte_span some) { payload.push_back(some); });
     if (entry->record_batch) {
       std::array<std::byte, sizeof(std::int64_t)> offset;
-      wire::kafka::store_be(offset.data(), static_cast<std::int64_t>(entry->first_record.value));
+      wire::kafka::store_be(
+          offset.data(),
+          entry->base_offset(entry->sparse ? head_of_batch(payload).last_offset_delta : 0));
       overwrite(payload, 0, offset);
       overwrite(payload, epoch_at, epoch);
       if (const auto blank = head_if_blank(payload)) {
@@ -119,7 +125,8 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
       for (const auto& some : payload)
         joined.insert(joined.end(), some.begin(), some.end());
     auto& made = converted_.emplace_back();
-    append_record_batch(made, *entry, payload.size() == 1 ? byte_view{payload.front()} : joined);
+    wire::kafka::append_record_batch(made, *entry,
+                                     payload.size() == 1 ? byte_view{payload.front()} : joined);
     std::ranges::copy(epoch, made.begin() + epoch_at);
     add(made);
   }
@@ -140,6 +147,8 @@ void outgoing_records::take(const read_reply& read) {
   std::vector<byte_span> all;
   for (std::size_t i = 0; i < read.buffers.size(); ++i)
     all.push_back({read.buffers[i].data() + (i == 0 ? reply_headroom : 0), read.sizes[i]});
+  if (read.compacted)
+    all.front() = all.front().subspan(wire::compaction_bounds_bytes);
   take(all, read.batch_count, read.records.in_term);
 }
 

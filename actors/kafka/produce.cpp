@@ -220,6 +220,9 @@ std::optional<wire::kafka::refusal> session::validate_batch(produce_calls::parti
     return wire::kafka::refusal{error_code::invalid_record,
                                 judged->head.control ? "clients may not write control records"
                                                      : "the record batch has no records"};
+  if (judged->head.has_gaps())
+    return wire::kafka::refusal{error_code::invalid_record,
+                                "the record batch counts other records than it has offsets for"};
   out_.growth = judged->growth(bytes);
   if (out_.has_quota && out_.growth > 0)
     host_.count_produced(connection_, log, out_.growth);

@@ -113,6 +113,9 @@ class request_context {
   [[nodiscard]] bool has_transactions() const noexcept {
     return runtime::level_of(chosen().formats) >= runtime::transactions_level;
   }
+  [[nodiscard]] bool has_compaction() const noexcept {
+    return runtime::level_of(chosen().formats) >= runtime::compaction_level;
+  }
   [[nodiscard]] transaction_numbers& seen_transactions() noexcept { return seen_transactions_; }
   /// Waits a few seconds at most until upgraded() holds.
   [[nodiscard]] virtual task<> wait_for_formats() = 0;

@@ -609,7 +609,8 @@ session::read_onward(fetch_answer::onward_records what) {
                                                                .start = what.from,
                                                                .max_bytes = most,
                                                                .formats = true,
-                                                               .uncommitted = what.uncommitted});
+                                                               .uncommitted = what.uncommitted,
+                                                               .gaps = has_compaction()});
   reads_onward_ = true;
   const auto reply = co_await ask(wire::command::fetch_batches, {wanted.begin(), wanted.end()});
   reads_onward_ = false;

@@ -35,7 +35,7 @@ class record_search {
       return 0;
     }
     auto head = wire::kafka::read_batch_head(payload.data());
-    head.base_offset = first;
+    head.base_offset = entry.base_offset(head.last_offset_delta);
     // Some producers do not fill in the greatest time, or repeat the first one there.
     const bool head_knows =
         head.append_time || head.max_timestamp > std::max<std::int64_t>(head.first_timestamp, 0);
@@ -92,7 +92,8 @@ task<timed_record> search_batches(request_context& host, log_id log, byte_offset
                                                  .start = at,
                                                  .max_bytes = most,
                                                  .formats = true,
-                                                 .uncommitted = host.has_transactions()});
+                                                 .uncommitted = host.has_transactions(),
+                                                 .gaps = host.has_compaction()});
     const auto reply =
         co_await host.ask(wire::command::fetch_batches, {request.begin(), request.end()});
     if (!reply)
@@ -107,7 +108,7 @@ task<timed_record> search_batches(request_context& host, log_id log, byte_offset
       if (!batch)
         break;
       parsed += search.look_into(batch->entry, batch->payload);
-      at = byte_offset{batch->entry.offset.value + batch->entry.payload_length};
+      at = batches->next_offset();
     }
   }
   co_return search.found();

@@ -88,6 +88,7 @@ struct read_logs {
   std::uint16_t front_bytes = 0; ///< left free in front of what is read of each log
   bool whole_first = false;      ///< the first batch of all is read even above the limits
   bool formats = false;          ///< as in data_fetch
+  bool gaps = false;
   bool waits_for_buffers = true; ///< as in read_request
   std::vector<log> logs;
 };

@@ -71,6 +71,7 @@ struct incoming_batch {
   std::uint64_t record_time_ms = 0; ///< of such a batch: the greatest time of its records
   bool control = false;             ///< a record of an internal log: takes no stream offsets
   transaction_part transaction = transaction_part::none;
+  bool sparse = false; ///< The record batch may have fewer records than `record_count`.
   /// A batch's key is the hash of its transactional id; a marker's is its transaction's number.
   std::uint64_t transaction_key = 0;
   storage::producer_stamp producer; ///< of nobody, or of an idempotent producer
@@ -258,6 +259,7 @@ struct data_fetch {
   bool batches = true;           ///< LWP v1's Fetch takes bytes instead of whole batches.
   bool whole_first = true;       ///< The first batch is read even above max_bytes.
   bool formats = false;          ///< Batch entries say which payloads are record batches.
+  bool gaps = false;             ///< The client reads compacted parts and sparse batches.
 
   void start_at(const wire::read_position& position) noexcept {
     if (const auto* number = std::get_if<record_number>(&position))
@@ -331,6 +333,7 @@ struct read_part {
   std::uint32_t at = 0; ///< in the list of watch_logs
   outcome became = outcome::nothing;
   errc refusal{};
+  bool compacted = false; ///< The flag means the same as in read_reply.
   byte_offset next;
   byte_offset end;
   record_number start_record;
@@ -359,6 +362,8 @@ struct read_reply {
   read_kind kind = read_kind::bytes;
   bool done = true;
   errc refusal{};
+  /// The data begin with a wire::compaction_bounds, or compaction is the cause of the refusal.
+  bool compacted = false;
   byte_offset start; ///< the offset that was asked for
   byte_offset next;
   byte_offset end; ///< readers see the log up to here
@@ -391,7 +396,7 @@ struct read_reply {
     sums.clear();
     parts.clear();
     batch_count = 0;
-    catching_up = scarce = false;
+    catching_up = scarce = compacted = false;
     done = true;
   }
 };

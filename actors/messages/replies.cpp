@@ -19,6 +19,10 @@ constexpr std::string_view reader_too_old =
     "the partition has transactions, whose markers this client would take for records: use version "
     "0.3.0 or later";
 
+constexpr std::string_view reader_needs_gaps =
+    "the partition is compacted, and this client cannot read across the removed records: use "
+    "lance::client or lnc of version 0.4.0 or later, or a Kafka client";
+
 errc told_as(errc code) noexcept {
   return code == errc::not_leader ? errc::forward_failed : code;
 }
@@ -166,6 +170,8 @@ std::string refusal_text(const read_reply& reply) {
   if (reply.refusal == errc::corrupt)
     return wire::error_text(errc::corrupt,
                             damage_sentence(reply.log, reply.damaged, reply.damaged_end));
+  if (reply.refusal == errc::unsupported && reply.compacted)
+    return wire::error_text(errc::unsupported, reader_needs_gaps);
   if (reply.refusal == errc::unsupported && reply.kind != read_kind::bytes)
     return wire::error_text(errc::unsupported, reader_too_old);
   if (reply.refusal == errc::unsupported)
@@ -181,7 +187,7 @@ std::string refusal_text(const read_part& part, log_id log) {
   if (part.refusal == errc::corrupt)
     return wire::error_text(errc::corrupt, damage_sentence(log, part.damaged, part.damaged_end));
   if (part.refusal == errc::unsupported)
-    return wire::error_text(errc::unsupported, reader_too_old);
+    return wire::error_text(errc::unsupported, part.compacted ? reader_needs_gaps : reader_too_old);
   return refusal_text(part.refusal, log.value);
 }
 
@@ -248,8 +254,8 @@ read_front front_of(const read_reply& reply, wire::checksum_kind kind) noexcept 
     break;
   case read_kind::batches:
     code = wire::command::batches_reply;
-    put(wire::encode(
-        wire::batches_head{reply.next, reply.start_record, reply.end, reply.batch_count}));
+    put(wire::encode(wire::batches_head{reply.next, reply.start_record, reply.end,
+                                        reply.batch_count, 0, reply.compacted}));
     break;
   case read_kind::lookup:
     code = wire::command::offset_reply;

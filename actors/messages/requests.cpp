@@ -99,8 +99,12 @@ void take_record_batch(incoming_batch& batch, wire::payload_format format,
   // A topic may accept timestamps behind the year 2106, which is the last one that an index holds.
   batch.record_time_ms = static_cast<std::uint64_t>(
       std::clamp<std::int64_t>(head.max_timestamp, 0, storage::record_time_ms_max));
-  batch.record_count = static_cast<std::uint32_t>(head.last_offset_delta) + 1;
   batch.count_promised = true;
+  if (format == wire::payload_format::sparse_batch) {
+    batch.sparse = true; // The frame has said how many record numbers the batch takes.
+    return;
+  }
+  batch.record_count = static_cast<std::uint32_t>(head.last_offset_delta) + 1;
   if (format < wire::payload_format::produced_batch)
     return; // the connection's producer counts batches
   batch.producer = {};
@@ -162,7 +166,8 @@ result<> read_of(command code, byte_view payload, read_request& to) noexcept {
     to.what = data_fetch{.start = asked->start,
                          .max_bytes = asked->max_bytes,
                          .min_bytes = asked->min_bytes,
-                         .formats = asked->formats};
+                         .formats = asked->formats,
+                         .gaps = asked->gaps};
   } else {
     const auto asked = wire::decode_offset_lookup(payload);
     if (!asked)

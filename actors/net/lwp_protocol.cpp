@@ -285,7 +285,8 @@ lwp_protocol::judge_records(const wire::frame_header& header) {
   using wire::payload_format;
   if (header.format == payload_format::plain)
     return std::nullopt;
-  if (header.format > payload_format::produced_batch ||
+  const bool sparse = header.format == payload_format::sparse_batch;
+  if ((header.format > payload_format::produced_batch && !sparse) ||
       (header.flags & wire::flag::compressed) != 0)
     return fail(errc::invalid_request); // such a batch has a codec of its own
   if (judged_)
@@ -293,10 +294,16 @@ lwp_protocol::judge_records(const wire::frame_header& header) {
   const auto judged = host_.judge_records(assembler_.pieces(), true);
   if (!judged || !accepts_copied_timestamps(host_.view().topics, run_->log, *judged))
     return fail(errc::invalid_request);
+  if (sparse ? std::cmp_less_equal(header.record_count, judged->head.last_offset_delta) ||
+                   !std::in_range<std::int32_t>(header.record_count)
+             : judged->head.has_gaps() && !judged->head.is_blank())
+    return fail(errc::invalid_request);
+  if (sparse && runtime::level_of(formats_) < runtime::compaction_level)
+    return fail(errc::unsupported);
   // A copy of a log stores what transactions have left as plain batches. An LWP client takes no
   // part in a transaction, because its frame names no transactional id whose ACL could be checked.
   if (judged->head.transactional || judged->head.is_blank()) {
-    if (header.format != payload_format::record_batch)
+    if (header.format == payload_format::produced_batch)
       return fail(errc::invalid_request);
     if (runtime::level_of(formats_) < runtime::transactions_level)
       return fail(errc::unsupported);

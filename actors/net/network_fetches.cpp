@@ -44,6 +44,7 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                       .by_record = request->by_record,
                       .ends = request->ends,
                       .both_ends = request->both_ends,
+                      .gaps = request->gaps,
                       .isolation = wire::isolation_of(request->uncommitted),
                       .remembered = from.client.wide_fetches};
   if (request->goes_on)

@@ -42,6 +42,7 @@ struct fetch_limits {
   bool by_record = false;
   bool ends = false;
   bool both_ends = false;
+  bool gaps = false;
   wire::isolation isolation = wire::isolation::committed;
   /// The client's protocol remembers the partitions itself, so an eviction need not keep them.
   bool remembered = false;

@@ -26,6 +26,7 @@ read_part part_of(const read_reply& reply) {
                 : later    ? read_part::outcome::nothing
                            : read_part::outcome::refused;
   part.refusal = reply.refusal;
+  part.compacted = reply.compacted;
   part.next = reply.next;
   part.end = reply.end;
   part.start_record = reply.start_record;
@@ -143,7 +144,8 @@ read_request partition_fetches::request_for(const open_fetch& one) const {
   data_fetch data{.max_bytes = most,
                   .min_bytes = std::min(limits.min_bytes, std::max(most, 1U)),
                   .front_bytes = front_bytes_for(limits),
-                  .formats = limits.formats};
+                  .formats = limits.formats,
+                  .gaps = limits.gaps};
   data.start_at(asked.start);
   request.what = data;
   return request;
@@ -185,6 +187,7 @@ fetch_limits partition_fetches::limits_after(std::uint64_t fetch, fetch_limits l
     limits.by_record = first.by_record;
     limits.ends = first.ends;
     limits.both_ends = first.both_ends;
+    limits.gaps = first.gaps;
     limits.isolation = first.isolation;
   }
   return limits;
@@ -246,6 +249,7 @@ void partition_fetches::carry_out(std::uint64_t fetch, open_fetch& one,
     wanted.to = {network_, fetch};
     wanted.front_bytes = front_bytes_for(one.limits_asked);
     wanted.formats = one.limits_asked.formats;
+    wanted.gaps = one.limits_asked.gaps;
     wanted.waits_for_buffers = !one.gave_up;
     one.core->wanted_of(step.from, wanted);
     return host_.tell(source.shard, std::move(wanted));
@@ -289,6 +293,7 @@ void partition_fetches::ask(std::uint64_t fetch, open_fetch& one, std::size_t so
   request.by_record = limits.by_record;
   request.ends = limits.ends;
   request.both_ends = limits.both_ends;
+  request.gaps = limits.gaps;
   request.uncommitted = limits.isolation == wire::isolation::uncommitted;
   for (const auto number : of.parts) {
     const auto& each = one.asked[number];

@@ -24,7 +24,7 @@ wire::batches_head head_of(const read_part& part, const fetched_partitions& all)
   const auto& at = part.records;
   const auto in_term = all.with_terms ? static_cast<std::uint32_t>(at.in_term.value) : 0;
   if (!all.by_record)
-    return {part.next, part.start_record, part.end, part.batch_count, in_term};
+    return {part.next, part.start_record, part.end, part.batch_count, in_term, part.compacted};
   return {byte_offset{at.next.value}, at.begin, byte_offset{at.end.value}, part.batch_count,
           in_term};
 }

@@ -35,9 +35,9 @@ record_batch_judge::judge(std::span<const byte_view> pieces, std::uint64_t wall_
   auto head = wire::kafka::judge_batch_head(payload, payload.size());
   if (!head) {
     const auto placeholder = wire::kafka::placeholder_head(payload);
-    if (!placeholder)
+    head = placeholder ? *placeholder : wire::kafka::judge_sparse_head(payload);
+    if (!head)
       return tl::unexpected{head.error()};
-    head = *placeholder;
   }
   const auto sum = wire::kafka::batch_checksum(payload);
   if (sum != head->checksum)

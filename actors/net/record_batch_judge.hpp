@@ -33,8 +33,8 @@ class record_batch_judge {
     }
   };
   /// `count_compressed`: the records of compressed batches are counted, too, which costs as much as
-  /// expanding them. Transactional batches, markers and blank batches pass: the caller decides
-  /// whether its client may write them.
+  /// expanding them. Transactional batches, markers, sparse and blank batches pass: the caller
+  /// decides whether its client may write them.
   [[nodiscard]] wire::kafka::judged<judged_batch>
   judge(std::span<const byte_view> payload, std::uint64_t wall_ns, bool count_compressed = true);
   /// Frees the memory that large batches have needed: up to 80 MiB. Call it every second.

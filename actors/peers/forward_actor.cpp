@@ -545,7 +545,8 @@ bool forward_actor::serve_batch(arrival& what, const wire::frame_header& header)
                              ? wire::kafka::marker_commits(payload)
                              : std::nullopt;
     if (compressed || payload.size() < wire::kafka::batch_head_bytes ||
-        (header.format > wire::payload_format::joining_batch && !commits)) {
+        header.format > wire::payload_format::sparse_batch ||
+        (header.format == wire::payload_format::marker && !commits)) {
       (void)served(batch.from.ticket);
       refuse(what.what, errc::invalid_request);
       return true;

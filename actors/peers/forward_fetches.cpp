@@ -58,6 +58,7 @@ void forward_actor::fetch_partitions(const arrival& what, byte_view payload) {
                             .by_record = request->by_record,
                             .ends = request->ends,
                             .both_ends = request->both_ends,
+                            .gaps = request->gaps,
                             .isolation = wire::isolation_of(request->uncommitted)};
   const auto client = own_address(what.what);
   const auto fetch = fetches_.open(client, std::move(wanted), limits, routes_.storage.size());

@@ -5,13 +5,12 @@
 #include <numeric>
 
 #include "runtime/check.hpp"
+#include "storage/compaction/compacted_list.hpp"
+#include "wire/byte_layout.hpp"
 
 namespace lance::actors {
 
 namespace {
-
-/// Batches of one FetchBatches reply: their entries stay within half a reply buffer.
-constexpr std::size_t fetch_batches_max = 4096;
 
 /// From so many bytes on the checksum of a payload is taken from its header and combined with the
 /// others, rather than computed again.
@@ -26,6 +25,11 @@ wire::isolation effective_isolation(const read_request& request) noexcept {
   return whole_log ? wire::isolation::uncommitted : request.isolation;
 }
 
+// Returns whether a lookup has failed because compaction has removed all batches behind its place.
+bool is_final_gap(const error& why, const storage::log& log) noexcept {
+  return why.code == errc::offset_out_of_range && log.compacted() != nullptr;
+}
+
 } // namespace
 
 result<byte_offset> fetcher::offset_of(record_number record, storage::log& log,
@@ -35,6 +39,8 @@ result<byte_offset> fetcher::offset_of(record_number record, storage::log& log,
   const auto there = log.readable_from(record);
   if (there >= visible.records)
     return visible.end;
+  if (log.compacted() != nullptr && there < log.compacted()->border.record)
+    return offset_below_border(there, log);
   const auto found = log.find_record(there);
   return found ? result<byte_offset>{found->entry.offset} : tl::unexpected(found.error());
 }
@@ -83,7 +89,7 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
   answer.start_record = record_number{};
   answer.received_ns = wanted.received_ns;
   answer.done = true;
-  answer.catching_up = false;
+  answer.catching_up = answer.compacted = false;
   answer.batch_count = 0;
   answer.damaged = answer.damaged_end = byte_offset{};
   entries_.clear();
@@ -103,7 +109,7 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
     end(false, planned.error().code);
     return true;
   }
-  if (planned->begin == planned->end) {
+  if (planned->empty()) {
     end(true);
     return true;
   }
@@ -133,6 +139,10 @@ void fetcher::begin_filling() {
   filled_ = first_byte_ + fetch().front_bytes;
   begin_ = at_;
   auto* const data = reply_->buffers[first_].data() + (first_ == 0 ? reply_headroom : 0);
+  if (reply_->compacted) {
+    std::ranges::copy(wire::to_array(bounds_), data + filled_);
+    filled_ += wire::compaction_bounds_bytes;
+  }
   for (const auto& entry : entries_) {
     const auto encoded = wire::encode(entry);
     std::memcpy(data + filled_, encoded.data(), encoded.size());
@@ -142,11 +152,13 @@ void fetcher::begin_filling() {
   data_at_ = std::accumulate(sizes.begin(), sizes.begin() + static_cast<std::ptrdiff_t>(first_),
                              std::uint64_t{filled_});
   sums_known_.clear();
+  if (at_ == end_) // Only a blank plan reads nothing.
+    return end_with_blank_batch(data + filled_);
   read_on();
 }
 
-// Retention has taken what was to be read before it was: what is there goes, or all begins anew at
-// the log's new start, in the buffers that are here.
+// Retention or compaction has removed the segment during the read. The reply has what was read, or
+// the fetch is planned again within the buffers that it holds.
 void fetcher::go_on_after_retention() {
   if (request_->part || fetch().record)
     return end(false, errc::throttled); // the client asks for it again, with all others
@@ -163,6 +175,8 @@ void fetcher::go_on_after_retention() {
   most_ = static_cast<std::uint32_t>(buffers.size()) * replies_.buffer_bytes() - reply_headroom;
   entries_.clear();
   aborted_.clear();
+  reply_->compacted = false;
+  reply_->batch_count = 0;
   const auto planned = fetch().batches ? plan_batches() : plan_bytes();
   if (!planned)
     return end(false, planned.error().code);
@@ -170,7 +184,7 @@ void fetcher::go_on_after_retention() {
   if (bytes > most_)
     return end(false, errc::throttled); // a large batch is next; asked again, it gets its buffers
   const auto each = replies_.buffer_bytes();
-  const bool nothing = planned->begin == planned->end;
+  const bool nothing = planned->empty();
   keep(nothing ? 0 : (bytes + reply_headroom + each - 1) / each);
   std::fill(reply_->sizes.begin(), reply_->sizes.end(), 0);
   if (nothing)
@@ -194,9 +208,9 @@ void fetcher::look_up(const position_lookup& wanted) {
         return to_end();
       found = log.find_offset(visible_.begin);
     }
-    if (!found)
+    if (!found && !is_final_gap(found.error(), log))
       return end(false, found.error().code);
-    if (found->number >= visible_.next)
+    if (!found || found->number >= visible_.next)
       return to_end();
     answer.next = found->entry.offset;
     answer.start_record = std::max(found->entry.first_record, first);
@@ -209,6 +223,8 @@ void fetcher::look_up(const position_lookup& wanted) {
   case wire::lookup_kind::latest:
     return to_end();
   case wire::lookup_kind::earliest:
+    if (log.compacted() != nullptr && visible_.first_of(log) < log.compacted()->border.record)
+      return look_up_compacted_start();
     if (visible_.start_of(log) >= visible_.end)
       return to_end();
     return to_batch(log.find_offset(visible_.start_of(log)), visible_.first);
@@ -257,6 +273,8 @@ void fetcher::look_up_newest_record() {
   if (first_readable >= visible_.end)
     return end(true);
   const auto oldest = log_->find_offset(first_readable);
+  if (oldest ? oldest->number >= visible_.next : is_final_gap(oldest.error(), *log_))
+    return end(true);
   if (!oldest)
     return end(false, oldest.error().code);
   const auto found = log_->find_newest_records(oldest->number, visible_.next);
@@ -264,7 +282,7 @@ void fetcher::look_up_newest_record() {
     return end(false, found.error().code);
   answer.next = found->first.entry.offset;
   answer.start_record = std::max(found->first.entry.first_record, visible_.first);
-  answer.range_end = found->second.entry.end_offset();
+  answer.range_end = found->second.entry.original_end();
   end(true);
 }
 
@@ -276,6 +294,9 @@ result<fetcher::plan> fetcher::plan_bytes() {
     return plan{};
   }
   const auto begin = visible_.readable_from(*log_, wanted.start);
+  if (log_->compacted() != nullptr && begin < log_->compacted()->border.offset &&
+      wanted.max_bytes > 0)
+    return refuse_gaps();
   const auto most = std::min<std::uint64_t>(wanted.max_bytes, most_);
   const auto end = std::min({visible, log_->readable_to(begin), byte_offset{begin.value + most}});
   // Nothing at all asked for: the offset is repeated, also below the log's start.
@@ -285,12 +306,17 @@ result<fetcher::plan> fetcher::plan_bytes() {
 
 result<fetcher::plan> fetcher::plan_batches() {
   const auto& wanted = fetch();
-  const auto visible = visible_.end;
   if (wanted.start > committed_.offset)
     return fail(errc::offset_out_of_range);
   const auto from = visible_.readable_from(*log_, wanted.start);
-  if (from >= visible)
+  if (from >= visible_.end)
     return plan_no_batches(from);
+  return log_->compacted() == nullptr ? plan_segments(from) : plan_compacted_log(from);
+}
+
+result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
+  const auto& wanted = fetch();
+  const auto visible = visible_.end;
   auto found = log_->find_offset(from);
   if (!found)
     return tl::unexpected{found.error()};
@@ -299,7 +325,7 @@ result<fetcher::plan> fetcher::plan_batches() {
   auto end = begin;
   reply_->start_record = std::max(found->entry.first_record, visible_.first);
   const auto in_term = reply_->records.in_term = found->entry.in_term;
-  while (entries_.size() < fetch_batches_max) {
+  while (entries_.size() < batches_max) {
     const auto& entry = found->entry;
     if (entry.in_term != in_term && wanted.formats) // a reply tells one term
       break;
@@ -309,20 +335,16 @@ result<fetcher::plan> fetcher::plan_batches() {
         break;
       continue;
     }
-    const auto more = wire::batch_entry_bytes + entry.payload_length;
-    const bool whole = entries_.empty() && wanted.whole_first;
-    if (!whole && bytes + more > std::min<std::uint64_t>(wanted.max_bytes, most_))
+    if (!has_room(bytes, entry))
       break;
-    if (const auto known = entry.transactional ? note_if_aborted(*found, begin) : result<>{};
+    if (const auto known = entry.transactional || entry.sparse ? admit(*found, begin) : result<>{};
         !known) {
       if (entries_.empty())
         return tl::unexpected{known.error()};
       break;
     }
-    bytes += more;
-    entries_.push_back({entry.offset, entry.first_record, storage::told_ns(entry.appended(), now_),
-                        entry.record_count, entry.payload_length,
-                        wanted.formats && entry.record_batch});
+    bytes += wire::batch_entry_bytes + entry.payload_length;
+    entries_.push_back(entry_for(entry));
     end = byte_offset{entry.offset.value + entry.payload_length};
     if (end >= visible)
       break;
@@ -335,10 +357,13 @@ result<fetcher::plan> fetcher::plan_batches() {
   return plan{begin, end, static_cast<std::uint32_t>(entries_.size() * wire::batch_entry_bytes)};
 }
 
+// Refuses a sparse or transactional batch that the client cannot read, and notes an aborted one.
 // The outcome is taken before the batch is read, because retention may delete it meanwhile. A batch
 // whose marker is lost counts as damaged for committed readers.
-result<> fetcher::note_if_aborted(const storage::located_batch& batch, byte_offset begin) {
-  if (request_->isolation == wire::isolation::uncommitted)
+result<> fetcher::admit(const storage::located_batch& batch, byte_offset begin) {
+  if (batch.entry.sparse && !reads_gaps())
+    return entries_.empty() ? refuse_gaps() : fail(errc::unsupported);
+  if (!batch.entry.transactional || request_->isolation == wire::isolation::uncommitted)
     return {};
   const auto& entry = batch.entry;
   const auto aborted = log_->is_aborted(batch);
@@ -415,7 +440,7 @@ void fetcher::read_on() {
 void fetcher::finished(result<storage::read_outcome> outcome) {
   const bool gone =
       outcome ? outcome->start > at_ : outcome.error().code == errc::offset_out_of_range;
-  if (gone && at_ < log_->start_offset())
+  if (gone && !compacted && at_ < log_->start_offset())
     return go_on_after_retention();
   if (!outcome && outcome.error().code == errc::corrupt)
     return end_before_damage();
@@ -460,16 +485,17 @@ void fetcher::end_before_damage() {
   }
   // The entries stand in front of the data, and are fewer now: once more, up to here. The damaged
   // batch itself may have begun in memory.
-  std::erase_if(entries_, [&](const auto& entry) {
-    return entry.offset.value + entry.payload_length > at_.value;
-  });
+  auto cut = entries_.begin();
+  for (end_ = begin_; end_.value + cut->payload_length <= at_.value; ++cut)
+    end_ = byte_offset{end_.value + cut->payload_length};
+  answer.next = cut->offset;
+  entries_.erase(cut, entries_.end());
   std::erase_if(aborted_, [&](const payload_place& each) {
     return begin_.value + each.begin + each.length > at_.value;
   });
   if (entries_.empty())
     return end(false, errc::corrupt);
   answer.batch_count = static_cast<std::uint32_t>(entries_.size());
-  answer.next = end_ = byte_offset{entries_.back().offset.value + entries_.back().payload_length};
   at_ = begin_;
   std::fill(answer.sizes.begin() + static_cast<std::ptrdiff_t>(first_), answer.sizes.end(), 0U);
   answer.sizes[first_] = first_byte_;

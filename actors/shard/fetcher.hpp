@@ -67,20 +67,27 @@ class fetcher final : public storage::read_operation {
   /// Where this read lies in the reply: the buffer, and the place in its data.
   [[nodiscard]] std::size_t first_buffer() const noexcept { return first_; }
   [[nodiscard]] std::uint32_t first_byte() const noexcept { return first_byte_; }
-  /// What was read of the log, and whether all of it was in memory.
+  /// What was read of the log, and whether all of it was in memory. The offsets of a compacted file
+  /// are packed ones (storage::packed_offset).
   [[nodiscard]] byte_offset begin_offset() const noexcept { return begin_; }
   [[nodiscard]] byte_offset end_offset() const noexcept { return at_; }
   [[nodiscard]] bool from_memory() const noexcept { return from_memory_; }
   void release() noexcept {
     request_.reset();
     log_ = nullptr;
+    compacted.reset();
   }
 
  private:
+  /// The entries of so many batches stay within half a reply buffer.
+  static constexpr std::size_t batches_max = 4096;
+
   struct plan {
     byte_offset begin;
     byte_offset end;
     std::uint32_t entry_bytes = 0; ///< of batch entries in front of the data
+    bool blank = false; ///< Nothing is read. The only batch is blank, and counts in `entry_bytes`.
+    [[nodiscard]] bool empty() const noexcept { return begin == end && !blank; }
     [[nodiscard]] std::uint64_t bytes() const noexcept {
       return entry_bytes + (end.value - begin.value);
     }
@@ -94,7 +101,19 @@ class fetcher final : public storage::read_operation {
   void look_up_newest_record();
   result<plan> plan_bytes();
   result<plan> plan_batches();
-  result<> note_if_aborted(const storage::located_batch& batch, byte_offset begin);
+  result<plan> plan_segments(byte_offset from);
+  /// Returns whether the reply takes the batch behind so many bytes of entries and payloads.
+  [[nodiscard]] bool has_room(std::uint64_t bytes, const storage::index_entry& batch) const {
+    return (entries_.empty() && fetch().whole_first) ||
+           bytes + wire::batch_entry_bytes + batch.payload_length <=
+               std::min<std::uint64_t>(fetch().max_bytes, most_);
+  }
+  [[nodiscard]] wire::batch_entry entry_for(const storage::index_entry& batch) const {
+    return {batch.offset,       batch.first_record,   storage::told_ns(batch.appended(), now_),
+            batch.record_count, batch.payload_length, fetch().formats && batch.record_batch,
+            batch.sparse};
+  }
+  result<> admit(const storage::located_batch& batch, byte_offset begin);
   result<plan> plan_no_batches(byte_offset from);
   bool reserve(const plan& planned, buffer_claim claim);
   void fill(const plan& planned);
@@ -107,6 +126,18 @@ class fetcher final : public storage::read_operation {
   void note_records();
   void end(bool done, errc refusal = {});
 
+  // The following functions are in compacted_reads.cpp.
+  [[nodiscard]] static result<byte_offset> offset_below_border(record_number record,
+                                                               storage::log& log);
+  [[nodiscard]] bool reads_gaps() const { return fetch().gaps && fetch().formats; }
+  tl::unexpected<error> refuse_gaps();
+  void look_up_compacted_start();
+  result<plan> plan_compacted_log(byte_offset from);
+  result<plan> plan_below_border(byte_offset from);
+  result<plan> plan_compacted_file(const storage::located_batch& first);
+  plan plan_final_gap(byte_offset from);
+  void end_with_blank_batch(std::byte* to);
+
   fetch_owner& owner_;
   storage::reader& reader_;
   runtime::buffer_pool& replies_;
@@ -118,8 +149,9 @@ class fetcher final : public storage::read_operation {
   storage::moment now_;                ///< The read began at this time.
   std::vector<payload_place> aborted_; ///< Aborted batches are blanked after the read.
   std::vector<wire::batch_entry> entries_;
-  std::uint64_t most_ = 0; ///< bytes of this reply
-  byte_offset begin_;      ///< of the data of this reply
+  wire::compaction_bounds bounds_; ///< The bounds precede the entries if the reply is `compacted`.
+  std::uint64_t most_ = 0;         ///< bytes of this reply
+  byte_offset begin_;              ///< of the data of this reply
   byte_offset at_;
   byte_offset end_;
   bool from_memory_ = true;

@@ -37,7 +37,8 @@ std::uint16_t flags_of(const incoming_batch& batch) noexcept {
                                       (is_marker(batch.transaction) ? marker : counts_records));
   return static_cast<std::uint16_t>(
       (batch.control ? control : 0) | (batch.source_compressed ? source_compressed : 0) |
-      (batch.record_batch ? record_batch : 0) | (batch.producer.records > 0 ? counts_records : 0));
+      (batch.record_batch ? record_batch : 0) | (batch.sparse ? sparse : 0) |
+      (batch.producer.records > 0 ? counts_records : 0));
 }
 
 } // namespace
@@ -326,9 +327,10 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
   request.wall_ns = now.wall_ns;
   request.elapsed_ns = now.elapsed_ns;
   request.formats = runtime::level_of(options_.formats);
-  if (slot.appender.state() == storage::log_state::no_space && is_group_log(batch.log) &&
-      !batch.control)
-    request.urgent = cluster::ends_transaction(payload.front());
+  if (slot.appender.state() == storage::log_state::no_space)
+    request.urgent = batch.control
+                         ? !controls_.empty() && controls_.front().urgent
+                         : is_group_log(batch.log) && cluster::ends_transaction(payload.front());
   auto sealed_at = slot.appender.append(request);
   if (!sealed_at && sealed_at.error().code == errc::exhausted) {
     // Either the last runs are not collected, or the pool is dry, or a grant is under way.

@@ -284,7 +284,7 @@ void log_readers::fetched(fetcher& by) {
   }
   if (by.log()->damage().has_news())
     shard_.damage->damage_changed(*by.log());
-  if (by.begin_offset() < by.end_offset() && log->is<shard_log::serving>())
+  if (by.begin_offset() < by.end_offset() && !by.compacted && log->is<shard_log::serving>())
     ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
   if (of_many) {
     part_fetched(by);

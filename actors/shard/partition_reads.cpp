@@ -145,7 +145,8 @@ void log_readers::read_on(log_watches::watch& fetch) {
         .max_bytes = static_cast<std::uint32_t>(std::min<std::uint64_t>(log.max_bytes, left)),
         .front_bytes = wanted.front_bytes,
         .whole_first = wanted.whole_first && now.bytes == 0,
-        .formats = wanted.formats};
+        .formats = wanted.formats,
+        .gaps = wanted.gaps};
   reads_.push(request);
 }
 
@@ -201,6 +202,7 @@ void log_readers::part_fetched(fetcher& by) {
                 : later     ? read_part::outcome::nothing
                             : read_part::outcome::refused;
   part.refusal = answer.refusal;
+  part.compacted = answer.compacted;
   part.next = answer.next;
   part.end = answer.end;
   part.start_record = answer.start_record;

@@ -55,10 +55,10 @@ struct visible_part {
   }
 
   [[nodiscard]] byte_offset start_of(const storage::log& log) const noexcept {
-    return std::max(begin, log.start_offset());
+    return std::max(begin, log.first_offset());
   }
   [[nodiscard]] record_number first_of(const storage::log& log) const noexcept {
-    return std::max(first, log.start_record());
+    return std::max(first, log.first_record());
   }
   /// Returns the offset at which a read begins: deleted records are passed over.
   [[nodiscard]] byte_offset readable_from(const storage::log& log, byte_offset from) const {

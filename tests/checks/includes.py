@@ -42,8 +42,8 @@ ROOMS = {
                 "health"],
     "client": ["records", "net", "admin", "producer", "consumer"],
     "client/cli": ["input", "output", "servers", "commands", "backup"],
-    "actors": ["messages", "auth", "net", "kafka", "ops", "peers", "shard", "tees", "journal", "metadata",
-               "transactions", "groups", "node", "doctor"],
+    "actors": ["messages", "auth", "net", "kafka", "ops", "peers", "compaction", "shard", "tees",
+               "journal", "metadata", "transactions", "groups", "node", "doctor"],
 }
 
 # The files that talk to the kernel; what stands beside them decides and can be tested without it.
@@ -68,6 +68,7 @@ FOREIGN = {
     "openssl/*": ["runtime/tls.cpp", "runtime/secret.cpp", "runtime/scram.cpp"],
     "prometheus/*": ["runtime/metrics.cpp", "actors/kafka/request_metrics.cpp"],
     "lz4*.h": ["wire/compress.cpp", "wire/kafka/expander.cpp"],
+    "snappy-c.h": ["wire/kafka/expander.cpp"],
     "zstd*.h": ["wire/compress.cpp", "wire/kafka/expander.cpp"],
     "isa-l*": ["wire/checksum.cpp", "wire/kafka/expander.cpp"],
     "nlohmann/*": ["wire/json_layout.hpp", "client/cli/*.cpp", "actors/ops/http*.cpp",

@@ -119,6 +119,8 @@ TEST_CASE("fetch batches refuses flags it does not know and waits too long for a
   payload[4] = std::byte{2};
   CHECK(decode_fetch_batches(payload)->uncommitted);
   payload[4] = std::byte{4};
+  CHECK(decode_fetch_batches(payload)->gaps);
+  payload[4] = std::byte{8};
   CHECK(decode_fetch_batches(payload).error().code == errc::invalid_request);
   const fetch_batches_request patient{log_id{1}, byte_offset{0}, 1, fetch_wait_ms_max, 1};
   CHECK(decode_fetch_batches(encode(patient)) == patient);
@@ -200,4 +202,25 @@ TEST_CASE("random and mutated batch commands are decoded within their bounds") {
       REQUIRE(used <= view.size());
     }
   }
+}
+
+TEST_CASE("a reply from a compacted log has its bounds, and a sparse batch its base offset") {
+  const auto payload =
+      from_hex("0010000000000000640000000000000000200000000000000100008000000000"
+               "00010000000000000500000000000000700000000000000010000000000000008000000000000000"
+               "0008000000000000640000000000000015cd853dfe9c97170a000000020000c0"
+               "6162");
+  auto view = batches_view::decode(payload);
+  REQUIRE(view);
+  CHECK(view->compaction() == compaction_bounds{byte_offset{256}, record_number{5},
+                                                record_number{112}, record_number{16},
+                                                record_number{128}});
+  CHECK(view->next_offset() == byte_offset{2048});
+  const auto batch = view->next();
+  REQUIRE(batch);
+  CHECK(as_text(batch->payload) == "ab");
+  CHECK(batch->entry.base_offset(2) == 107);
+  CHECK(view->next_offset() == byte_offset{4096});
+  for (std::size_t length = 0; length < payload.size(); ++length)
+    CHECK_FALSE(batches_view::decode(byte_view{payload}.first(length)));
 }

@@ -82,7 +82,9 @@ TEST_CASE("a fetch of many partitions is refused beyond its bounds") {
   store_le<std::uint32_t>(payload.data() + count_at, 0);
   CHECK(fault_in(payload) == errc::invalid_request);
   payload = encode(golden_request());
-  payload[16] = std::byte{64}; // a flag that does not exist
+  payload[16] = std::byte{64};
+  CHECK(decode_fetch_partitions(payload)->gaps);
+  payload[16] = std::byte{128}; // a flag that does not exist
   CHECK(fault_in(payload) == errc::invalid_request);
   payload[16] = std::byte{8}; // the ends of all partitions, which are told only by record
   CHECK(fault_in(payload) == errc::invalid_request);

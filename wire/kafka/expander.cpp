@@ -5,12 +5,12 @@
 
 #include <isa-l/igzip_lib.h>
 #include <lz4frame.h>
+#include <snappy-c.h>
 #include <zstd.h>
 #include <zstd_errors.h>
 
 #include "runtime/types.hpp"
 #include "wire/kafka/codec.hpp"
-#include "wire/kafka/snappy.hpp"
 
 namespace lance::wire::kafka {
 
@@ -31,11 +31,80 @@ struct free_zstd {
 // numbers for versions, then each block behind its length.
 constexpr std::array<std::uint8_t, 8> framed_snappy{0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
 constexpr std::size_t framed_snappy_head_bytes = framed_snappy.size() + 8;
+constexpr std::size_t snappy_length_bytes = 4;
 
 bool is_framed(byte_view packed) noexcept {
   return packed.size() >= framed_snappy_head_bytes &&
          std::ranges::equal(packed.first(framed_snappy.size()), framed_snappy, {},
                             [](std::byte each) { return std::to_integer<std::uint8_t>(each); });
+}
+
+using packed_records = result<std::vector<std::byte>>;
+
+packed_records compress_gzip(byte_view records) {
+  // Records that do not shrink are stored in blocks of 64 KiB, with 5 bytes in front of each.
+  std::vector<std::byte> packed(records.size() + records.size() / KiB + KiB);
+  const auto stream = std::make_unique_for_overwrite<isal_zstream>();
+  const auto tables = std::make_unique_for_overwrite<std::uint8_t[]>(ISAL_DEF_LVL2_DEFAULT);
+  isal_deflate_stateless_init(stream.get());
+  stream->gzip_flag = IGZIP_GZIP;
+  stream->end_of_stream = 1;
+  stream->level = 2;
+  stream->level_buf = tables.get();
+  stream->level_buf_size = ISAL_DEF_LVL2_DEFAULT;
+  stream->next_in =
+      const_cast<std::uint8_t*>(reinterpret_cast<const std::uint8_t*>(records.data())); // NOLINT
+  stream->avail_in = static_cast<std::uint32_t>(records.size());
+  stream->next_out = reinterpret_cast<std::uint8_t*>(packed.data());
+  stream->avail_out = static_cast<std::uint32_t>(packed.size());
+  if (isal_deflate_stateless(stream.get()) != COMP_OK)
+    return fail(errc::internal);
+  packed.resize(stream->total_out);
+  return packed;
+}
+
+packed_records compress_snappy(byte_view records) {
+  constexpr std::size_t block_bytes = 32 * KiB;
+  constexpr std::uint32_t version = 1;
+  std::vector<std::byte> packed(framed_snappy_head_bytes);
+  std::ranges::copy(std::as_bytes(std::span{framed_snappy}), packed.begin());
+  store_be(packed.data() + framed_snappy.size(), version);
+  store_be(packed.data() + framed_snappy.size() + sizeof(version), version);
+  while (!records.empty()) {
+    const auto block = as_text(records.first(std::min(records.size(), block_bytes)));
+    const auto at = packed.size() + snappy_length_bytes;
+    auto made = snappy_max_compressed_length(block.size());
+    packed.resize(at + made);
+    if (snappy_compress(block.data(), block.size(), reinterpret_cast<char*>(packed.data() + at),
+                        &made) != SNAPPY_OK)
+      return fail(errc::internal);
+    store_be(packed.data() + at - snappy_length_bytes, static_cast<std::uint32_t>(made));
+    packed.resize(at + made);
+    records = records.subspan(block.size());
+  }
+  return packed;
+}
+
+packed_records compress_lz4(byte_view records) {
+  LZ4F_preferences_t form{};
+  form.frameInfo.blockMode = LZ4F_blockIndependent; // Java's consumer refuses linked blocks.
+  std::vector<std::byte> packed(LZ4F_compressFrameBound(records.size(), &form));
+  const auto made =
+      LZ4F_compressFrame(packed.data(), packed.size(), records.data(), records.size(), &form);
+  if (LZ4F_isError(made) != 0)
+    return fail(errc::internal);
+  packed.resize(made);
+  return packed;
+}
+
+packed_records compress_zstd(byte_view records) {
+  std::vector<std::byte> packed(ZSTD_compressBound(records.size()));
+  const auto made = ZSTD_compress(packed.data(), packed.size(), records.data(), records.size(),
+                                  ZSTD_CLEVEL_DEFAULT);
+  if (ZSTD_isError(made) != 0)
+    return fail(errc::internal);
+  packed.resize(made);
+  return packed;
 }
 
 } // namespace
@@ -171,28 +240,28 @@ result<byte_view> expander::expand_zstd(byte_view packed, std::size_t most) {
 
 // Behind what was made before; how much there is then.
 result<std::size_t> expander::add_snappy(byte_view block, std::size_t made, std::size_t most) {
-  const auto bytes = snappy_bytes(block);
-  if (!bytes)
-    return tl::unexpected{bytes.error()};
+  const auto text = as_text(block);
+  std::size_t bytes = 0;
   // An element of three bytes makes 64 at most: a short block cannot claim much.
   constexpr std::size_t ratio_max = 22;
-  if (*bytes > ratio_max * block.size())
+  if (snappy_uncompressed_length(text.data(), text.size(), &bytes) != SNAPPY_OK ||
+      bytes > ratio_max * block.size())
     return fail(errc::invalid_request);
-  if (!grow(made, *bytes, most))
+  if (!grow(made, bytes, most))
     return fail(errc::too_large);
-  if (const auto done = expand_snappy(block, room().subspan(made, *bytes)); !done)
-    return tl::unexpected{done.error()};
-  return made + *bytes;
+  auto* const to = reinterpret_cast<char*>(room().subspan(made).data());
+  if (snappy_uncompress(text.data(), text.size(), to, &bytes) != SNAPPY_OK)
+    return fail(errc::invalid_request);
+  return made + bytes;
 }
 
 result<byte_view> expander::expand_framed_snappy(byte_view packed, std::size_t most) {
-  constexpr std::size_t length_bytes = 4;
   std::size_t made = 0;
   while (!packed.empty()) {
-    if (packed.size() < length_bytes)
+    if (packed.size() < snappy_length_bytes)
       return fail(errc::invalid_request);
     const auto length = load_be<std::uint32_t>(packed.data());
-    packed = packed.subspan(length_bytes);
+    packed = packed.subspan(snappy_length_bytes);
     if (length > packed.size())
       return fail(errc::invalid_request);
     const auto now = add_snappy(packed.first(length), made, most);
@@ -205,17 +274,19 @@ result<byte_view> expander::expand_framed_snappy(byte_view packed, std::size_t m
 }
 
 result<std::vector<std::byte>> compress(codec with, byte_view records) {
-  const bool lz4 = with == codec::lz4;
-  std::vector<std::byte> packed(lz4 ? LZ4F_compressFrameBound(records.size(), nullptr)
-                                    : ZSTD_compressBound(records.size()));
-  const auto made = lz4 ? LZ4F_compressFrame(packed.data(), packed.size(), records.data(),
-                                             records.size(), nullptr)
-                        : ZSTD_compress(packed.data(), packed.size(), records.data(),
-                                        records.size(), ZSTD_CLEVEL_DEFAULT);
-  if ((lz4 ? LZ4F_isError(made) : ZSTD_isError(made)) != 0)
-    return fail(errc::internal);
-  packed.resize(made);
-  return packed;
+  switch (with) {
+  case codec::gzip:
+    return compress_gzip(records);
+  case codec::snappy:
+    return compress_snappy(records);
+  case codec::lz4:
+    return compress_lz4(records);
+  case codec::zstd:
+    return compress_zstd(records);
+  case codec::none:
+    break;
+  }
+  return std::vector<std::byte>{records.begin(), records.end()};
 }
 
 } // namespace lance::wire::kafka

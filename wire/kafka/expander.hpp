@@ -46,7 +46,8 @@ class expander {
   std::unique_ptr<contexts> contexts_; ///< of the libraries, made when first needed
 };
 
-/// By LZ4 or zstd, which every client of today reads. Errors: internal when the library refuses.
+/// Compresses records in the form that Java's producer writes, which all of Kafka's clients read.
+/// The result may be longer than `records`. The error is internal, if the library refuses.
 [[nodiscard]] result<std::vector<std::byte>> compress(codec with, byte_view records);
 
 } // namespace lance::wire::kafka

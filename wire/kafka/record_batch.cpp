@@ -1,6 +1,7 @@
 #include "wire/kafka/record_batch.hpp"
 
 #include <algorithm>
+#include <array>
 #include <limits>
 
 #include "wire/checksum.hpp"
@@ -177,6 +178,26 @@ std::optional<batch_head> placeholder_head(byte_view payload) noexcept {
   return blank ? std::optional{head} : std::nullopt;
 }
 
+judged<batch_head> judge_sparse_head(byte_view payload) {
+  if (payload.size() < batch_head_bytes)
+    return judge_batch_head(payload, payload.size());
+  // All other rules are those of a producer's batch with as many offsets as records.
+  auto head = read_batch_head(payload.data());
+  std::array<std::byte, batch_head_bytes> dense{};
+  std::ranges::copy(payload.first(dense.size()), dense.begin());
+  if (head.records > 0 && head.has_gaps() &&
+      head.last_offset_delta < std::numeric_limits<std::int32_t>::max())
+    store_be(dense.data() + 23, head.records - 1);
+  return judge_batch_head(dense, payload.size()).map([&](const batch_head&) { return head; });
+}
+
+void seal_batch(byte_span batch, batch_head& head) noexcept {
+  head.length = static_cast<std::int32_t>(batch.size() - length_end_byte);
+  write_batch_head(batch.data(), head);
+  head.checksum = batch_checksum(batch);
+  write_batch_head(batch.data(), head);
+}
+
 std::uint32_t batch_checksum(byte_view payload) noexcept {
   return castagnoli(payload.subspan(checked_from_byte));
 }
@@ -216,16 +237,18 @@ std::optional<record> record_reader::next() noexcept {
   if (head_.append_time)
     found.timestamp = head_.max_timestamp;
   const auto delta = io.number();
-  found.offset = head_.base_offset + read_;
   found.key = io.optional_bytes();
   found.value = io.optional_bytes();
   const auto count = io.number();
   found.headers = io.rest();
-  good_ = frame.good() && io.good() && delta == read_ && count >= 0 &&
-          static_cast<std::uint64_t>(count) <= found.headers.size() / 2;
+  good_ = frame.good() && io.good() && delta > delta_ && delta <= head_.last_offset_delta &&
+          count >= 0 && static_cast<std::uint64_t>(count) <= found.headers.size() / 2;
   if (!good_)
     return std::nullopt;
   found.header_count = static_cast<std::int32_t>(count);
+  found.offset = static_cast<std::int64_t>(static_cast<std::uint64_t>(head_.base_offset) +
+                                           static_cast<std::uint64_t>(delta));
+  delta_ = delta;
   rest_ = frame.rest();
   ++read_;
   return found;
@@ -252,6 +275,21 @@ judged<record_facts> judge_records(const batch_head& head, byte_view payload, ex
     return refuse(error_code::invalid_record,
                   "the record batch has other records than its head says");
   return facts;
+}
+
+void append_plain_record(std::vector<std::byte>& to, std::int64_t offset_delta,
+                         const std::optional<byte_view>& key, byte_view value) {
+  const auto begin = std::ssize(to);
+  to.insert(to.end(), 2, std::byte{0}); // The attributes and the timestamp delta are 0.
+  put_number(to, offset_delta);
+  put_optional(to, key);
+  put_number(to, std::ssize(value));
+  // The record's length is known now, and moves in front. It includes the count of headers.
+  const auto front_end = std::ssize(to);
+  put_number(to, front_end - begin + std::ssize(value) + 1);
+  std::rotate(to.begin() + begin, to.begin() + front_end, to.end());
+  to.insert(to.end(), value.begin(), value.end());
+  put_number(to, 0);
 }
 
 batch_builder::batch_builder(std::vector<std::byte>& to, const batch_head& first)
@@ -283,7 +321,7 @@ void batch_builder::add(std::int64_t timestamp, const std::optional<byte_view>& 
 
 result<batch_head> batch_builder::finish(codec with) {
   const auto records = byte_view{to_}.subspan(begin_ + batch_head_bytes);
-  if (with == codec::lz4 || with == codec::zstd) {
+  if (with != codec::none) {
     const auto packed = compress(with, records);
     if (!packed)
       return tl::unexpected{packed.error()};
@@ -294,11 +332,8 @@ result<batch_head> batch_builder::finish(codec with) {
       head_.compression = with;
     }
   }
-  head_.length = static_cast<std::int32_t>(to_.size() - begin_ - length_end_byte);
   head_.last_offset_delta = head_.records - 1;
-  write_batch_head(to_.data() + begin_, head_);
-  head_.checksum = batch_checksum(byte_view{to_}.subspan(begin_));
-  write_batch_head(to_.data() + begin_, head_);
+  seal_batch(byte_span{to_}.subspan(begin_), head_);
   return head_;
 }
 

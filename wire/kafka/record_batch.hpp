@@ -61,6 +61,8 @@ struct batch_head {
   }
   /// A reader gets a blank batch in place of an aborted one: it has offsets, but no records.
   [[nodiscard]] bool is_blank() const noexcept { return records == 0; }
+  /// Returns whether some of the offsets have no record, as after compaction.
+  [[nodiscard]] bool has_gaps() const noexcept { return records <= last_offset_delta; }
   friend bool operator==(const batch_head&, const batch_head&) = default;
 };
 
@@ -76,6 +78,13 @@ void write_batch_head(std::byte* to, const batch_head& head) noexcept;
 /// Returns the head of a well-formed marker or blank batch, and nothing for any other payload. A
 /// copy of a log needs these batches to keep its offsets. The checksum is not verified.
 [[nodiscard]] std::optional<batch_head> placeholder_head(byte_view payload) noexcept;
+
+/// Returns the head of a well-formed batch with at least one record, whose offsets may have gaps.
+/// Neither the checksum nor the records are verified.
+[[nodiscard]] judged<batch_head> judge_sparse_head(byte_view payload);
+
+/// Sets the length and the checksum of `head` for this batch, and writes the head into its front.
+void seal_batch(byte_span batch, batch_head& head) noexcept;
 
 /// The sum that `head.checksum` must have.
 [[nodiscard]] std::uint32_t batch_checksum(byte_view payload) noexcept;
@@ -126,7 +135,10 @@ class record_reader {
 
   /// Nothing: all were read, or a record does not fit.
   [[nodiscard]] std::optional<record> next() noexcept;
-  /// All records that the head names were there, numbered one by one, and nothing else.
+  /// Returns the bytes behind the records that were read.
+  [[nodiscard]] byte_view rest() const noexcept { return rest_; }
+  /// Returns true if the batch had all records that its head counts, and nothing else. Their
+  /// offsets ascend within the head's range, so only a sparse batch has gaps.
   [[nodiscard]] bool whole() const noexcept {
     return good_ && rest_.empty() && read_ == head_.records;
   }
@@ -135,6 +147,7 @@ class record_reader {
   batch_head head_;
   byte_view rest_;
   std::int32_t read_ = 0;
+  std::int64_t delta_ = -1; ///< The previous record had this offset delta.
   bool good_ = true;
 };
 
@@ -153,6 +166,10 @@ inline constexpr std::size_t expanded_bytes_max = 64 * 1024 * 1024;
 [[nodiscard]] judged<record_facts> judge_records(const batch_head& head, byte_view payload,
                                                  expander& with);
 
+/// Appends a record that has no headers, and the first timestamp of its batch.
+void append_plain_record(std::vector<std::byte>& to, std::int64_t offset_delta,
+                         const std::optional<byte_view>& key, byte_view value);
+
 /// Makes a batch, for records that did not come in one.
 class batch_builder {
  public:
@@ -163,7 +180,7 @@ class batch_builder {
   void add(std::int64_t timestamp, const std::optional<byte_view>& key,
            const std::optional<byte_view>& value, const std::vector<record_header>& headers = {});
   /// Writes the head, with its checksum; it also says how many records there are. With a codec, the
-  /// records are compressed if that makes them shorter: LZ4 and zstd. Errors: internal when the
+  /// records are compressed if that makes them shorter. Errors: internal when the
   /// library refuses.
   result<batch_head> finish(codec with = codec::none);
 

@@ -2,9 +2,9 @@
 
 #include <catch2/catch.hpp>
 
-#include "actors/kafka/lwp_records.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "wire/kafka/expander.hpp"
+#include "wire/kafka/lwp_records.hpp"
 #include "wire/kafka/record_batch.hpp"
 #include "wire/tlv.hpp"
 
@@ -187,7 +187,7 @@ TEST_CASE("kafka fetch: records of LWP become record batches with the same numbe
                                 .record_count = 2,
                                 .payload_length = static_cast<std::uint32_t>(payload.size())};
   std::vector<std::byte> made;
-  append_record_batch(made, entry, payload);
+  wire::kafka::append_record_batch(made, entry, payload);
   auto head = read_batch_head(made.data());
   CHECK(head.checksum == batch_checksum(made));
   CHECK(head.base_offset == 40);
@@ -203,11 +203,11 @@ TEST_CASE("kafka fetch: records of LWP become record batches with the same numbe
   CHECK(as_text(*second->value) == "v");
   CHECK(second->offset == 41);
   CHECK(reader.whole());
-  CHECK(records_before(payload, 8, 2) == 1);
+  CHECK(wire::kafka::records_before(payload, 8, 2) == 1);
 
   // What is not made of records is one, and takes all of the numbers.
   made.clear();
-  append_record_batch(made, entry, as_bytes("anything"));
+  wire::kafka::append_record_batch(made, entry, as_bytes("anything"));
   head = read_batch_head(made.data());
   CHECK(head.last_offset() == 41);
   CHECK(head.records == 1);

@@ -1,13 +1,13 @@
 #include "wire/kafka/expander.hpp"
 
 #include <algorithm>
+#include <random>
 
 #include <catch2/catch.hpp>
 
 #include "runtime/types.hpp"
 #include "tests/wire/kafka/golden.hpp"
 #include "wire/kafka/codec.hpp"
-#include "wire/kafka/snappy.hpp"
 
 namespace lance::wire::kafka {
 
@@ -38,7 +38,7 @@ errc error_of(codec how, byte_view packed, std::size_t most) {
 TEST_CASE("expander: much that came from few bytes, up to the bound and no further") {
   const std::string plain(3 * MiB, 'z');
   expander with;
-  for (const auto how : {codec::lz4, codec::zstd}) {
+  for (const auto how : {codec::gzip, codec::snappy, codec::lz4, codec::zstd}) {
     const auto packed = compress(how, as_bytes(plain));
     REQUIRE(packed);
     const auto expanded = with.expand(how, *packed, plain.size());
@@ -85,9 +85,9 @@ TEST_CASE("expander: nothing, and what is cut off") {
 
 TEST_CASE("snappy: literals and copies of every form") {
   const auto expand = [](std::string_view hex, std::size_t length) -> std::string {
-    test::buffer out(length);
-    const auto done = expand_snappy(test::from_hex(std::string{hex}), out);
-    return done ? std::string{as_text(out)} : "refused";
+    expander with;
+    const auto done = with.expand(codec::snappy, test::from_hex(std::string{hex}), length);
+    return done ? std::string{as_text(*done)} : "refused";
   };
   CHECK(expand("02046162", 2) == "ab");
   CHECK(expand("060461620102", 6) == "ababab");
@@ -107,8 +107,31 @@ TEST_CASE("snappy: literals and copies of every form") {
   CHECK(expand("020461", 2) == "refused");       // cut off
   CHECK(expand("02f4", 2) == "refused");
   CHECK(expand("02fcffffffff", 2) == "refused");
-  CHECK_FALSE(snappy_bytes(test::from_hex("ffffffffff")));
-  CHECK_FALSE(snappy_bytes({}));
+  CHECK(expand("ffffffffff", 2) == "refused");
+  CHECK(expand("00", 0).empty());
+}
+
+TEST_CASE("compress: every codec takes records that do not shrink") {
+  std::mt19937 random{1};
+  expander with;
+  for (const std::size_t length : {1U, 32'768U, 65'536U, 300'001U}) {
+    test::buffer plain(length);
+    std::ranges::generate(plain, [&] { return static_cast<std::byte>(random()); });
+    for (const auto how : {codec::none, codec::gzip, codec::snappy, codec::lz4, codec::zstd}) {
+      CAPTURE(length, how);
+      const auto packed = compress(how, plain);
+      REQUIRE(packed);
+      const auto expanded = with.expand(how, *packed, 1 * MiB);
+      REQUIRE(expanded);
+      CHECK((as_text(*expanded) == as_text(plain)));
+    }
+  }
+}
+
+TEST_CASE("compress: the blocks of a long LZ4 frame are independent, as Java's consumer requires") {
+  const auto packed = compress(codec::lz4, as_bytes(std::string(200'000, 'z')));
+  REQUIRE(packed);
+  CHECK((packed->at(4) & std::byte{0x20}) != std::byte{});
 }
 
 } // namespace lance::wire::kafka

@@ -199,4 +199,31 @@ TEST_CASE("record batch: changed records are refused or read, never read beyond 
     }
 }
 
+TEST_CASE("record batch: the offsets of a sparse batch ascend within its range") {
+  using offsets = std::vector<std::int64_t>;
+  const auto read = [](const offsets& deltas, std::int32_t last_delta) {
+    test::buffer batch(batch_head_bytes);
+    for (const auto delta : deltas)
+      append_plain_record(batch, delta, as_bytes("k"), as_bytes(std::string(200, 'v')));
+    batch_head head{.base_offset = 100,
+                    .last_offset_delta = last_delta,
+                    .records = static_cast<std::int32_t>(deltas.size())};
+    seal_batch(batch, head);
+    CHECK(refused(batch) ==
+          error_code::invalid_record); // A producer may send none of these batches.
+    offsets found;
+    record_reader reader{head, byte_view{batch}.subspan(batch_head_bytes)};
+    while (const auto each = reader.next())
+      found.push_back(each->offset);
+    return judge_sparse_head(batch) == head && reader.whole() ? found : offsets{};
+  };
+  CHECK(read({2, 3, 900}, 900) == offsets{102, 103, 1000});
+  CHECK(read({0}, 5) == offsets{100});
+  CHECK(read({3, 2}, 5).empty());
+  CHECK(read({2, 2}, 5).empty());
+  CHECK(read({-1}, 5).empty());
+  CHECK(read({0, 2}, 1).empty());
+  CHECK(read({0}, 0x7fff'ffff).empty());
+}
+
 } // namespace lance::wire::kafka

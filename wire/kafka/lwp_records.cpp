@@ -1,4 +1,4 @@
-#include "actors/kafka/lwp_records.hpp"
+#include "wire/kafka/lwp_records.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -7,10 +7,7 @@
 #include "wire/kafka/record_batch.hpp"
 #include "wire/tlv.hpp"
 
-namespace lance::actors::kafka {
-
-using wire::kafka::batch_builder;
-using wire::kafka::batch_head;
+namespace lance::wire::kafka {
 
 namespace {
 
@@ -18,13 +15,10 @@ namespace {
 constexpr std::uint8_t keyed = 0x10;
 constexpr std::size_t key_length_bytes = 2;
 
-struct key_and_value {
-  std::optional<byte_view> key;
-  byte_view value;
-};
+} // namespace
 
-std::optional<key_and_value> parts_of(const wire::tlv_record& found) noexcept {
-  if (found.header.type == wire::tlv_type::data)
+std::optional<key_and_value> parts_of(const tlv_record& found) noexcept {
+  if (found.header.type == tlv_type::data)
     return key_and_value{std::nullopt, found.value};
   if (found.header.type != keyed || found.value.size() < key_length_bytes)
     return std::nullopt;
@@ -36,26 +30,23 @@ std::optional<key_and_value> parts_of(const wire::tlv_record& found) noexcept {
 }
 
 bool made_of_records(byte_view payload, std::uint32_t count) noexcept {
-  wire::tlv_reader reader{payload};
+  tlv_reader reader{payload};
   while (const auto found = reader.next())
     if (!parts_of(*found))
       return false;
-  return reader.state() == wire::tlv_state::done && reader.records() == count;
+  return reader.state() == tlv_state::done && reader.records() == count;
 }
-
-} // namespace
 
 std::uint64_t records_before(byte_view payload, std::uint64_t bytes, std::uint32_t count) noexcept {
   if (!made_of_records(payload, count))
     return 0;
-  wire::tlv_reader reader{payload.first(std::min<std::uint64_t>(bytes, payload.size()))};
+  tlv_reader reader{payload.first(std::min<std::uint64_t>(bytes, payload.size()))};
   while (reader.next()) {
   }
   return reader.records();
 }
 
-void append_record_batch(std::vector<std::byte>& to, const wire::batch_entry& entry,
-                         byte_view payload) {
+void append_record_batch(std::vector<std::byte>& to, const batch_entry& entry, byte_view payload) {
   const auto time = static_cast<std::int64_t>(entry.time_ns / ms_in_ns);
   const auto begin = to.size();
   batch_builder batch{to,
@@ -64,7 +55,7 @@ void append_record_batch(std::vector<std::byte>& to, const wire::batch_entry& en
                                  .first_timestamp = time,
                                  .max_timestamp = time}};
   if (made_of_records(payload, entry.record_count)) {
-    wire::tlv_reader reader{payload};
+    tlv_reader reader{payload};
     while (const auto found = reader.next()) {
       const auto parts = *parts_of(*found);
       batch.add(time, parts.key, parts.value);
@@ -75,10 +66,7 @@ void append_record_batch(std::vector<std::byte>& to, const wire::batch_entry& en
   batch.add(time, std::nullopt, payload);
   auto head = batch.finish(); // without a codec nothing can fail
   head->last_offset_delta = static_cast<std::int32_t>(entry.record_count) - 1;
-  auto* const at = to.data() + begin;
-  write_batch_head(at, *head);
-  head->checksum = wire::kafka::batch_checksum(byte_view{to}.subspan(begin));
-  write_batch_head(at, *head);
+  seal_batch(byte_span{to}.subspan(begin), *head);
 }
 
-} // namespace lance::actors::kafka
+} // namespace lance::wire::kafka
