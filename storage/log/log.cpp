@@ -415,7 +415,11 @@ pass_input log::input_of_pass() const {
 result<compacted_job> log::begin_switch(const compaction_switch& change) {
   if (core_->part == nullptr)
     core_->make_part(compacted_or_empty(), false);
-  return core_->part->begin_switch(compacted_or_empty(), change, core_->may_change_part(), now());
+  auto widened = change;
+  for (const auto& gap : core_->report.missing) // The border must be the beginning of a segment.
+    if (gap.from.number == widened.to.number && widened.to.number > border())
+      widened.to = gap.to;
+  return core_->part->begin_switch(compacted_or_empty(), widened, core_->may_change_part(), now());
 }
 
 bool log::has_compacted_job(batch_number start) const noexcept {

@@ -50,6 +50,14 @@ result<bool> expects_compacted_list(const opening_log& log) {
   return *start && (*start)->compacted;
 }
 
+// A truncation to the border makes a compacted segment active again, which would then grow across
+// the border. Only a Raft group that has lost committed batches truncates so far.
+bool continues_at(const opening_log& log, batch_number border) {
+  return (log.made.start.next_number == border && !log.made.has_active) ||
+         std::ranges::binary_search(log.made.segments, border, {},
+                                    [](const auto& each) { return each->facts().id.first; });
+}
+
 // Missing segments may have had the tombstones of compacted values, so the log does not pass over
 // them as it does without a compacted part.
 void check_listed_files(opening_log& log, const compacted_list& list) {
@@ -58,8 +66,7 @@ void check_listed_files(opening_log& log, const compacted_list& list) {
     if (const auto path = compacted_path(directory, each); !log.disk.exists(path))
       return note_damaged_part(log, each.covers.id.first, "a file is missing", path);
   const auto border = list.border.number;
-  if (!log.made.damaged &&
-      (start_of_segments(log).number > border || log.made.start.next_number < border))
+  if (!log.made.damaged && !continues_at(log, border))
     note_damaged_part(log, border, "the segments do not continue the compacted part", directory);
 }
 
@@ -100,6 +107,8 @@ bool has_compacted_list(disk& files, const std::string& directory) {
 result<> recover_compacted_part(opening_log& log) {
   const auto& directory = log.policy.directory;
   auto list = read_compacted_list(log.disk, directory, log.policy.log);
+  if (!list && list.error().code == errc::bad_format) // A bit may flip on its way from the device.
+    list = read_compacted_list(log.disk, directory, log.policy.log);
   if (!list && list.error().code == errc::io_failed)
     return tl::unexpected(list.error());
   const auto lost = list && !*list ? expects_compacted_list(log) : result<bool>{!list};

@@ -326,6 +326,25 @@ COMPACTED_TEST("a missing segment behind the border damages the log") {
   CHECK(read_all() == kept_batches{2, 9, 10, 11, 12});
 }
 
+COMPACTED_TEST("the border passes over a segment that was missing before") {
+  const auto facts = log().segment_at(1);
+  REQUIRE(files.remove(layout::join(directory, layout::closed_name(facts.id, facts.last_ns))));
+  reopen();
+  REQUIRE(compact(1, 5, {2}));
+  reopen();
+  CHECK(log().state() == log_state::open);
+  CHECK(read_all() == kept_batches{2, 9, 10, 11, 12});
+}
+
+COMPACTED_TEST("a truncation into a compacted segment damages the log") {
+  REQUIRE(switch_to(write(1, 9, {2})));
+  bench.stop();
+  const batch_number end{GENERATE(8U, 9U, 10U)};
+  REQUIRE(cut_log(files, directory, {log_id{7}, end, end, term{}}));
+  reopen();
+  CHECK(log().state() == (end.value > 9 ? log_state::open : log_state::damaged));
+}
+
 COMPACTED_TEST("a corrupted batch is reported with its original offsets, and repaired") {
   make_two_files();
   const auto name = path(0);
