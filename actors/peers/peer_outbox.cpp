@@ -34,7 +34,8 @@ static_assert(1 * KiB + named.runs * sizeof(cluster::term_run) +
 // of them were lost.
 wire::peer_lane peer_outbox::lane_of(const cluster::message& what) noexcept {
   const bool ordered = std::holds_alternative<cluster::append>(what.body) ||
-                       std::holds_alternative<cluster::rebase>(what.body);
+                       std::holds_alternative<cluster::rebase>(what.body) ||
+                       std::holds_alternative<cluster::piece_reply>(what.body);
   return ordered ? wire::peer_lane::bulk : wire::peer_lane::control;
 }
 

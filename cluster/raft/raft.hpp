@@ -197,6 +197,8 @@ class raft {
   /// allow that: a majority lost them, or has older copies of its data. This member takes no part
   /// any more, and keeps its log.
   [[nodiscard]] bool stands_apart() const noexcept { return apart_; }
+  /// Returns whether this rebase of the current term would replace the log.
+  [[nodiscard]] bool needs_start(const rebase& body) const noexcept;
   /// Of a leader.
   [[nodiscard]] const std::vector<follower_view>& followers() const noexcept {
     return replicator_.followers();
@@ -221,6 +223,8 @@ class raft {
   void say(node_id to, raft_output& out, decltype(message::body) body) const;
   [[nodiscard]] bool leader_alive() const noexcept;
   [[nodiscard]] bool obsolete(const message& what, raft_output& out);
+  // The messages of compaction mean nothing to the core.
+  static void on(const message&, const auto&, raft_output&) {}
   // raft_election.cpp
   void campaign(bool pre, bool forced, raft_output& out);
   [[nodiscard]] bool may_campaign() const;

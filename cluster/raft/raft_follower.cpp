@@ -80,13 +80,15 @@ void raft::on(const message& what, const beat& body, raft_output& out) {
   say(what.from, out, beat_reply{body.round, follower_.safe_end(log_), follower_.matched_end()});
 }
 
+bool raft::needs_start(const rebase& body) const noexcept {
+  return follower_.begins_anew(body) || log_.terms.end() < body.start ||
+         (log_.committed_end < body.start && log_.terms.before(body.start) != body.base_term);
+}
+
 void raft::on(const message& what, const rebase& body, raft_output& out) {
   if (!follow(what.from, out))
     return;
-  const bool has =
-      !follower_.begins_anew(body) && log_.terms.end() >= body.start &&
-      (log_.committed_end >= body.start || log_.terms.before(body.start) == body.base_term);
-  if (!has) {
+  if (needs_start(body)) {
     log_.begin_at(body.start, body.base_term, body.members);
     out.begin_at = body;
     follower_.begin();

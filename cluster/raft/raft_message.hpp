@@ -22,6 +22,7 @@ inline constexpr std::uint8_t forced = 2;
 inline constexpr std::uint8_t yes = 4; ///< granted, accepted
 inline constexpr std::uint8_t whole_file = 8;
 inline constexpr std::uint8_t idle = 16;
+inline constexpr std::uint8_t corrupted = 32;
 } // namespace message_flag
 
 /// Asks for a vote. `pre`: only whether it would be given in the term of the message, which the
@@ -125,6 +126,42 @@ struct rebase {
   }
 };
 
+// The remaining messages are about compaction. Nodes send them from format level 4 on, and the
+// replica handles them without its Raft core.
+
+/// The leader sets the bounds of its followers' passes.
+struct compaction_state {
+  std::uint64_t sequence = 0; ///< The sequence rises with each change, and the reply repeats it.
+  batch_number limit;         ///< A pass takes only segments that end at or below the limit.
+  record_number horizon;      ///< A pass may remove the tombstones below the horizon.
+  static void flags(auto&, auto&) {}
+  static void layout(auto& self, auto& io) { io.all(self.sequence, self.limit, self.horizon); }
+};
+
+struct compaction_reply {
+  std::uint64_t sequence = 0;
+  record_number aged_clean_end; ///< The follower has had this clean end for delete.retention.ms.
+  static void flags(auto&, auto&) {}
+  static void layout(auto& self, auto& io) { io.all(self.sequence, self.aged_clean_end); }
+};
+
+/// A follower asks for the bytes of a compacted file from `position` on.
+struct piece_request {
+  std::uint64_t file = 0; ///< The leader's list names the file by this id.
+  std::uint64_t position = 0;
+  bool corrupted = false; ///< The follower wants no bytes, and reports that they did not verify.
+  static void flags(auto& self, auto& io) { io(message_flag::corrupted, self.corrupted); }
+  static void layout(auto& self, auto& io) { io.all(self.file, self.position); }
+};
+
+/// The bytes travel beside the reply. There are none if the leader no longer has the file.
+struct piece_reply {
+  std::uint64_t file = 0;
+  std::uint64_t position = 0;
+  static void flags(auto&, auto&) {}
+  static void layout(auto& self, auto& io) { io.all(self.file, self.position); }
+};
+
 struct message {
   log_id log;
   node_id from;
@@ -132,8 +169,11 @@ struct message {
   term in_term;
   /// In the order of their numbers as bytes, from 1 on.
   std::variant<vote_request, vote_reply, append, append_reply, beat, beat_reply, timeout_now,
-               rebase>
+               rebase, compaction_state, compaction_reply, piece_request, piece_reply>
       body;
+
+  /// The Raft core handles so many kinds at the front of `body`.
+  static constexpr std::size_t raft_kinds = 8;
 };
 
 } // namespace lance::cluster

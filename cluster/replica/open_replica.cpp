@@ -6,10 +6,12 @@
 #include "cluster/replica/control_entry.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
+#include "storage/compaction/compacted_list.hpp"
 #include "storage/disk/small_files.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/node/data_dir.hpp"
 #include "storage/node/log_extents.hpp"
+#include "storage/recovery/compacted_recovery.hpp"
 #include "storage/recovery/cut_log.hpp"
 #include "storage/recovery/open_log.hpp"
 #include "storage/recovery/producer_recovery.hpp"
@@ -103,6 +105,9 @@ result<opened_replica> opening::run() {
   begun.fit = begun.fit && (log_->state() == storage::log_state::open ||
                             log_->state() == storage::log_state::no_space);
   begun.unshared = who_.unshared;
+  // Only committed batches are compacted, so the replica may trim to the border without a leader.
+  if (log_->compacted() != nullptr)
+    begun.committed_end = log_->border();
   storage::producer_table first;
   if (!who_.unshared) { // else there is nobody who would begin with them
     auto known = storage::first_producers(door_, policy_.directory, policy_.log);
@@ -209,7 +214,11 @@ result<> opening::finish_new_start() {
   const auto start = storage::read_log_start(door_, policy_.directory, policy_.log);
   if (!start && start.error().code == errc::io_failed)
     return tl::unexpected(start.error());
-  const bool decided = *state && start && *start && (*start)->next_number == (*state)->start;
+  // The old `log.start` may have the same number, and must not decide against a copied snapshot.
+  const bool has_snapshot = door_.exists(
+      path_in(storage::compacted_directory(policy_.directory), storage::next_compacted_list_name));
+  const bool decided = *state && start && *start && (*start)->next_number == (*state)->start &&
+                       ((*start)->compacted || !has_snapshot);
   result<> done;
   if (decided && environment_.extents != nullptr)
     environment_.extents->forget(policy_.log);
@@ -388,6 +397,8 @@ open_replicated_log(const storage::log_environment& environment,
       (*opened)->state() != storage::log_state::open)
     return opened;
   const auto end = (*opened)->durable_next();
+  if ((*opened)->border() == end) // The segment is compacted, and only waits for its trim.
+    return opened;
   opened->reset();
   const auto reopened =
       storage::cut_log(*environment.door, policy.directory, {policy.log, end, end, term{}});

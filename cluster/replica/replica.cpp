@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "cluster/replica/control_entry.hpp"
+#include "cluster/replica/replica_compaction.hpp"
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
@@ -64,7 +65,7 @@ replica::~replica() = default;
 
 bool replica::idle() const noexcept {
   return at_step_ == step::none && job_ == deed::none && feed_.idle() &&
-         (log_ == nullptr || log_->idle());
+         (log_ == nullptr || log_->idle()) && (!compaction_ || !compaction_->busy());
 }
 
 void replica::list_memory(runtime::working_set& into) const noexcept {
@@ -96,7 +97,7 @@ void replica::tick(moment at) {
   // Without room for the batch that begins a term it does not campaign. The only replica needs
   // none, and leads so that it can be read.
   if (!settled() || (core_->now() != role::leader && !core_->alone() &&
-                     log_->state() != log_state::open && !must_end_transaction()))
+                     log_->state() != log_state::open && !leads_without_space()))
     return;
   core_->tick(at_, out_);
   begin_output();
@@ -112,9 +113,10 @@ std::uint64_t replica::due_ns() const noexcept {
     return at_.now_ns + shared_.environment->chosen.tick_ns;
   if (!settled() || ending_ || log_ == nullptr || !waiting_.empty() || !appended_.empty())
     return at_.now_ns;
-  return log_needs_tick()
-             ? std::min(core_->due_ns(), ticked_ns_ + shared_.environment->chosen.tick_ns)
-             : core_->due_ns();
+  auto due = core_->due_ns();
+  if (compaction_) [[unlikely]]
+    due = std::min(due, std::max(compaction_due_ns(), at_.now_ns));
+  return log_needs_tick() ? std::min(due, ticked_ns_ + shared_.environment->chosen.tick_ns) : due;
 }
 
 bool replica::rests() const noexcept {
@@ -167,11 +169,15 @@ void replica::unlinked(moment at, node_id node) {
   });
   if (core_)
     core_->unlinked(at, node);
+  if (compaction_)
+    compaction_->due_ns = 0;
 }
 
 void replica::linked(moment at, node_id node) {
   if (core_)
     core_->linked(at, node);
+  if (compaction_)
+    forget_clean_end(node);
 }
 
 void replica::set_may_idle(bool may_idle) {
@@ -191,12 +197,15 @@ void replica::set_policy(const storage::log_policy& policy) {
   policy_.linger_ns = policy.linger_ns;
   policy_.retention = policy.retention;
   policy_.replicated = policy.replicated;
+  if (policy_.compaction != policy.compaction)
+    set_compaction(policy.compaction);
   if (core_)
     core_->set_may_lose(policy_.level != durability::fsync);
   if (!log_)
     return;
   log_->set_level(policy.level, policy.linger_ns);
   log_->set_retention(policy.retention);
+  log_->set_compaction(policy.compaction);
   log_->set_replicated(policy.replicated);
 }
 
@@ -332,30 +341,47 @@ result<> replica::read(moment at, std::uint64_t token) {
 result<> replica::resume_fetch(moment at, node_id to) {
   return ask(at, [&] {
     core_->fetch_resumed(at_, to, out_);
+    if (compaction_ && compaction_->sender)
+      compaction_->sender->resume(to);
     return result<>{};
   });
 }
 
 void replica::trim(moment at, batch_number end) {
   at_ = at;
+  if (compaction_) { // The jobs of the compacted part go first.
+    compaction_->upkeep.retention_start = end;
+    compaction_->upkeep.retention_due = true;
+    return go_on();
+  }
   go_on();
-  if (!settled() || job_ != deed::none || !log_)
-    return;
-  const auto& known = core_->log();
-  settled_end_ = std::min(known.committed_end, known.durable_end);
+  if (settled() && job_ == deed::none && log_)
+    begin_retention(end);
+}
+
+bool replica::begin_retention(batch_number end) {
+  const auto settled_end = std::min(core_->log().committed_end, core_->log().durable_end);
   // Where a segment ends is decided by the batch behind it: one that may still be cut off may be
   // followed by another that stands in the middle of its segment, and could not begin a log here.
   // Nothing is cut off where no other node has had the log.
-  const auto last = settled_end_.value - (who_.unshared ? 0 : 1);
-  removal_ = log_->take_before(std::min(end, batch_number{last}));
+  const auto last = settled_end.value - (who_.unshared ? 0 : 1);
+  return begin_trim(std::min(end, batch_number{last}));
+}
+
+// Returns false if no segment lies below `end`.
+bool replica::begin_trim(batch_number end) {
+  const auto& known = core_->log();
+  settled_end_ = std::min(known.committed_end, known.durable_end);
+  removal_ = log_->take_before(end);
   if (removal_.empty())
-    return;
+    return false;
   // Segments that an earlier removal left may be in front of what the core knows.
   const auto start = std::max(log_->start_number(), known.terms.start());
   job_state_ = state_of(policy_.log, known, start);
   job_state_->truncate(known.durable_end);
   core_->trimmed(start);
   submit_job(deed::trim);
+  return true;
 }
 
 // -- one thing after the other -------------------------------------------------------------------
@@ -385,7 +411,7 @@ bool replica::next_input() {
     begin_output();
     return true;
   }
-  return take_progress() || take_read() || take_message();
+  return take_progress() || take_read() || take_message() || (compaction_ && tend_compaction());
 }
 
 storage::log_progress replica::look_at_progress() {
@@ -455,7 +481,11 @@ bool replica::take_message() {
     incoming_ = std::move(waiting_.front());
     waiting_.erase(waiting_.begin());
     waiting_bytes_ -= incoming_.beside.size();
-    if (!usable())
+    if (incoming_.what.body.index() >= message::raft_kinds) [[unlikely]] {
+      take_compaction_message();
+      continue;
+    }
+    if ((compaction_ && awaits_snapshot(incoming_.what)) || !usable())
       continue;
     if (misplaced()) {
       ++counts_.messages_refused;
@@ -498,9 +528,11 @@ void replica::look_at_committed() {
                   "them: it then drops what they lack"}});
 }
 
-// A marker needs a leader, so such a replica begins a term although it is out of disk space.
-bool replica::must_end_transaction() const noexcept {
-  return log_->state() == log_state::no_space && log_->producers().holds_readers();
+// The marker of a transaction needs a leader, and so does the compaction that frees a disk. Such a
+// replica begins a term although it is out of disk space.
+bool replica::leads_without_space() const noexcept {
+  return log_->state() == log_state::no_space &&
+         (log_->producers().holds_readers() || policy_.compaction);
 }
 
 bool replica::has_space_for(const append& sent) {
@@ -513,7 +545,7 @@ bool replica::has_space_for(const append& sent) {
   }
   urgent_ = copies_->state() == log_state::no_space && sent.from <= copies_->next_number() &&
             exception_.admits(incoming_.beside, copies_->next_number(), sent.committed_end,
-                              log_->producers().holds_readers(), at_.now_ns);
+                              log_->producers().holds_readers() || policy_.compaction, at_.now_ns);
   return urgent_;
 }
 
@@ -572,9 +604,13 @@ bool replica::usable_rebase(const rebase& body) {
   const auto start = beside.size() < storage::log_start_bytes
                          ? fail(errc::bad_format)
                          : storage::decode_log_start(beside.first(storage::log_start_bytes));
-  const auto known = beside.subspan(std::min(beside.size(), storage::log_start_bytes));
+  auto known = beside.subspan(std::min(beside.size(), storage::log_start_bytes));
   bool good = start && start->log == policy_.log && start->next_number == body.start &&
               start->last_term == body.base_term;
+  result<storage::compacted_list> list;
+  if (good && start->compacted)
+    list = list_of_rebase(*start, known);
+  good = good && list;
   if (good && !known.empty()) {
     const auto producers = storage::decode_producers(known);
     good = producers && producers->log == policy_.log && producers->end == body.start;
@@ -585,7 +621,7 @@ bool replica::usable_rebase(const rebase& body) {
   }
   new_start_ = *start;
   new_producers_.assign(known.begin(), known.end());
-  return true;
+  return !start->compacted || passes_without_copy(body, std::move(*list));
 }
 
 } // namespace lance::cluster

@@ -31,6 +31,7 @@
 namespace lance::cluster {
 
 class replica;
+struct replica_compaction;
 
 /// Whoever carries a replica. Called from within the replica's calls and the log's completions;
 /// must not call the replica back, but for persisted(). Where nothing is said about it the owner
@@ -151,7 +152,8 @@ class replica final : private runtime::blocking_job {
   /// Goes on with whatever completed. Call after wake(), and when log().due_ns() comes.
   void settle(moment at);
   /// Whole segments of committed batches below `end` go, beside the thread; of those, the last
-  /// stays until a batch behind it is committed. One at a time.
+  /// stays until a batch behind it is committed. One at a time. Compacted files below `end` are
+  /// deleted too.
   void trim(moment at, batch_number end);
   /// From the next group on, and for what is opened anew.
   void set_policy(const storage::log_policy& policy);
@@ -174,6 +176,32 @@ class replica final : private runtime::blocking_job {
   /// As raft::fetch_resumed().
   result<> resume_fetch(moment at, node_id to);
 
+  // -- compaction by key: the owner runs the passes --------------------------------------------
+  /// Sets how far the age of the leader's segments lets passes go. The replica lowers the limit to
+  /// its committed and stable ends and, unless `ignore_replicas`, to what its followers have. The
+  /// wish ends with the leadership.
+  void set_compaction_wish(moment at, batch_number old_end, bool ignore_replicas);
+  /// Returns how far a pass on this replica may go now, or 0.
+  [[nodiscard]] batch_number compaction_limit() const noexcept;
+  [[nodiscard]] record_number compaction_horizon() const noexcept;
+  /// A leader returns an absent follower that holds the horizon back.
+  [[nodiscard]] std::optional<node_id> horizon_holder() const noexcept;
+  /// Returns whether the replica sends or receives a compacted part. Switches wait meanwhile, which
+  /// may take minutes, so the owner cancels its pass and begins no other.
+  [[nodiscard]] bool copies_compacted() const noexcept;
+  /// Returns true once after one of the four values above has changed. The owner is woken then.
+  [[nodiscard]] bool take_compaction_news() noexcept;
+  /// Begins a switch of a pass. After the error throttled the owner retries behind a later
+  /// settle(). Any other error ends the pass, and the switch's file is deleted.
+  result<> switch_compacted(moment at, const storage::compaction_switch& change);
+  /// Returns the result once, when the list is durable and the replaced files are deleted.
+  [[nodiscard]] std::optional<result<>> take_switch_outcome();
+  /// Deletes the file of a switch that the replica has not accepted.
+  void discard_switch(const storage::compaction_switch& change);
+  /// Returns whether the follower has not written the last piece of a compacted file yet. The owner
+  /// hears of a piece through fetched(), with a range that ends at 0.
+  [[nodiscard]] bool piece_in_flight(node_id to) const noexcept;
+
   // -- what is known ---------------------------------------------------------------------------
   [[nodiscard]] const raft& core() const noexcept { return *core_; }
   /// Null while it is opened anew.
@@ -194,7 +222,7 @@ class replica final : private runtime::blocking_job {
     message what;
     std::vector<std::byte> beside;
   };
-  enum class deed : std::uint8_t { none, reopen, start_over, trim };
+  enum class deed : std::uint8_t { none, reopen, start_over, trim, compact };
 
   // replica.cpp: one thing after the other
   void go_on();
@@ -206,7 +234,9 @@ class replica final : private runtime::blocking_job {
   void look_at_committed();
   [[nodiscard]] bool usable();
   [[nodiscard]] bool has_space_for(const append& sent);
-  [[nodiscard]] bool must_end_transaction() const noexcept;
+  [[nodiscard]] bool leads_without_space() const noexcept;
+  bool begin_retention(batch_number end);
+  bool begin_trim(batch_number end);
   [[nodiscard]] bool misplaced() const;
   [[nodiscard]] bool usable_rebase(const rebase& body);
   storage::log_progress look_at_progress();
@@ -236,6 +266,36 @@ class replica final : private runtime::blocking_job {
   void submit_job(deed what);
   void finish_job();
   void tell_dropped();
+  void finish_trim();
+  // replica_compaction.cpp has the limit and the horizon.
+  replica_compaction& compaction();
+  void set_compaction(const std::optional<wire::compaction_settings>& settings);
+  void say(node_id to, decltype(message::body) body, byte_view beside = {});
+  void take_compaction_message();
+  void report_clean_end();
+  [[nodiscard]] bool tend_compaction();
+  void update_compaction_view();
+  void lead_compaction();
+  void age_clean_end();
+  void forget_clean_end(node_id node);
+  [[nodiscard]] std::uint64_t compaction_due_ns() const noexcept;
+  void close_compaction();
+  // replica_switch.cpp has the jobs that change the compacted part.
+  void submit_compacted_job();
+  void keep_up_compacted();
+  [[nodiscard]] bool begin_upkeep_job();
+  result<> run_compacted_job();
+  void finish_compacted_job();
+  void note_upkeep_result();
+  // replica_snapshot.cpp copies the compacted part to a follower.
+  void take_snapshot_message();
+  [[nodiscard]] std::optional<std::vector<std::byte>> list_for_rebase() const;
+  void send_pieces();
+  static result<storage::compacted_list> list_of_rebase(const storage::log_start& start,
+                                                        byte_view& rest);
+  [[nodiscard]] bool passes_without_copy(const rebase& body, storage::compacted_list list);
+  [[nodiscard]] bool awaits_snapshot(const message& what) const noexcept;
+  [[nodiscard]] bool request_pieces();
   // blocking_job
   void run() override;
   void finish() override;
@@ -247,7 +307,8 @@ class replica final : private runtime::blocking_job {
   replica_owner& owner_;
   std::unique_ptr<raft> core_;
   std::unique_ptr<storage::log> log_;
-  std::unique_ptr<storage::appender> copies_; ///< null while somebody else appends
+  std::unique_ptr<storage::appender> copies_;      ///< null while somebody else appends
+  std::unique_ptr<replica_compaction> compaction_; ///< Most logs have none.
   replica_feed feed_;
   storage::sealed_run run_;
   group_losses losses_;

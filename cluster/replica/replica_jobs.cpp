@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "cluster/replica/replica.hpp"
+#include "cluster/replica/replica_compaction.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/node/log_extents.hpp"
+#include "storage/recovery/compacted_recovery.hpp"
 #include "storage/recovery/cut_log.hpp"
 #include "storage/recovery/deferred_file.hpp"
 #include "storage/recovery/producer_recovery.hpp"
@@ -29,7 +31,7 @@ bool replica::let_log_go() {
     return false;
   if (!log_)
     return true;
-  if (!feed_.idle() || !owner_.let_go(*this, *log_))
+  if (!feed_.idle() || (compaction_ && compaction_->busy()) || !owner_.let_go(*this, *log_))
     return false;
   log_->pump(at_.now_ns);
   if (!log_->leave_wal())
@@ -38,6 +40,8 @@ bool replica::let_log_go() {
   if (!stands && !log_->idle())
     return false;
   feed_.forget();
+  if (compaction_)
+    close_compaction();
   copies_.reset();
   began_ = log_->start_number();
   ended_ = log_->durable_next();
@@ -48,6 +52,9 @@ bool replica::let_log_go() {
 
 void replica::use_log(std::unique_ptr<storage::log> opened) {
   log_ = std::move(opened);
+  log_->set_compaction(policy_.compaction);
+  if (policy_.compaction || log_->compacted() != nullptr)
+    compaction().new_list.reset();
   ticked_end_ = {};
   feed_.begin();
   copies_ = std::make_unique<storage::appender>(
@@ -103,6 +110,8 @@ void replica::run() {
       job_result_ = removal_.run(door);
   } else if (job_ == deed::reopen) {
     job_result_ = run_reopen();
+  } else if (job_ == deed::compact) {
+    job_result_ = run_compacted_job();
   } else {
     auto opened = open_replica(*shared_.environment, policy_, who_);
     job_result_ = opened ? result<>{} : tl::unexpected(opened.error());
@@ -124,10 +133,14 @@ result<> replica::run_reopen() {
     const auto& begin = *out_.begin_at;
     if (shared_.environment->extents != nullptr)
       shared_.environment->extents->forget(policy_.log); // it may have had more, and lost it
-    done = begin_replica_at(
-        door, directory,
-        replica_state::at(policy_.log, begin.start, begin.base_term, begin.members), new_start_,
-        new_producers_, began_, ended_);
+    if (new_start_.compacted)
+      done = storage::write_compacted_list(door, directory, *compaction_->new_list,
+                                           storage::next_compacted_list_name);
+    if (done)
+      done = begin_replica_at(
+          door, directory,
+          replica_state::at(policy_.log, begin.start, begin.base_term, begin.members), new_start_,
+          new_producers_, began_, ended_);
   } else if (out_.truncate_to) {
     // What is written down of the batches that go must go first.
     if (door.exists(storage::layout::join(directory, storage::layout::replica_name)) &&
@@ -183,16 +196,26 @@ void replica::tell_dropped() {
                   {"start", log_ ? log_->start_offset().value : 0}});
 }
 
+// Segments that were compacted do not count as deleted by retention.
+void replica::finish_trim() {
+  if (compaction_ && std::exchange(compaction_->upkeep.trimming, false))
+    note_upkeep_result();
+  else
+    tell_dropped();
+  if (log_)
+    log_->put_back(removal_);
+  removal_ = {}; // An open descriptor would keep the space of a deleted segment.
+  if (auto kept = std::exchange(job_producers_, std::nullopt))
+    first_producers_ = std::move(*kept);
+}
+
 void replica::finish_job() {
   if (job_ != deed::none && job_done_) {
     const auto was = std::exchange(job_, deed::none);
-    if (was == deed::trim) {
-      tell_dropped();
-      if (log_)
-        log_->put_back(removal_);
-      if (auto kept = std::exchange(job_producers_, std::nullopt))
-        first_producers_ = std::move(*kept);
-    }
+    if (was == deed::trim)
+      finish_trim();
+    if (was == deed::compact)
+      finish_compacted_job();
     if (was == deed::reopen && !job_result_ && !ending_)
       start_over("the log could not be reopened");
     if (was == deed::reopen && job_log_ && ending_)
@@ -201,7 +224,7 @@ void replica::finish_job() {
       if (job_result_) {
         auto found = std::move(*job_opened_);
         job_opened_.reset();
-        found.start.committed_end = told_committed_;
+        found.start.committed_end = std::max(found.start.committed_end, told_committed_);
         core_ = std::make_unique<raft>(shared_.chosen, found.start, at_);
         core_->set_losses(losses_);
         core_->set_may_idle(may_idle_);

@@ -165,6 +165,10 @@ void replica::do_send() {
     else
       owner_.send(*this, each, {});
   }
+  if (compaction_) [[unlikely]]
+    for (const auto& each : out_.events)
+      if (each.what == follower_news::rebased)
+        forget_clean_end(each.node);
   for (const auto& each : out_.fetch)
     if (auto permit = owner_.permit_fetch(*this, each))
       feed_.fetch(*log_, each, std::move(*permit));
@@ -203,12 +207,22 @@ void replica::send_rebase(const message& what) {
   // start: it is asked for again.
   if (log_->start_number() != body.start || job_ == deed::trim)
     return;
-  const auto start = storage::encode(storage::log_start{
-      policy_.log, body.start, log_->start_offset(), log_->start_record(), body.base_term, {}, 0});
+  const bool compacted = log_->compacted() != nullptr;
+  const auto list = compacted ? list_for_rebase() : std::vector<std::byte>{};
+  if (!list)
+    return;
+  const auto start = storage::encode(storage::log_start{policy_.log,
+                                                        body.start,
+                                                        log_->start_offset(),
+                                                        log_->start_record(),
+                                                        body.base_term,
+                                                        {},
+                                                        0,
+                                                        compacted});
   const auto known = storage::encode_producers(
       policy_.log, body.start, first_producers_.before(body.start),
-      runtime::level_of(shared_.environment->formats), known_producers_bytes_max);
-  const std::array<byte_view, 2> pieces{start, known};
+      runtime::level_of(shared_.environment->formats), known_producers_bytes_max - list->size());
+  const std::array<byte_view, 3> pieces{start, *list, known};
   owner_.send(*this, what, pieces);
 }
 
@@ -230,7 +244,7 @@ bool replica::append_here(const control_batch& what) {
   request.payload = {&piece, 1};
   request.payload_crc = wire::checksum(request.payload_sum, payload);
   request.flags = storage::batch_flag::control;
-  request.urgent = must_end_transaction();
+  request.urgent = leads_without_space();
   request.wall_ns = shared_.environment->clock->wall_ns();
   request.elapsed_ns = storage::elapsed_ns(*shared_.environment->clock);
   request.formats = runtime::level_of(shared_.environment->formats);

@@ -1,5 +1,7 @@
 // A follower that is out of disk space rejects its leader's batches. This class makes the
-// exceptions without which a transaction could not end, and its readers would wait for space.
+// exceptions without which a transaction could not end, and its readers would wait for space. A
+// compacted log gets the same exceptions, because its last segment needs a committed batch behind
+// it.
 //
 // Markers and control batches are small, and pass at once. Other batches may stand before them,
 // because the leader noticed its own full disk later. These pass only if the Raft group cannot
@@ -24,7 +26,7 @@ class space_exception {
 
   /// Returns whether the follower takes these batches, of which it needs those from `next` on.
   /// `committed_end` is the leader's, and `holds_readers` says that a transaction is unfinished
-  /// here.
+  /// here, or that the log is compacted.
   [[nodiscard]] bool admits(byte_view batches, batch_number next, batch_number committed_end,
                             bool holds_readers, std::uint64_t now_ns) noexcept;
 

@@ -226,9 +226,10 @@ void model_member::perform(moment at, const letter* incoming) {
 }
 
 std::string_view name_of(const message& what) {
-  constexpr std::array<std::string_view, 8> names{"vote_request", "vote_reply", "append",
-                                                  "append_reply", "beat",       "beat_reply",
-                                                  "timeout_now",  "rebase"};
+  constexpr std::array<std::string_view, 12> names{
+      "vote_request",  "vote_reply",  "append", "append_reply",     "beat",
+      "beat_reply",    "timeout_now", "rebase", "compaction_state", "compaction_reply",
+      "piece_request", "piece_reply"};
   static_assert(names.size() == std::variant_size_v<decltype(message::body)>);
   return names.at(what.body.index());
 }

@@ -111,6 +111,15 @@ inline constexpr std::array<std::string_view, plant_kinds> plant_names{
     "open_transaction_forgotten",
     "missing_aborts_as_empty",
     "old_instance_not_fenced",
+    "horizon_of_leader_alone",
+    "clean_end_moved_early",
+    "aborted_record_mapped",
+    "last_record_removed",
+    "trim_before_switch",
+    "rebase_before_files",
+    "shorter_original_kept",
+    "start_moves_with_border",
+    "backup_stops_early",
 };
 
 static_assert(!plant_names.back().empty(), "every plant has a name");

@@ -86,6 +86,10 @@ std::vector<golden> goldens() {
       {timeout_now{batch_number{1}}, "0700" + one},
       {rebase{1, batch_number{2}, term{3}, {batch_number{1}, three_and_one()}},
        "0800" + one + two + three + one + members},
+      {compaction_state{1, batch_number{2}, record_number{3}}, "0900" + one + two + three},
+      {compaction_reply{1, record_number{2}}, "0a00" + one + two},
+      {piece_request{1, 2, true}, "0b20" + one + two},
+      {piece_reply{1, 2}, "0c00" + one + two},
   };
 }
 
@@ -168,7 +172,7 @@ TEST_CASE("flags and kinds that a message does not have are refused") {
       changed[5] |= static_cast<std::byte>(bit);
       CHECK_FALSE(message_reader(changed, them, us).next());
     }
-    for (const int kind : {0, 9, 255}) {
+    for (const int kind : {0, 13, 255}) {
       auto changed = whole;
       changed[4] = static_cast<std::byte>(kind);
       CHECK_FALSE(message_reader(changed, them, us).next());

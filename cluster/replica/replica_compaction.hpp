@@ -1,0 +1,68 @@
+// A replica keeps this state only if its log is compacted, has a compacted part, or copies one. All
+// other logs pay for one pointer. Only the source files of `replica` include the header.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "cluster/replica/compaction_leader.hpp"
+#include "cluster/replica/snapshot_receiver.hpp"
+#include "cluster/replica/snapshot_sender.hpp"
+#include "storage/log/compacted_job.hpp"
+
+namespace lance::cluster {
+
+/// The owner of a replica is woken when one of these values changes.
+struct compaction_view {
+  batch_number limit{};
+  record_number horizon{};
+  std::optional<node_id> horizon_holder{};
+  bool copies = false;
+  friend bool operator==(const compaction_view&, const compaction_view&) = default;
+};
+
+/// The replica changes its compacted part by one job after the other.
+struct compacted_upkeep {
+  storage::compacted_job job;
+  std::vector<std::string> removed_early;          ///< Only a planted bug names segments here.
+  std::vector<storage::compacted_facts> discarded; ///< No list has ever named these files.
+  batch_number retention_start;
+  bool retention_due = false; ///< Segments may follow the files that retention has removed.
+  bool discarding = false;    ///< The job deletes discarded files, and is not one of the log's.
+  bool trimming = false;      ///< The running trim removes segments that were compacted.
+  bool switching = false;     ///< The jobs of an accepted switch are not finished.
+  std::optional<result<>> outcome;
+  std::uint64_t retry_at_ns = 0; ///< The value is 0 unless a job has failed.
+};
+
+struct replica_compaction {
+  // The owner of a leader sets these two members.
+  batch_number wish;
+  bool ignore_replicas = false;
+
+  std::optional<compaction_leader> leader;
+  compaction_state told; ///< The leader of `told_in` has set these bounds.
+  term told_in;
+  std::uint64_t due_ns = 0;   ///< The bounds are computed again at this time.
+  std::uint64_t aging_ns = 0; ///< The leader's own aged clean end may rise at this time.
+  record_number aged_clean_end;
+  std::optional<node_id> known_leader;
+  std::map<node_id, std::uint64_t> former_leaders; ///< The value is the end of the leadership.
+
+  compaction_view view;
+  bool has_news = false;
+
+  compacted_upkeep upkeep;
+  std::unique_ptr<snapshot_sender> sender;
+  std::unique_ptr<snapshot_receiver> receiver;
+  std::optional<storage::compacted_list> new_list; ///< The next new start installs this list.
+
+  [[nodiscard]] bool busy() const noexcept {
+    return (sender && sender->busy()) || (receiver && receiver->busy());
+  }
+  [[nodiscard]] bool receives() const noexcept { return receiver && receiver->active(); }
+};
+
+} // namespace lance::cluster
