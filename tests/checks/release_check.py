@@ -26,7 +26,7 @@ PARTS = {
     "frameworks": ["kafka --frameworks --nodes 3"],
     "simulation": ["sim --seeds 1000", "sim --cluster --seeds 100000",
                    "sim --cluster --disks --seeds 10000", "sim --groups --seeds 100000",
-                   "sim --transactions --seeds 100000"],
+                   "sim --transactions --seeds 100000", "sim --compaction --seeds 100000"],
     "fuzzing": ["fuzz --minutes 20"],
     "faults": ["fault --minutes 15", "fault --cluster --minutes 15", "kafka --faults --minutes 10",
                "kafka --elections --minutes 5"],

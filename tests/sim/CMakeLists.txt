@@ -45,21 +45,27 @@ target_link_libraries(lance_cluster_sim PRIVATE lance_planted lance_sim_disk)
 add_executable(lance_group_sim group_main.cpp group_world.cpp)
 target_link_libraries(lance_group_sim PRIVATE lance_planted)
 
-# The simulator of transactions has a folder of its own.
+# The simulators of transactions and of compaction have folders of their own.
 file(GLOB transaction_sim_sources CONFIGURE_DEPENDS transactions/*.cpp)
-add_executable(lance_transaction_sim ${transaction_sim_sources})
+add_executable(lance_transaction_sim seed_runner.cpp ${transaction_sim_sources})
 target_link_libraries(lance_transaction_sim PRIVATE lance_planted lance_sim_disk)
+
+file(GLOB compaction_sim_sources CONFIGURE_DEPENDS compaction/*.cpp)
+add_executable(lance_compaction_sim seed_runner.cpp sim_wal.cpp ${compaction_sim_sources})
+target_link_libraries(lance_compaction_sim PRIVATE lance_planted lance_sim_disk)
 
 # Short forms of ./dev sim. One thread, so that there is nothing for ThreadSanitizer.
 if(NOT LANCE_SANITIZE MATCHES "thread")
-  add_dependencies(unit_tests lance_sim lance_cluster_sim lance_group_sim lance_transaction_sim)
+  add_dependencies(unit_tests lance_sim lance_cluster_sim lance_group_sim lance_transaction_sim
+    lance_compaction_sim)
   if(LANCE_SANITIZE) # a hundred times slower
     add_test(NAME "sim: one seed" COMMAND lance_sim --seed 1)
     add_test(NAME "sim: a few clusters" COMMAND lance_cluster_sim --seeds 10)
     add_test(NAME "sim: a few consumer groups" COMMAND lance_group_sim --seeds 20)
     add_test(NAME "sim: a few transactions" COMMAND lance_transaction_sim --seeds 60)
+    add_test(NAME "sim: a few compactions" COMMAND lance_compaction_sim --seeds 8)
     set_tests_properties("sim: one seed" "sim: a few clusters" "sim: a few consumer groups"
-      "sim: a few transactions"
+      "sim: a few transactions" "sim: a few compactions"
       PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS} COST 100) # first, or the others end and wait for it
   else()
     add_test(NAME "sim: a few seeds" COMMAND lance_sim --seeds 60)
@@ -75,7 +81,9 @@ if(NOT LANCE_SANITIZE MATCHES "thread")
       PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS})
     add_test(NAME "sim: transactions, and their planted bugs are found"
       COMMAND lance_transaction_sim)
+    add_test(NAME "sim: compaction, and its planted bugs are found" COMMAND lance_compaction_sim)
     set_tests_properties("sim: transactions, and their planted bugs are found"
+      "sim: compaction, and its planted bugs are found"
       PROPERTIES LABELS unit TIMEOUT ${LANCE_HANG_SECONDS})
     add_test(NAME "sim: planted bugs of replication are found"
       COMMAND lance_cluster_sim --plants)

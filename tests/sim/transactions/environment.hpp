@@ -85,7 +85,7 @@ class environment {
   trace events;
   event_loop loop{events};
   random_stream random;
-  history_report report;
+  seed_report report{.counts = std::vector<std::uint64_t>(counted_names.size())};
   bool has_faults = true;
   std::uint64_t messages_per_fault = 50;
   /// Acknowledged markers and rows get lost, as with a weak durability or `lance new-cluster`.

@@ -29,7 +29,7 @@ class transaction_world {
     offsets_.elect();
   }
 
-  history_report run() {
+  seed_report run() {
     run_with_faults();
     // The last 100 ms are for the messages and commits of one abort.
     run_for(timeout_max_ms + environment::election_max_ms + 1'000 + 100);
@@ -153,7 +153,7 @@ class transaction_world {
 
 } // namespace
 
-history_report run_history(std::uint64_t seed, bool print) {
+seed_report run_history(std::uint64_t seed, bool print) {
   return transaction_world{seed, print}.run();
 }
 

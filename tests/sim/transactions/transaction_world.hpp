@@ -5,8 +5,9 @@
 
 #include <array>
 #include <cstdint>
-#include <string>
 #include <string_view>
+
+#include "tests/sim/seed_runner.hpp"
 
 namespace lance::sim::transactions {
 
@@ -36,14 +37,7 @@ inline constexpr std::array<std::string_view, 11> counted_names{"commits",
                                                                 "new clusters",
                                                                 "deleted .abt files"};
 
-struct history_report {
-  std::uint64_t hash = 0; ///< Two runs with the same hash had the same events.
-  std::uint64_t events = 0;
-  std::array<std::uint64_t, counted_names.size()> counts{};
-  std::string violation; ///< The text is empty if every promise was kept.
-};
-
 /// With `print`, each event is a line on the standard output.
-[[nodiscard]] history_report run_history(std::uint64_t seed, bool print = false);
+[[nodiscard]] seed_report run_history(std::uint64_t seed, bool print);
 
 } // namespace lance::sim::transactions
