@@ -108,6 +108,11 @@ struct retention_section {
   std::uint64_t max_bytes = 0;
 };
 
+struct compaction_section {
+  std::uint64_t key_map_bytes = 64 * MiB;
+  std::uint64_t max_bytes_per_s = 0;
+};
+
 struct disk_section {
   double warn = 0.85;
   double stop_writes = 0.95;
@@ -185,6 +190,7 @@ struct config {
   replication_section replication;
   durability_section durability;
   retention_section retention;
+  compaction_section compaction;
   disk_section disk;
   tls_section tls;
   auth_section auth;

@@ -53,6 +53,8 @@ constexpr std::array section_table{
     section{"replication", "Replication and acknowledgement."},
     section{"durability", "Durability of acknowledged records."},
     section{"retention", "Retention: when old segments are deleted."},
+    section{"compaction",
+            "Compaction: how topics with cleanup.policy=compact lose their old values."},
     section{"disk", "Behaviour when the disk fills up."},
     section{"tls", "TLS for client connections."},
     section{"auth", "Authentication and permissions."},
@@ -271,6 +273,16 @@ constexpr key key_table[] = {
      [](config& c) -> field { return &c.retention.max_bytes; },
      "Size above which the oldest segments are deleted, for topics without a policy of their own; "
      "0: unlimited."},
+
+    {"compaction", "key_map_bytes", kind::size,
+     [](config& c) -> field { return &c.compaction.key_map_bytes; },
+     "Memory for the keys of one pass, at most a sixteenth of the memory limit; more keys take "
+     "several passes.",
+     4 * KiB, 16 * GiB},
+    {"compaction", "max_bytes_per_s", kind::size,
+     [](config& c) -> field { return &c.compaction.max_bytes_per_s; },
+     "Most bytes that compaction reads and writes in a second; 0: only the latency of producers "
+     "limits it."},
 
     {"disk", "warn", kind::ratio, [](config& c) -> field { return &c.disk.warn; },
      "Used fraction of the disk above which the node logs a warning and runs retention more "
