@@ -140,6 +140,9 @@ void node_actors::spawn_shards(const config::config& values) {
   auto& lanes = runtime::lane_scheduler::of(*system_);
   auto& home = *with_.disk.directory;
   with_.memory.recycled.hold(with_.disk.first_level != storage::disk_level::ok);
+  compaction_.emplace(with_.metrics, values.compaction.max_bytes_per_s);
+  const auto key_map_bytes =
+      std::min(values.compaction.key_map_bytes, with_.chosen.memory_limit_bytes() / 16);
   const auto& shards = with_.chosen.plan.shards;
   for (std::size_t i = 0; i < shards.size(); ++i) {
     auto& memory = *with_.memory.shards[i];
@@ -160,7 +163,9 @@ void node_actors::spawn_shards(const config::config& values) {
                               .extents = with_.disk.extents.get(),
                               .stalls = &stalls_.add("shard " + std::to_string(i)),
                               .direct = values.io.o_direct,
-                              .retention_grace_ns = values.retention.grace_s * s_in_ns},
+                              .retention_grace_ns = values.retention.grace_s * s_in_ns,
+                              .compaction = &*compaction_,
+                              .key_map_bytes = key_map_bytes},
         std::ref(memory.storage), std::ref(home), std::ref(with_.metrics.make_set())));
   }
 }

@@ -20,6 +20,7 @@
 #include "actors/auth/gate.hpp"
 #include "actors/auth/quota_book.hpp"
 #include "actors/auth/tls_source.hpp"
+#include "actors/compaction/compaction_thread.hpp"
 #include "actors/groups/lag_watch.hpp"
 #include "actors/kafka/request_metrics.hpp"
 #include "actors/messages/group_logs.hpp"
@@ -106,6 +107,7 @@ class node_actors {
   lag_book lags_;
   stall_watch stalls_;
   transaction_watch transactions_;
+  std::optional<compaction_thread> compaction_;
   /// What the coordinator of consumer groups reads its logs with.
   runtime::message_pool<read_request> group_reads_{group_logs_max};
   caf::actor_system_config config_;

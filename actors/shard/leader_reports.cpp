@@ -121,7 +121,7 @@ wire::log_report leader_reports::describe(shard_log& log) const {
   if (knows_modes(shard_))
     report.mode = log.config.group.mode;
   const auto wanted = std::max(log.retention.wanted_start, log.retention.deleted_start);
-  if (log.files != nullptr && wanted > log.files->start_number())
+  if (log.files != nullptr && wanted > log.files->first_number())
     report.drop_before = std::min(wanted, entries.committed_end);
   const auto& members = entries.members.before(entries.committed_end).members;
   report.voters = members.voters;

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "actors/messages/internal_logs.hpp"
+#include "actors/shard/compaction_outlook.hpp"
 #include "actors/shard/damage_watch.hpp"
+#include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_state_reports.hpp"
 #include "actors/shard/log_upkeep.hpp"
@@ -105,6 +107,7 @@ void log_lifecycle::open(const open_log& wanted) {
   if (auto* log = shard_.find(wanted.policy.log)) {
     shard_.upkeep->change_retention(*log, wanted.policy.retention);
     log->replica.configure(wanted);
+    shard_.compaction->configure(*log);
     log->next_check_ns = 0;
     shard_.changed(*log);
     if (wanted.requester)
@@ -188,6 +191,7 @@ void log_lifecycle::begin(opening& job) {
   if (!deleted)
     shard_.send(shard_.routes.ingestion, log_absent{id, errc::not_leader});
   log.replica.begin(job.identity, std::move(*job.outcome));
+  shard_.compaction->configure(log);
   if (!deleted && !shard_.closing)
     log.replica.tick(shard_.now_ns());
   log.reported_state = log.files->state();
@@ -214,8 +218,10 @@ void log_lifecycle::begin(opening& job) {
   if (wanted.requester)
     shard_.send(wanted.requester,
                 log_opened{id, wanted.cookie, !deleted, deleted ? errc::topic_not_found : errc{}});
-  if (segments > (log.files->has_active() ? 1U : 0U))
+  if (log.files->retained_count() > (log.files->has_active() ? 1U : 0U))
     shard_.damage->scrub().log_came(id);
+  if (log.files->damage().size() > 0)
+    shard_.damage->damage_changed(*log.files);
 }
 
 void log_lifecycle::failed(const open_log& wanted, const error& why) {
@@ -419,11 +425,12 @@ log_described log_lifecycle::describe(const describe_log& wanted) {
                     .records = stored_records(files, visible.first_of(files), visible.records),
                     .missing_records = storage::missing_records(files),
                     .first_record = visible.first_of(files),
-                    .segments = files.segment_count(),
+                    .segments = files.retained_count(),
                     .bytes = files.disk_bytes(),
                     .state = log->is<shard_log::recovering>() ? "opening"
                                                               : std::string{condition_of(files)},
                     .deletes = shard_.upkeep->pending_deletion(*log)};
+    answer.facts.compaction = compaction_status_of(shard_, *log);
   } else if (failed_.contains(wanted.log.value) || log != nullptr ||
              openings_->find(wanted.log) != nullptr) {
     answer.done = true;

@@ -230,6 +230,24 @@ void log_replica::control_was_refused(const control_refused& what) {
   shard_.changed(log_);
 }
 
+// -- compaction ------------------------------------------------------------------------------
+
+void log_replica::set_compaction_wish(batch_number old_end, bool ignore_replicas) {
+  const auto due_ns = replica_->due_ns();
+  replica_->set_compaction_wish(shard_.now(), old_end, ignore_replicas);
+  if (replica_->due_ns() < due_ns)
+    shard_.changed(log_);
+}
+
+result<> log_replica::switch_compacted(const storage::compaction_switch& change) {
+  return replica_->switch_compacted(shard_.now(), change);
+}
+
+void log_replica::discard_switch(const storage::compaction_switch& change) {
+  replica_->discard_switch(change);
+  shard_.changed(log_);
+}
+
 // -- followers that catch up -----------------------------------------------------------------
 
 // The internal logs are small, and the node needs them first: they do not wait for the partitions.
@@ -248,6 +266,8 @@ void log_replica::fetched(cluster::replica&, const cluster::fetched_range& what)
 }
 
 bool log_replica::in_flight(node_id to, batch_number end) const {
+  if (end == batch_number{}) // A piece of a compacted file has no batches.
+    return replica_->piece_in_flight(to);
   return leads_ && std::ranges::any_of(core().followers(), [&](const auto& each) {
            return each.node == to && !each.away && each.durable_end < end &&
                   (each.asked || each.next >= end);
@@ -359,7 +379,8 @@ void log_replica::lead(cluster::replica&, const storage::append_start& start, te
 }
 
 void log_replica::append_control(cluster::replica&, const cluster::control_batch& what) {
-  shard_.send(shard_.routes.ingestion, actors::append_control{log_.id, leads_->in_term, what});
+  shard_.send(shard_.routes.ingestion,
+              actors::append_control{log_.id, leads_->in_term, what, log_.compaction != nullptr});
 }
 
 void log_replica::granted(cluster::replica&, const storage::append_grant& grant) {

@@ -82,6 +82,19 @@ class log_replica final : private cluster::replica_owner {
   /// Ingestion did not append the control batch: it may be asked for again.
   void control_was_refused(const control_refused& what);
 
+  // -- compaction: cluster::replica describes these functions
+  void set_compaction_wish(batch_number old_end, bool ignore_replicas);
+  [[nodiscard]] result<> switch_compacted(const storage::compaction_switch& change);
+  void discard_switch(const storage::compaction_switch& change);
+  [[nodiscard]] std::optional<result<>> take_switch_outcome() {
+    return replica_->take_switch_outcome();
+  }
+  [[nodiscard]] bool take_compaction_news() { return replica_->take_compaction_news(); }
+  [[nodiscard]] batch_number compaction_limit() const { return replica_->compaction_limit(); }
+  [[nodiscard]] record_number compaction_horizon() const { return replica_->compaction_horizon(); }
+  [[nodiscard]] bool copies_compacted() const { return replica_->copies_compacted(); }
+  [[nodiscard]] std::optional<node_id> horizon_holder() const { return replica_->horizon_holder(); }
+
   // -- followers that catch up: these two are called by the shard's catch_up_window
   [[nodiscard]] bool in_flight(node_id to, batch_number end) const;
   [[nodiscard]] bool resume_fetch(node_id to);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/messages/internal_logs.hpp"
+#include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_lifecycle.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/log.hpp"
@@ -27,14 +28,13 @@ constexpr std::uint64_t recover_after_ns = 5 * s_in_ns;
 
 std::optional<std::uint64_t> log_upkeep::check_interval(const shard_log& log) const {
   const bool healthy = log.files != nullptr && log.files->state() == log_state::open &&
-                       log.retention.decided_start <= log.files->start_number() &&
-                       !(log.replica.leads() && shard_.lacks_space(log.id));
+                       !log.awaits_trim() && !(log.replica.leads() && shard_.lacks_space(log.id));
   return healthy ? log.replica.check_interval() : std::optional{unhealthy_check_ns};
 }
 
 void log_upkeep::check(shard_log& log, std::uint64_t now_ns) {
   log.next_check_ns = now_ns + check_interval(log).value_or(unhealthy_check_ns);
-  if (log.files != nullptr && log.retention.decided_start > log.files->start_number())
+  if (log.files != nullptr && log.awaits_trim() && !shard_.compaction->runs_on(log))
     log.replica.trim(); // it was busy, or its log did not reach that far
   if (recover_if_fenced(log, now_ns) || shard_.closing || shard_.handing_over_for)
     return;
@@ -68,21 +68,21 @@ void log_upkeep::enforce_retention(shard_log& log) {
       shard_.disk_full ? retention.policy.wanted() : retention.policy.in_force(shard_.now_ns());
   const auto plan = files.plan_retention(storage::now_of(shard_.lane.time()), policy);
   if (plan.drop > 0) {
-    const auto start = files.segment_at(plan.drop - 1).end_number();
+    const auto start = files.retained_at(plan.drop - 1).end_number();
     if (log.replica.core().leads_alone())
       decide_start(log, start);
     else // the leader reports it, and all replicas drop the segments once that is decided
       retention.wanted_start = std::max(retention.wanted_start, start);
   }
   const bool leads = log.replica.leads().has_value();
-  if (plan.drop > 0 && plan.drop == files.segment_count() && leads)
+  if (plan.drop > 0 && plan.drop == files.retained_count() && leads)
     follow_last_segment(log);
   // Followers end their segments where the leader does.
   if (plan.end_active && leads)
     shard_.send(shard_.routes.ingestion, end_segment{log.id});
   // What another leader began to delete, and the segment that was written then.
   const auto first = log.replica.visible().first;
-  if (log.replica.leads() && log.files != nullptr && first > log.files->start_record())
+  if (log.replica.leads() && log.files != nullptr && first > log.files->first_record())
     (void)delete_segments(log, first);
 }
 
@@ -186,23 +186,23 @@ record_number log_upkeep::delete_segments(shard_log& log, record_number before) 
   const auto& files = *log.files;
   const auto committed = log.replica.visible();
   before = std::min(before, committed.records);
-  const auto closed = files.segment_count() - (files.has_active() ? 1 : 0);
+  const auto closed = files.retained_count() - (files.has_active() ? 1 : 0);
   std::size_t drop = 0;
   const auto may_go = [&](std::size_t at) {
-    return files.segment_at(at).end_record <= before &&
-           files.segment_at(at).end_number() <= committed.next;
+    return files.retained_at(at).end_record <= before &&
+           files.retained_at(at).end_number() <= committed.next;
   };
   while (drop < closed && may_go(drop))
     ++drop;
   if (drop == closed && files.has_active() && may_go(drop) &&
-      files.segment_at(drop).file_bytes >= ended_bytes_min)
+      files.retained_at(drop).file_bytes >= ended_bytes_min)
     shard_.send(shard_.routes.ingestion, end_segment{log.id}); // it goes the next time
   if (drop == 0)
-    return files.start_record();
-  const auto& last = files.segment_at(drop - 1);
+    return files.first_record();
+  const auto& last = files.retained_at(drop - 1);
   const auto start = last.end_number();
   const auto first = last.end_record;
-  if (drop == files.segment_count())
+  if (drop == files.retained_count())
     follow_last_segment(log);
   if (log.replica.core().leads_alone())
     decide_start(log, start); // which may take the segments away
@@ -215,8 +215,12 @@ record_number log_upkeep::delete_segments(shard_log& log, record_number before) 
 void log_upkeep::decide_start(shard_log& log, batch_number start) {
   if (log.is<shard_log::recovering>())
     return;
+  // A pass of compaction needs its inputs, so the deletion waits for it unless the disk is full.
+  if (shard_.disk_full && start > log.retention.decided_start)
+    shard_.compaction->cancel(log);
   log.retention.decided_start = std::max(log.retention.decided_start, start);
-  log.replica.trim();
+  if (!shard_.compaction->runs_on(log))
+    log.replica.trim();
   shard_.changed(log);
 }
 
@@ -224,9 +228,12 @@ void log_upkeep::decide_start(shard_log& log, batch_number start) {
 
 void log_upkeep::disk_changed(storage::disk_level level) {
   shard_.disk_full = level == storage::disk_level::stop_writes;
+  shard_.disk_low = level != storage::disk_level::ok;
   for (auto& [id, log] : shard_.logs)
     if (log.files != nullptr) {
       log.files->hold_space(shard_.lacks_space(log.id));
+      if (shard_.disk_full && log.awaits_trim())
+        shard_.compaction->cancel(log);
       shard_.changed(log); // a leader may have to hand over
     }
 }

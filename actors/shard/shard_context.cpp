@@ -6,6 +6,7 @@
 #include "actors/messages/internal_logs.hpp"
 #include "actors/shard/damage_watch.hpp"
 #include "actors/shard/leader_reports.hpp"
+#include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_lifecycle.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_upkeep.hpp"
@@ -20,8 +21,8 @@ shard_context::shard_context(runtime::resident_actor<>& of, runtime::lane_timer&
       memory(has), home(where), metrics(counts), readers(std::make_unique<log_readers>(*this)),
       damage(std::make_unique<damage_watch>(*this)), votes(chosen.groups.promised),
       lifecycle(std::make_unique<log_lifecycle>(*this)),
-      upkeep(std::make_unique<log_upkeep>(*this)),
-      reports(std::make_unique<leader_reports>(*this)) {}
+      upkeep(std::make_unique<log_upkeep>(*this)), reports(std::make_unique<leader_reports>(*this)),
+      compaction(std::make_unique<log_compaction>(*this)) {}
 
 shard_context::~shard_context() = default;
 
@@ -47,6 +48,7 @@ void shard_context::changed(shard_log& log) {
 void shard_context::forget(shard_log& log) {
   // Not erased: the actor may be going through the list.
   std::ranges::replace(changed_logs, &log, nullptr);
+  compaction->forget(log);
   buffer_holders.erase(log.id.value);
   finder.erase(log.id);
 }

@@ -33,6 +33,7 @@ namespace lance::actors {
 
 class damage_watch;
 class leader_reports;
+class log_compaction;
 class log_lifecycle;
 class log_readers;
 class log_upkeep;
@@ -101,6 +102,7 @@ struct shard_context final : private catch_up_host {
 
   bool closing = false;        ///< the node stops: no log takes anything any more
   caf::actor handing_over_for; ///< the node stops: hears when no log is led here; null: it does not
+  bool disk_low = false;       ///< The disk is above `disk.warn`.
   bool disk_full = false;      ///< only internal logs allocate space
   bool groups_have_room = true; ///< else only `__meta` does
   bool committed = false;       ///< A log has written batches since the actor's last tick.
@@ -120,6 +122,7 @@ struct shard_context final : private catch_up_host {
   std::unique_ptr<log_lifecycle> lifecycle;
   std::unique_ptr<log_upkeep> upkeep;
   std::unique_ptr<leader_reports> reports;
+  std::unique_ptr<log_compaction> compaction;
 
  private:
   std::uint64_t backlog_queued(node_id to) override { return peers.backlog_queued(to); }

@@ -5,12 +5,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "actors/messages/messages.hpp"
 #include "actors/shard/acks.hpp"
+#include "actors/shard/compacted_log.hpp"
 #include "actors/shard/due_logs.hpp"
 #include "actors/shard/in_sync_replicas.hpp"
 #include "actors/shard/log_replica.hpp"
@@ -59,6 +61,11 @@ struct shard_log {
   [[nodiscard]] bool ends() const noexcept { return is<recovering>() || is<deleting>(); }
   /// A batch of it, or its end, is not what was written: other replicas may be intact.
   [[nodiscard]] bool is_damaged() const;
+  /// Returns whether files are still to be deleted. The log's files must be open.
+  [[nodiscard]] bool awaits_trim() const noexcept {
+    return retention.decided_start > files->start_number() ||
+           (files->compacted() != nullptr && files->has_compacted_job(retention.decided_start));
+  }
 
   /// Brings `memory` up to date.
   void list_memory() noexcept {
@@ -76,6 +83,7 @@ struct shard_log {
   storage::log* files = nullptr; ///< the replica's; null while it opens them again
   log_replica replica;
   log_retention retention;
+  std::unique_ptr<compacted_log> compaction; ///< The pointer is null while compaction is off.
 
   // -- clients that wait for it
   ack_line acks;                     ///< producers

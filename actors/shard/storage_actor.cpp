@@ -6,6 +6,7 @@
 
 #include "actors/shard/damage_watch.hpp"
 #include "actors/shard/leader_reports.hpp"
+#include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_lifecycle.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_upkeep.hpp"
@@ -33,6 +34,7 @@ storage_actor::storage_actor(caf::actor_config& config, const storage_actor_opti
 
 // Buffers and messages may return after the actor has ended.
 storage_actor::~storage_actor() {
+  shard_.compaction.reset(); // The compaction thread wakes this actor no more.
   auto& memory = shard_.memory;
   memory.replies->on_return(nullptr, nullptr);
   memory.outcome_messages.on_return(nullptr, nullptr);
@@ -80,6 +82,7 @@ caf::behavior storage_actor::make_behavior() {
                            .actor = static_cast<std::uint8_t>(options.shard),
                            .arena = &shard_.copies_arena};
   shard_.lifecycle->start(&storage_actor::wake, this);
+  shard_.compaction->start([this] { wake(this); });
   images_.share(*options.cache_memory, shard_.now_ns());
   set_default_handler(caf::drop);
   // CAF tries the handlers in turn, so the handlers of frequent messages come first.
@@ -128,6 +131,7 @@ caf::behavior storage_actor::make_behavior() {
       [this](const disk_changed& what) {
         shard_.groups_have_room = what.groups_have_room;
         shard_.upkeep->disk_changed(what.level);
+        shard_.compaction->disk_changed();
       },
       // -- its neighbours
       [this](shard_routes& routes) {
@@ -188,8 +192,10 @@ bool storage_actor::poll() {
       shard_.has_turn.load(std::memory_order_relaxed) && shard_.has_turn.exchange(false);
   if (got == mail::none && !woken && !has_work())
     return send_news();
-  if (woken)
+  if (woken) {
     shard_.lifecycle->deliver();
+    shard_.compaction->advance();
+  }
   settle_changed();
   if (shard_.wal.has_work())
     shard_.wal.pump(shard_.now_ns());
@@ -359,6 +365,8 @@ void storage_actor::settle(shard_log& log) {
   log.changed = false;
   log.replica.settle();
   shard_.reports->settled(log);
+  if (log.compaction)
+    shard_.compaction->settled(log);
   if (log.files != nullptr && std::exchange(log.retention.segments_closed, false))
     shard_.upkeep->enforce_retention(log);
   shard_.due(log, next_due_ns(log, shard_.recent_ns()));
@@ -451,6 +459,7 @@ void storage_actor::tick_shard(std::uint64_t now_ns) {
   images_.share(*shard_.options.cache_memory, now_ns);
   shard_.lifecycle->tick(now_ns);
   shard_.upkeep->tick(now_ns);
+  shard_.compaction->tick(now_ns);
   if (became_idle ||
       cluster::copies_are_scarce(*shard_.memory.copies, shard_.options.storage.payload_bytes_max))
     make_room();

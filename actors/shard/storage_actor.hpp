@@ -8,6 +8,7 @@
 //   shard_log       one open log; its log_replica carries out what the Raft group decides
 //   shard_wal       the write-ahead log, in which small commit groups of all logs share a flush
 //   log_upkeep      retention, full and failed disks
+//   log_compaction  schedules compaction by key, and drives its passes
 //   log_readers     fetches
 //   damage_watch    scrub
 //   leader_reports  what metadata hears of the logs that are led here

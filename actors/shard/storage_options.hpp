@@ -18,6 +18,8 @@
 
 namespace lance::actors {
 
+class compaction_thread;
+
 struct replication_options {
   node_id self;
   /// No other node can join while this process runs: it has no port for others.
@@ -40,6 +42,9 @@ struct storage_actor_options {
   stall_report* stalls = nullptr;                ///< outlives the actor; null: nothing is reported
   bool direct = true;
   std::uint64_t retention_grace_ns = 60 * s_in_ns; ///< storage/segments/retention_grace
+  /// The thread outlives the actor. Only a shard without compacted logs may lack it.
+  compaction_thread* compaction = nullptr;
+  std::uint64_t key_map_bytes = 64 * MiB;
 };
 
 /// Memory of one shard's storage actor; made before the actor system and destroyed after it.

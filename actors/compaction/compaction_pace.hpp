@@ -1,0 +1,40 @@
+// Decides how long compaction pauses between its steps, so that producers do not wait for it.
+//
+// The pace compares the 99th percentile of all commits with that of the commits that no step has
+// disturbed. While the former is clearly higher, the pauses grow, and fewer commits meet a step.
+// Without commits there are no pauses.
+//
+// The class is pure: samples and steady time go in. The compaction thread owns it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "runtime/metrics.hpp"
+#include "runtime/types.hpp"
+
+namespace lance::actors {
+
+class compaction_pace {
+ public:
+  /// A pause is at most so many times as long as its step, so that every pass ends.
+  static constexpr double ratio_max = 32;
+  /// Shorter pauses would have too few undisturbed commits to compare with.
+  static constexpr double ratio_min = 1;
+  static constexpr std::uint64_t pause_max_ns = 1 * s_in_ns;
+
+  /// Takes the latencies of commits that ended while compaction had long been waiting.
+  void add_undisturbed(const runtime::histogram_snapshot& commits) noexcept;
+  /// Takes the latencies of all commits that ended during a step or its pause.
+  void add(const runtime::histogram_snapshot& commits, std::uint64_t now_ns) noexcept;
+  [[nodiscard]] std::uint64_t pause_ns(std::uint64_t step_ns, std::uint64_t now_ns) const noexcept;
+
+ private:
+  runtime::histogram_snapshot undisturbed_;
+  runtime::histogram_snapshot window_; // The window has the commits since the ratio last changed.
+  std::optional<std::uint64_t> last_commit_ns_;
+  std::uint64_t window_began_ns_ = 0;
+  double ratio_ = 4;
+};
+
+} // namespace lance::actors
