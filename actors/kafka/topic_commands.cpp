@@ -26,6 +26,9 @@ task<topic_outcome<wire::topic_info>> find_topic(request_context& node, std::str
 task<topic_outcome<wire::topic_info>> change_topic(request_context& node, wire::command code,
                                                    wire::topic_change_request request) {
   request.kafka_errors = has_topic_extensions(node);
+  if (code == wire::command::create_topic_x && wire::is_compacted(request.policy.settings) &&
+      runtime::level_of(node.chosen().formats) >= runtime::compaction_level)
+    request.policy.compact = true;
   if (request.validate_only && !request.kafka_errors)
     co_return wire::topic_info{.name = request.name, .policy = request.policy};
   const auto reply = co_await node.ask(code, bytes_of(encode(request)));

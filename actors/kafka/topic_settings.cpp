@@ -6,6 +6,7 @@
 #include <unordered_set>
 
 #include "runtime/formats.hpp"
+#include "wire/compaction_settings.hpp"
 
 namespace lance::actors::kafka {
 
@@ -74,21 +75,11 @@ bool is_replica_list(std::string_view list) {
 
 // Returns why Kafka refuses a value that a topic could store, or an empty text.
 std::string flaw_for_kafka(const wire::known_setting& setting, std::string_view value) {
-  auto least = setting.least;
-  auto most = setting.most;
-  bool in_range = true;
   switch (setting.type) {
   case setting_type::integer:
-    least = std::max<std::int64_t>(least, std::numeric_limits<std::int32_t>::min());
-    most = std::min<std::int64_t>(most, std::numeric_limits<std::int32_t>::max());
-    [[fallthrough]];
   case setting_type::long_integer:
-    in_range = wire::number_in(value) >= least && wire::number_in(value) <= most;
-    break;
   case setting_type::real:
-    in_range = wire::real_in(value) >= static_cast<double>(least) &&
-               wire::real_in(value) <= static_cast<double>(most);
-    break;
+    return wire::bounds_flaw_of(setting, value);
   case setting_type::list:
     if (value == wire::empty_list || (setting.choices.empty() && !is_replica_list(value)))
       return "the list has an item that this setting does not take";
@@ -100,9 +91,7 @@ std::string flaw_for_kafka(const wire::known_setting& setting, std::string_view 
   case setting_type::boolean:
     break;
   }
-  return in_range
-             ? ""
-             : "the value has to be from " + std::to_string(least) + " to " + std::to_string(most);
+  return {};
 }
 
 // Without the setting, a topic's retention counts as set wherever it is not the node's default.
@@ -197,16 +186,8 @@ topic_outcome<> settings_change::set(const wire::known_setting& setting, std::st
 }
 
 topic_outcome<wire::topic_policy> settings_change::finish() const {
-  constexpr std::string_view least_name = "min.compaction.lag.ms";
-  constexpr std::string_view most_name = "max.compaction.lag.ms";
-  if (wire::value_of(members_.settings, least_name).empty() &&
-      wire::value_of(members_.settings, most_name).empty())
-    return members_;
-  auto after = current_;
-  wire::merge(after, members_.settings);
-  const auto most = wire::number_in(wire::value_of(after, most_name));
-  if (most && wire::number_in(wire::value_of(after, least_name)) > most)
-    return setting_error(least_name, "the value is above max.compaction.lag.ms");
+  if (auto flaw = wire::compaction_flaw_of(current_, members_.settings); !flaw.empty())
+    return tl::unexpected{topic_error{error_code::invalid_config, std::move(flaw)}};
   return members_;
 }
 

@@ -12,6 +12,7 @@
 #include "cluster/metadata/duties.hpp"
 #include "runtime/log.hpp"
 #include "storage/segments/retention_grace.hpp"
+#include "wire/compaction_settings.hpp"
 #include "wire/error_reply.hpp"
 
 namespace lance::actors {
@@ -98,6 +99,7 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const peer_leaders& what) { cluster_->heard(what); },
       [this](leaders_reported& what) { cluster_->reported(std::move(what)); },
       [this](const log_condition& what) { cluster_->changed(what); },
+      [this](const compaction_condition& what) { cluster_->changed(what); },
   };
 }
 
@@ -129,6 +131,7 @@ storage::log_policy metadata_actor::policy_of(const cluster::topic& row,
     return policy;
   }
   policy.retention = retention_of(row);
+  policy.compaction = wire::compaction_settings_of(row.policy.settings);
   return policy;
 }
 
@@ -389,6 +392,8 @@ void metadata_actor::handle(control_request& request) {
                        "fetch_partitions"};
     if (directory_.formats().level() >= runtime::kafka_level)
       answer.features.emplace_back("record_batches");
+    if (directory_.formats().level() >= runtime::compaction_level)
+      answer.features.emplace_back(wire::compaction_feature);
     answer.backend = options_.backend;
     answer.http = options_.http;
     answer.flush_us = static_cast<std::uint32_t>(options_.flush_ns() / us_in_ns);

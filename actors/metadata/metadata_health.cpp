@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "actors/messages/group_logs.hpp"
+#include "cluster/health/wording.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "wire/compaction_settings.hpp"
 
 namespace lance::actors {
 
@@ -156,8 +158,10 @@ wire::cluster_node metadata_actor::health_part::row_of(const cluster::node_row& 
                                                             : wire::node_state::lost;
   row.formats = nodes_.formats_of(node.id);
   row.condition = nodes_.condition_of(node.id);
-  if (row.condition) // Rows go to clients that may have no right to see a transactional id.
+  if (row.condition) { // Rows go to clients that may have no right to see an id or a partition.
     row.condition->transaction.reset();
+    row.condition->compaction.reset();
+  }
   for (const auto& [log, placed] : actor_.contents_.places.logs())
     row.replicas += placed.on(node.id) ? 1 : 0;
   // The last thing that the others need of a node that drains is its vote in internal logs.
@@ -253,6 +257,28 @@ void metadata_actor::health_part::note_leaderless() {
     note(group_log_at(number));
 }
 
+cluster::compaction_facts
+metadata_actor::health_part::compaction_facts(const std::vector<node_id>& reporting,
+                                              bool with_names) const {
+  const auto& tables = actor_.contents_;
+  cluster::compaction_facts facts;
+  for (const auto& [id, topic] : tables.topics.topics())
+    if (const auto& settings = topic.policy.settings;
+        !settings.empty() && wire::is_compacted(settings) && !wire::compaction_switch_of(settings))
+      facts.waiting_topics.push_back(with_names ? topic.name : hidden_name);
+  for (const auto node : reporting) {
+    const auto condition = nodes_.condition_of(node);
+    if (!condition || !condition->compaction)
+      continue;
+    const auto* placed = tables.places.find(condition->compaction->log);
+    if (const auto* topic = placed == nullptr ? nullptr : tables.topics.find(placed->topic))
+      facts.blocked.push_back(
+          {node, cluster::name_of(with_names ? topic->name : hidden_name, placed->partition),
+           *condition->compaction});
+  }
+  return facts;
+}
+
 cluster::health_facts metadata_actor::health_part::facts(bool with_names) const {
   const auto& tables = actor_.contents_;
   cluster::health_facts facts;
@@ -263,6 +289,7 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
   for (const auto node : reporting)
     if (const auto condition = nodes_.condition_of(node); condition && condition->transaction)
       facts.transactions.push_back(*condition->transaction);
+  facts.compaction = compaction_facts(reporting, with_names);
   // A node with a new disk learns the name of its cluster from nodes that still refuse it.
   const bool waits_to_be_accepted =
       nodes_.notes() && !options_.notes && !journal_.leader() && !journal_.complete() &&
@@ -287,6 +314,9 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
   for (const auto& [id, node] : tables.places.nodes())
     all.nodes.push_back(row_of(node));
   for (const auto& [log, placed] : tables.places.logs()) {
+    const auto* topic = tables.topics.find(placed.topic);
+    if (topic != nullptr && wire::compaction_switch_of(topic->policy.settings).value_or(false))
+      facts.compaction.compacted_logs.push_back(all.logs.size());
     all.logs.push_back(row_of(placed));
     if (!placed.leaving.empty())
       facts.moving[log] = {placed.leaving, placed.lost};

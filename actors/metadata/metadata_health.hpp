@@ -56,6 +56,8 @@ class metadata_actor::health_part {
   void note_leaderless();
   void watch_majority();
   [[nodiscard]] cluster::health_facts facts(bool with_names) const;
+  [[nodiscard]] cluster::compaction_facts compaction_facts(const std::vector<node_id>& reporting,
+                                                           bool with_names) const;
   void add_report(wire::cluster_log& row) const;
 
   metadata_actor& actor_;

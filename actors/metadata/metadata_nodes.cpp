@@ -117,6 +117,13 @@ void metadata_actor::node_part::seen(const peer_seen& what) {
     tell_peers();
 }
 
+void metadata_actor::node_part::changed(const compaction_condition& what) {
+  if (wire::is_blocked(what.state))
+    blocked_compactions_[what.log] = what.state;
+  else
+    blocked_compactions_.erase(what.log);
+}
+
 void metadata_actor::node_part::tick() {
   connected_.say(own_condition());
   search_.tick();
@@ -304,8 +311,14 @@ std::vector<node_id> metadata_actor::node_part::present() const {
 
 wire::node_condition metadata_actor::node_part::own_condition() const {
   const auto& all = actor_.options_;
-  return {all.version,       all.commit,  all.unready(),
-          actor_.disk_full_, all.stall(), all.held_transaction()};
+  std::optional<wire::blocked_compaction> blocked;
+  if (const auto first = blocked_compactions_.begin(); first != blocked_compactions_.end())
+    blocked = wire::blocked_compaction{first->first, first->second,
+                                       static_cast<std::uint32_t>(blocked_compactions_.size())};
+  return {all.version,   all.commit,
+          all.unready(), actor_.disk_full_,
+          all.stall(),   all.held_transaction(),
+          blocked};
 }
 
 std::uint32_t metadata_actor::node_part::formats_of(node_id node) const {

@@ -3,10 +3,12 @@
 // another node relies on it. Private to the metadata actor's source files.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "actors/messages/compaction_messages.hpp"
 #include "actors/metadata/connected_nodes.hpp"
 #include "actors/metadata/metadata_actor.hpp"
 #include "cluster/metadata/cluster_notes.hpp"
@@ -32,6 +34,7 @@ class metadata_actor::node_part {
   void join(const cluster::cluster_notes& notes);
 
   void tick();
+  void changed(const compaction_condition& what);
   void linked(const peer_link& what) { connected_.linked(what); }
   void heard(const peer_condition& what) { connected_.heard(what); }
   /// A node has connected, and was accepted or rejected.
@@ -101,6 +104,7 @@ class metadata_actor::node_part {
   bool reported_unnamed_peers_ = false; ///< the log has it
   bool reported_upgrade_ = false;       ///< the same
   const std::uint64_t began_ns_;
+  std::map<log_id, wire::compaction_state> blocked_compactions_; ///< The replicas are this node's.
 };
 
 } // namespace lance::actors

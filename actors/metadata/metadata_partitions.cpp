@@ -158,7 +158,8 @@ void metadata_actor::describe_storage(const control_request& request) {
       told.data_dir.clear();
     for (const auto& each : partitions)
       if (visible.has(each.topic))
-        told.partitions.push_back({each.topic, each.facts.partition, each.facts.bytes});
+        told.partitions.push_back(
+            {each.topic, each.facts.partition, each.facts.bytes, each.facts.compaction});
     reply_json(to, wire::encode(told));
   }});
 }

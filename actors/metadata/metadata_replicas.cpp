@@ -123,14 +123,16 @@ void metadata_actor::replica_part::remove(log_id log) {
   const auto name = known.topic;
   actor_.vanishes(name);
   const auto* row = actor_.contents_.places.find(log);
-  actor_.send(actor_.routes_.ingestion[actor_.shard_of(log)],
-              delete_log{log, caf::actor_cast<caf::actor>(&actor_),
-                         actor_.remember([this, log, name](bool gone, errc refusal) {
-                           here_.erase(log);
-                           actor_.arrived(log, gone, refusal);
-                           actor_.vanished(name, gone);
-                         }),
-                         row != nullptr, row != nullptr && row->on(actor_.options_.node)});
+  actor_.send(
+      actor_.routes_.ingestion[actor_.shard_of(log)],
+      delete_log{log, caf::actor_cast<caf::actor>(&actor_),
+                 actor_.remember([this, log, name](bool gone, errc refusal) {
+                   here_.erase(log);
+                   actor_.cluster_->changed(compaction_condition{log, wire::compaction_state::off});
+                   actor_.arrived(log, gone, refusal);
+                   actor_.vanished(name, gone);
+                 }),
+                 row != nullptr, row != nullptr && row->on(actor_.options_.node)});
 }
 
 void metadata_actor::replica_part::caught_up(log_id log) {
