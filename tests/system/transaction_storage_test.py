@@ -81,7 +81,7 @@ class Files(writes.Partition):
         cluster, self.servers = lance.start().cluster, lance.servers
         lance.lnc("topic", "create", self.name)
         producer = self.producer()
-        for value, commits in ((b"yes", True), (b"no", False)):  # A start reads the last batch.
+        for value, commits in ((b"no", False), (b"yes", True)):
             self.send(producer, value)
             self.assertEqual(producer.end(commits), 0)
         self.assertTrue(harness.wait_until(lambda: self.ends() == (4, 4), writes.SECONDS, 0.1))
@@ -91,7 +91,11 @@ class Files(writes.Partition):
         position = next(each["position"] for each in dump if each.get("marker") == "abort")
         with segment.open("r+b") as file:
             os.pwrite(file.fileno(), b"rot", position + 16)
+        for derived in (segment.with_name("producers"), segment.with_suffix(".abt")):
+            derived.unlink()  # The start has to read the marker then, as after a crash.
         lance.start([1])
+        self.assertTrue(harness.wait_until(
+            lambda: "event=damaged_replica_quarantined" in cluster[1].log_tail(500), 60, 0.1))
         self.assert_committed(b"yes")
         lance.judge()
 
