@@ -1,5 +1,6 @@
 #include "client/consumer/consumer.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace lance::client {
@@ -34,6 +35,15 @@ outcome<wire::offset_lookup_reply> place_of(admin& server, log_id log,
   if (!found && found.error().code == errc::unsupported &&
       where.at == start_position::kind::earliest)
     return wire::offset_lookup_reply{}; // v1: offset 0 is served from wherever the log begins
+  if (!found || where.at != start_position::kind::record ||
+      found->first_record.value <= where.value || !server.offers(wire::compaction_feature))
+    return found;
+  // A record that compaction has removed is a valid place, and its reader has missed nothing.
+  const auto first = server.lookup(log, wire::lookup_kind::earliest);
+  if (!first)
+    return first;
+  found->first_record =
+      std::clamp(first->first_record, record_number{where.value}, found->first_record);
   return found;
 }
 

@@ -361,7 +361,18 @@ outcome<group_consumer::mark> group_consumer::start_of(const place& one, const a
              : mark{last->offset, last->first_record};
 }
 
+// A reader that begins at a byte offset may not know its record, and then assumes the worst.
+bool group_consumer::misses_tombstones(const skipped_range& what) {
+  auto* const one = find({what.topic, what.partition});
+  const auto horizon = *what.tombstones_before;
+  if (one == nullptr || std::exchange(one->reported_horizon, horizon) == horizon)
+    return false;
+  return what.record || !one->record_known || committed_record(*one) < horizon;
+}
+
 void group_consumer::tell_skipped(const skipped_range& what) {
+  if (what.tombstones_before && !misses_tombstones(what))
+    return;
   skipped_ += what.to.value - what.from.value;
   if (options_.skipped)
     options_.skipped(what);
@@ -374,11 +385,13 @@ outcome<> group_consumer::begin(place& one, const admin::extent* log) {
   one.reader = &reader_.add(one.name.topic, one.name.partition, one.log,
                             {.offset = start->offset,
                              .next = start->record,
-                             .at_end = log != nullptr && start->offset >= log->last.offset});
+                             .at_end = log != nullptr && start->offset >= log->last.offset,
+                             .resumes = one.committed.has_value()});
   one.reader->pause(one.paused);
   by_reader_[one.reader] = &one;
   tell_passed_over(one, *start, log);
   one.start = one.returned = one.done = *start;
+  one.committed_number = start->record;
   return {};
 }
 
@@ -430,7 +443,9 @@ bool group_consumer::moves_to_record(place& one, const record& first) {
   const auto next = committed_record(one);
   if (!next || *next <= *first.number)
     return false;
-  reader_.seek(*one.reader, {.offset = *one.committed, .from_record = *next, .next = next});
+  reader_.seek(*one.reader,
+               {.offset = *one.committed, .from_record = *next, .next = next, .resumes = true});
+  one.committed_number = next;
   one.start = one.returned = one.done = {*one.committed, next};
   return true;
 }
@@ -634,7 +649,7 @@ outcome<> group_consumer::commit(const std::vector<group_position>& done) {
         named.emplace_back(&one, past_markers(one, {each->next, each->record}));
     else if (one.reader != nullptr && !one.committed)
       marks.emplace_back(&one, one.start);
-    else if (one.reader != nullptr && one.committed == one.returned.offset)
+    else if (one.reader != nullptr && one.has_committed(one.returned))
       named.emplace_back(&one, past_markers(one, one.returned));
   }
   marks.insert(marks.end(), named.begin(), named.end());
@@ -672,14 +687,16 @@ outcome<> group_consumer::send_offsets(const std::vector<std::pair<place*, mark>
       return {};
     if (auto made = coordinator_.commit(request); !made)
       return made;
-    for (const auto& [one, upto] : told)
+    for (const auto& [one, upto] : told) {
       one->committed = upto.offset;
+      one->committed_number = upto.record;
+    }
     request.offsets.clear();
     told.clear();
     return {};
   };
   for (const auto& [one, upto] : done) {
-    if (one->committed == upto.offset)
+    if (one->has_committed(upto))
       continue;
     request.offsets.push_back({one->at, upto.offset, upto.record, {}, {}});
     told.emplace_back(one, upto);

@@ -150,6 +150,13 @@ class group_consumer {
     bool read = false;                     ///< something was returned
     std::uint64_t not_before_ns = 0;       ///< it could not begin
     bool paused = false;
+    /// The records of a sparse batch share an offset, so a commit may move only this number.
+    std::optional<record_number> committed_number{};
+    record_number reported_horizon{}; ///< The application knows of tombstones removed below it.
+
+    [[nodiscard]] bool has_committed(const mark& upto) const noexcept {
+      return committed == upto.offset && (!upto.record || upto.record == committed_number);
+    }
   };
   using places = std::map<wire::group_partition, place>;
 
@@ -172,6 +179,7 @@ class group_consumer {
   [[nodiscard]] outcome<> begin_due();
   [[nodiscard]] outcome<mark> start_of(const place& one, const admin::extent* log);
   void drop(place& one);
+  [[nodiscard]] bool misses_tombstones(const skipped_range& what);
   void tell_skipped(const skipped_range& what);
   void tell_passed_over(const place& one, const mark& start, const admin::extent* log);
   [[nodiscard]] std::optional<record_number> committed_record(const place& one) const;

@@ -21,9 +21,9 @@ fetch_command command_for(fetch_form form, const wire::fetch_partitions_request&
   const auto& only = request.partitions.front();
   if (form == fetch_form::batches)
     return command_of(wire::command::fetch_batches,
-                      wire::fetch_batches_request{only.log, only.start, only.max_bytes,
-                                                  request.max_wait_ms, request.min_bytes,
-                                                  request.formats});
+                      wire::fetch_batches_request{
+                          only.log, only.start, only.max_bytes, request.max_wait_ms,
+                          request.min_bytes, request.formats, request.uncommitted, request.gaps});
   return command_of(wire::command::fetch,
                     wire::fetch_request{only.log, only.start, only.max_bytes});
 }

@@ -25,11 +25,14 @@ void partition_cursor::start_at(const std::string& topic, std::uint32_t partitio
   walker_.start_at(from, from_record);
   next_record_ = next;
   as_found_ = as_found;
+  resumes_ = false;
+  tombstones_ = {};
   at_end_ = false;
   stuck_.reset();
 }
 
 void partition_cursor::miss_nothing(std::optional<record_number> next) noexcept {
+  resumes_ = true;
   as_found_ = false;
   if (next)
     next_record_ = next;
@@ -78,21 +81,44 @@ outcome<partition_cursor::progress> partition_cursor::take(const wire::batches_v
   }
   if (head.next <= stood)
     return no_answer();
-  // Batches follow each other without a gap, but where retention took some.
+  // Batches follow each other without a gap, but where retention or compaction took some.
   auto rest = batches;
   const auto first = rest.next()->entry;
   auto last = first;
   while (const auto more = rest.next())
     last = more->entry;
   const auto begin = std::max(first.first_record, head.start_record);
-  if (first.offset > stood)
-    pass_over(stood, first.offset, begin);
+  if (head.compacted) {
+    take_bounds(*batches.compaction(), first);
+  } else {
+    tombstones_.resume(); // Any of these records may get a tombstone.
+    if (first.offset > stood)
+      pass_over(stood, first.offset, begin);
+  }
   if (begin > first.first_record) // the records before it are deleted
     walker_.start_at(stood, begin);
   next_record_ = record_number{last.first_record.value + last.record_count};
   as_found_ = false;
   walker_.feed(batches);
   return progress::records;
+}
+
+// Superseded records are no loss. A reader misses only what lay before the partition's beginning,
+// and tombstones that were removed ahead of it.
+void partition_cursor::take_bounds(const wire::compaction_bounds& bounds,
+                                   const wire::batch_entry& first) {
+  const auto stood = walker_.fed();
+  if (bounds.first_offset > stood)
+    pass_over(stood, bounds.first_offset, bounds.first_record);
+  if (std::exchange(resumes_, false) &&
+      (stood > bounds.first_offset || next_record_ > bounds.first_record))
+    tombstones_.resume();
+  const auto reached =
+      next_record_.value_or(first.offset <= stood ? first.first_record : bounds.first_record);
+  if (tombstones_.missed(std::max(reached, bounds.first_record), bounds.clean_end,
+                         bounds.horizon) &&
+      skipped_)
+    skipped_({topic_, partition_, stood, stood, next_record_, {}, bounds.horizon});
 }
 
 outcome<partition_cursor::progress> partition_cursor::take_stream(byte_view payload) {

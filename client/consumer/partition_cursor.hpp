@@ -11,6 +11,7 @@
 #include "client/consumer/skipped_range.hpp"
 #include "client/net/failure.hpp"
 #include "client/records/record_walker.hpp"
+#include "client/records/tombstone_watch.hpp"
 
 namespace lance::client {
 
@@ -28,6 +29,8 @@ class partition_cursor {
                 bool as_found = false);
   /// As consumer::miss_nothing().
   void miss_nothing(std::optional<record_number> next) noexcept;
+  /// Notes that the application has read the records before the position earlier.
+  void resume() noexcept { resumes_ = true; }
   /// Whether the log ends here is known without an answer: servers give none where nothing is new.
   void assume_end(bool here) noexcept { at_end_ = here; }
   /// Records before `found` are gone, though the reader asked for those from `wanted` on.
@@ -67,6 +70,7 @@ class partition_cursor {
   [[nodiscard]] std::uint64_t skipped_bytes() const noexcept { return skipped_bytes_; }
 
  private:
+  void take_bounds(const wire::compaction_bounds& bounds, const wire::batch_entry& first);
   void pass_over(byte_offset from, byte_offset to, std::optional<record_number> first);
 
   record_walker walker_;
@@ -75,6 +79,8 @@ class partition_cursor {
   std::uint32_t partition_ = 0;
   std::optional<record_number> next_record_; ///< the number of the one at fed()
   bool as_found_ = false;
+  bool resumes_ = false;
+  tombstone_watch tombstones_;
   std::uint64_t skipped_bytes_ = 0;
   bool at_end_ = false;
   std::optional<byte_offset> stuck_; ///< the end, told to be before our position

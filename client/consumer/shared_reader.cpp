@@ -59,6 +59,7 @@ struct shared_reader::line {
   std::uint32_t first = 0;        ///< partition that the server is to look at first
   bool complete = false;          ///< ... if it was for all lanes that are still read, and no other
   bool left_out = false;          ///< a lane waits for the next request
+  bool outdated = false;          ///< The server offers more than it did in Hello.
   std::uint64_t held_from_ns = 0; ///< an empty answer before this was not waited for ...
   std::uint64_t not_before_ns = 0; ///< ... and the next request pauses
 };
@@ -75,6 +76,7 @@ void shared_reader::line::ignore_answers_to(const lane& which) {
 
 void shared_reader::line::disconnect() {
   fetches.close();
+  outdated = false;
   asked.clear();
   fed.clear();
   complete = false;
@@ -108,6 +110,8 @@ void shared_reader::lane::begin(const start& from) {
   // A batch may begin with records that are deleted.
   const auto first = std::max(from.from_record, from.next.value_or(record_number{}));
   cursor_.start_at(topic_, partition_, from.offset, first, from.next, from.as_found);
+  if (from.resumes)
+    cursor_.resume();
   if (from.at_end)
     cursor_.assume_end(true);
   if (from.from_record.value > 0 && from.next && *from.next > from.from_record)
@@ -262,7 +266,8 @@ void shared_reader::turn() {
   connected_ = connects_more_ = false;
   for (const auto& each : lines_) {
     receive(*each);
-    if (each->fetches.connected() && each->asked.empty() && each->fetches.wants_look())
+    if (each->outdated ||
+        (each->fetches.connected() && each->asked.empty() && each->fetches.wants_look()))
       release(*each);
   }
   if (unled_)
@@ -371,6 +376,7 @@ void shared_reader::ask(line& one) {
   }
   const auto wait = form == fetch_form::bytes ? std::chrono::milliseconds{0} : options_.fetch_wait;
   request.formats = one.fetches.offers(record_batches_feature);
+  request.gaps = one.fetches.offers(wire::compaction_feature);
   request.max_bytes = options_.fetch_bytes;
   request.max_wait_ms = static_cast<std::uint32_t>(wait.count());
   request.min_bytes = 1;
@@ -589,6 +595,14 @@ void shared_reader::fail(lane& one, failure why) {
 // A server that does not know the request, or leaves it to one that does not, is asked in an older
 // form.
 void shared_reader::refused(lane& one, failure why) {
+  // The upgrade was finished after this connection's Hello. A new connection may ask for gaps.
+  if (why.code == errc::unsupported && why.sentence.find("is compacted") != std::string::npos &&
+      one.by_ != nullptr) {
+    one.by_->outdated = true;
+    one.form_ = fetch_form::partitions;
+    why.retriable = true;
+    return fail(one, std::move(why));
+  }
   if (why.code != errc::unsupported || one.plain())
     return fail(one, std::move(why));
   leave_line(one);

@@ -36,6 +36,7 @@ class shared_reader {
     std::optional<record_number> next{};
     bool as_found = false; ///< whatever is there then is the beginning
     bool at_end = false;   ///< the log ended there when it was looked up
+    bool resumes = false;  ///< The application has read the earlier records.
 
     /// For a reader that asked for `wanted`, which the server found at `place`.
     [[nodiscard]] static start at(const start_position& wanted,

@@ -20,6 +20,9 @@ struct skipped_range {
   byte_offset to{};                       ///< where it goes on
   std::optional<record_number> record{};  ///< the first one skipped, where records are numbered
   std::optional<std::uint64_t> records{}; ///< how many; none: not known
+  /// Compaction has removed tombstones below this record, and the reader may have missed some of
+  /// them. `records` is absent then. Values that newer ones have superseded are never reported.
+  std::optional<record_number> tombstones_before{};
   friend bool operator==(const skipped_range&, const skipped_range&) = default;
 };
 

@@ -1,5 +1,6 @@
 #include "client/records/record_batch_walker.hpp"
 
+#include <algorithm>
 #include <limits>
 
 namespace lance::client {
@@ -34,6 +35,15 @@ bool is_placeholder(const wire::fetched_batch& batch) noexcept {
   return head.control || head.records == 0;
 }
 
+std::uint32_t readable_records(const wire::fetched_batch& batch) noexcept {
+  if (is_placeholder(batch))
+    return 0;
+  if (!batch.entry.sparse || batch.payload.size() < kafka::batch_head_bytes)
+    return batch.entry.record_count;
+  return std::min(batch.entry.record_count,
+                  static_cast<std::uint32_t>(kafka::read_batch_head(batch.payload.data()).records));
+}
+
 void record_batch_walker::begin(const wire::fetched_batch& batch) {
   entry_ = batch.entry;
   head_ = {};
@@ -54,6 +64,8 @@ std::string_view record_batch_walker::open(byte_view payload) {
     return "its checksum is wrong";
   if (head_.records < 0)
     return "it has an impossible number of records";
+  if (entry_.sparse && std::int64_t{head_.last_offset_delta} >= std::int64_t{entry_.record_count})
+    return "it has more offsets than record numbers";
   if (head_.control || head_.records == 0)
     return {};
   const auto records = expander_.expand(head_.compression, payload.subspan(kafka::batch_head_bytes),
@@ -67,6 +79,8 @@ std::string_view record_batch_walker::open(byte_view payload) {
 }
 
 byte_offset record_batch_walker::place_of(std::uint32_t index) const noexcept {
+  if (entry_.sparse)
+    return entry_.offset;
   if (!reader_)
     return byte_offset{entry_.offset.value + entry_.payload_length};
   const auto records = static_cast<std::uint64_t>(head_.records);
@@ -79,8 +93,12 @@ result<std::optional<record>> record_batch_walker::broken(std::string_view probl
 }
 
 std::string record_batch_walker::problem() const {
-  return "the record batch at offset " + std::to_string(entry_.offset.value) +
-         " is damaged: " + std::string{problem_} + "; the next one begins at offset " +
+  auto text = "the record batch at offset " + std::to_string(entry_.offset.value) +
+              " is damaged: " + std::string{problem_};
+  if (entry_.sparse)
+    return text + "; the next one begins at record " +
+           std::to_string(entry_.first_record.value + entry_.record_count);
+  return text + "; the next one begins at offset " +
          std::to_string(entry_.offset.value + entry_.payload_length);
 }
 
@@ -105,9 +123,11 @@ result<std::optional<record>> record_batch_walker::next() {
   told.tombstone = !found->value;
   told.offset = place_of(walked_);
   // Each offset of the batch counts, whether or not it has a record.
-  if (std::int64_t{head_.last_offset_delta} + 1 == std::int64_t{entry_.record_count})
-    told.number = record_number{entry_.first_record.value +
-                                static_cast<std::uint64_t>(found->offset - head_.base_offset)};
+  if (entry_.sparse ||
+      std::int64_t{head_.last_offset_delta} + 1 == std::int64_t{entry_.record_count})
+    told.number =
+        record_number{static_cast<std::uint64_t>(entry_.base_offset(head_.last_offset_delta)) +
+                      static_cast<std::uint64_t>(found->offset - head_.base_offset)};
   told.time_ns = entry_.time_ns;
   told.record_time_ns = time_of(*found);
   told.headers = {found->header_count, found->headers};

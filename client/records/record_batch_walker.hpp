@@ -5,7 +5,8 @@
 // Each of n records gets an n-th of the batch's bytes as its place. So offsets grow from record to
 // record, are the same whenever the batch is read, and one that was saved leads back to its record.
 // In a batch with more records than bytes some share an offset: there only the record number is
-// exact.
+// exact. In a sparse batch all records have the offset of the batch, because compaction has
+// changed its bytes.
 //
 // Plain code; one thread at a time. Memory for one expanded batch, at most 64 MiB.
 #pragma once
@@ -26,9 +27,7 @@ namespace lance::client {
 [[nodiscard]] bool is_placeholder(const wire::fetched_batch& batch) noexcept;
 
 /// Returns how many records of the batch a consumer gets.
-[[nodiscard]] inline std::uint32_t readable_records(const wire::fetched_batch& batch) noexcept {
-  return is_placeholder(batch) ? 0 : batch.entry.record_count;
-}
+[[nodiscard]] std::uint32_t readable_records(const wire::fetched_batch& batch) noexcept;
 
 class record_batch_walker {
  public:
@@ -44,6 +43,10 @@ class record_batch_walker {
 
   /// Where the next record begins.
   [[nodiscard]] byte_offset position() const noexcept { return place_of(walked_); }
+  /// Tells whether next() has returned all records.
+  [[nodiscard]] bool drained() const noexcept {
+    return !reader_ || std::int64_t{walked_} == head_.records;
+  }
   /// Records point into memory of this walker, and not into the batch.
   [[nodiscard]] bool expands() const noexcept {
     return head_.compression != wire::kafka::codec::none;

@@ -57,13 +57,29 @@ bool record_walker::begin_record_batch() {
   return in_record_batch_ = true;
 }
 
+// A position inside a sparse batch may be older than the pass that rewrote the batch, so it says
+// nothing about the records. All of them are wanted then, unless a record number excludes them.
+result<std::optional<record>> record_walker::next_in_record_batch() {
+  auto found = record_batch_->next();
+  if (!found)
+    return found;
+  if (!entry_.sparse) {
+    position_ = record_batch_->position();
+    return found;
+  }
+  const auto shared = std::max(entry_.offset, from_);
+  position_ = record_batch_->drained() ? batches_->next_offset() : shared;
+  if (*found)
+    (*found)->offset = shared;
+  return found;
+}
+
 result<std::optional<record>> record_walker::next_in_batch() {
   while (true) {
     if (in_record_batch_) {
-      auto found = record_batch_->next();
+      auto found = next_in_record_batch();
       if (!found)
         return found;
-      position_ = record_batch_->position();
       in_record_batch_ = found->has_value();
       if (!in_record_batch_ || !wanted(**found))
         continue;
@@ -108,13 +124,13 @@ result<std::optional<record>> record_walker::next_in_batch() {
 
 std::optional<record> record_walker::raw_batch() {
   const auto begin = entry_.offset.value;
-  position_ = byte_offset{begin + payload_.size()};
+  position_ = entry_.sparse ? batches_->next_offset() : byte_offset{begin + payload_.size()};
   if (position_ <= from_)
     return std::nullopt;
   const auto before = from_.value > begin ? from_.value - begin : 0;
   record whole;
   whole.type = record_type::raw;
-  whole.value = payload_.subspan(static_cast<std::size_t>(before));
+  whole.value = entry_.sparse ? payload_ : payload_.subspan(static_cast<std::size_t>(before));
   whole.offset = byte_offset{begin + before};
   whole.number = entry_.first_record;
   whole.time_ns = entry_.time_ns;

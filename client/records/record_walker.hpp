@@ -53,6 +53,8 @@ class record_walker {
   [[nodiscard]] bool pauses() const noexcept { return waits_; }
   /// Some of what it was fed were record batches.
   [[nodiscard]] bool met_record_batches() const noexcept { return record_batch_ != nullptr; }
+  /// Tells whether the last record came from a sparse batch, whose records share one offset.
+  [[nodiscard]] bool in_sparse_batch() const noexcept { return entry_.sparse; }
   /// A sentence about the batch that is damaged.
   [[nodiscard]] std::string problem() const;
 
@@ -65,6 +67,7 @@ class record_walker {
   [[nodiscard]] bool take_batch();
   [[nodiscard]] result<std::optional<record>> next_in_batch();
   [[nodiscard]] bool begin_record_batch();
+  [[nodiscard]] result<std::optional<record>> next_in_record_batch();
   [[nodiscard]] std::optional<record> raw_batch();
   [[nodiscard]] result<std::optional<record>> next_in_stream();
   [[nodiscard]] bool wanted(const record& found) const noexcept;

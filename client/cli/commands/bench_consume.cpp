@@ -12,8 +12,9 @@ namespace {
 
 class fetch_loop {
  public:
-  fetch_loop(channel& line, const bench_load& load, bool formats)
-      : line_(line), load_(load), formats_(formats) {
+  fetch_loop(channel& line, const bench_load& load, const connector& server)
+      : line_(line), load_(load), formats_(server.offers(record_batches_feature)),
+        gaps_(server.offers(wire::compaction_feature)) {
     result_.first_ns = result_.last_ns = deadline::now_ns();
   }
 
@@ -22,8 +23,8 @@ class fetch_loop {
   template <class Each>
   std::optional<byte_offset> fetch(byte_offset at, std::uint32_t max_bytes, std::uint32_t wait_ms,
                                    Each each) {
-    const auto payload =
-        wire::encode(wire::fetch_batches_request{load_.log, at, max_bytes, wait_ms, 1, formats_});
+    const auto payload = wire::encode(
+        wire::fetch_batches_request{load_.log, at, max_bytes, wait_ms, 1, formats_, false, gaps_});
     const auto reply = line_.call(wire::control_header(wire::command::fetch_batches), payload,
                                   deadline::after(std::chrono::seconds{30}));
     if (!reply)
@@ -38,7 +39,7 @@ class fetch_loop {
       if (is_placeholder(*batch))
         continue;
       each(*batch, now);
-      result_.records += batch->entry.record_count;
+      result_.records += readable_records(*batch);
       const auto& entry = batch->entry;
       const auto beside = entry.record_batch
                               ? std::uint64_t{wire::kafka::batch_head_bytes}
@@ -61,6 +62,7 @@ class fetch_loop {
   channel& line_;
   const bench_load& load_;
   const bool formats_; ///< the server tells which batches are Kafka's
+  const bool gaps_;
   bench_result result_;
 };
 
@@ -73,7 +75,7 @@ bench_result with_line(const connection_options& servers, const bench_load& load
     failed.problem = line.error();
     return failed;
   }
-  fetch_loop fetcher{**line, load, way.offers(record_batches_feature)};
+  fetch_loop fetcher{**line, load, way};
   loop(fetcher);
   return std::move(fetcher.result());
 }

@@ -298,6 +298,8 @@ void append_record(std::string& to, const context& shared, const consume_options
 
 // Retention and requests to delete records remove them from the start of a log.
 std::string gap_report::reason_for(const skipped_range& what) const {
+  if (what.tombstones_before)
+    return "compaction removed tombstones before they were read";
   auto settings = shared_.connection();
   settings.request_timeout = settings.connect_timeout =
       std::min(settings.request_timeout, reason_wait);
@@ -314,7 +316,7 @@ std::string gap_report::reason_for(const skipped_range& what) const {
 }
 
 void gap_report::tell(const skipped_range& what, const std::string& reason) const {
-  if (!what.record || !what.records) // of an older server
+  if (!what.record || !what.records) // Older servers and removed tombstones give no count.
     return shared_.complain(to_text(what));
   const std::vector<passed_over> all{
       {what.topic, what.partition, *what.record, *what.records, reason}};

@@ -132,11 +132,12 @@ outcome<group_position> target_of(context& shared, admin& server, const std::str
     if (found && !found->record && found->next >= last->offset) // Only markers follow.
       return begin_of(*last);
     if (found && found->record && found->record->value != to.value)
-      shared.notice(
-          "partition " + std::to_string(of.partition) + ": record " + std::to_string(to.value) +
-          (found->record->value < to.value ? " is inside a batch that is only read as a whole"
-                                           : " is a marker or was aborted") +
-          ": the position is record " + std::to_string(found->record->value));
+      shared.notice("partition " + std::to_string(of.partition) + ": record " +
+                    std::to_string(to.value) +
+                    (found->record->value < to.value
+                         ? " is inside a batch that is only read as a whole"
+                         : " is a marker, was aborted, or was removed by compaction") +
+                    ": the position is record " + std::to_string(found->record->value));
     return found;
   }
   case start_position::kind::offset:
