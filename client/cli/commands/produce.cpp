@@ -33,6 +33,7 @@ struct produce_options {
   double linger_ms = 5;
   std::string compress;
   bool raw = false;
+  bool tombstone = false;
   bool binary = false;
   bool from_json = false;
   bool ignore_unknown = false;
@@ -64,7 +65,7 @@ class produce_command {
       }
     }
     std::optional<int> input;
-    if (!options_.data)
+    if (!options_.data && !options_.tombstone)
       input = file ? file.get() : shared_.io.input;
     if (auto ready = prepare_topic(); !ready)
       return shared_.give_up(ready.error());
@@ -211,6 +212,8 @@ class produce_command {
   }
 
   outcome<> feed_data(producer& sender, delivery_watch& watch) {
+    if (options_.tombstone)
+      return feed_one(sender, watch, {.value = {}, .tombstone = true});
     if (!options_.from_json)
       return feed_one(sender, watch, {as_bytes(*options_.data)});
     const auto parsed = parse_json_record(*options_.data, options_.ignore_unknown);
@@ -400,6 +403,13 @@ void add_options(CLI::App& command, produce_options& options) {
                         .add_flag("--from-json", options.from_json,
                                   "lines are JSON objects, as 'lnc consume --json' prints them")
                         ->excludes(raw);
+  command
+      .add_flag("--tombstone", options.tombstone,
+                "send one record without a value, which deletes its key")
+      ->needs(key)
+      ->excludes(data)
+      ->excludes(file)
+      ->excludes(from_json);
   command
       .add_flag("--ignore-unknown", options.ignore_unknown,
                 "accept JSON objects with unknown members, and drop these members")
