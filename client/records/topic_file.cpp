@@ -19,6 +19,8 @@ constexpr auto head_sum_at = wire::fixed_bytes<file_head>;
 constexpr std::uint32_t batch_piece = 1;
 constexpr std::uint32_t end_piece = 2;
 constexpr std::uint32_t record_batch_piece = 3; // a batch, too
+constexpr std::uint32_t sparse_batch_piece = 4;
+constexpr std::uint32_t gap_piece = 5;
 struct piece_head {
   std::uint32_t kind = 0;
   wire::batch_entry entry; ///< at the end of the file its time is the number of batches
@@ -70,10 +72,18 @@ result<> topic_file_writer::put(std::array<std::byte, topic_file_piece_bytes>& p
 
 result<> topic_file_writer::add(const wire::fetched_batch& batch) {
   std::array<std::byte, topic_file_piece_bytes> piece{};
-  const auto kind = batch.entry.record_batch ? record_batch_piece : batch_piece;
+  auto kind = batch.entry.record_batch ? record_batch_piece : batch_piece;
+  if (batch.entry.sparse)
+    kind = sparse_batch_piece;
   wire::write_fixed(piece_head{kind, batch.entry}, piece.data());
   ++batches_;
   return put(piece, batch.payload);
+}
+
+result<> topic_file_writer::add_gap(byte_offset offset, record_number record) {
+  std::array<std::byte, topic_file_piece_bytes> piece{};
+  wire::write_fixed(piece_head{gap_piece, {offset, record, 0, 0, 0}}, piece.data());
+  return put(piece, {});
 }
 
 result<> topic_file_writer::end(byte_offset offset, record_number record) {
@@ -121,12 +131,26 @@ result<std::string> topic_file_reader::begin() {
   return std::string{as_text(payload_)};
 }
 
-result<std::optional<wire::fetched_batch>> topic_file_reader::next() {
+bool topic_file_reader::follows(const wire::batch_entry& entry) const noexcept {
+  if (gap_)
+    return entry.offset >= gap_->offset && entry.first_record >= gap_->record;
+  if (!before_)
+    return true;
+  if (entry.first_record.value != before_->first_record.value + before_->record_count)
+    return false;
+  return before_->sparse ? entry.offset > before_->offset
+                         : entry.offset.value == before_->offset.value + before_->payload_length;
+}
+
+// Returns the kind of the piece.
+result<std::uint32_t> topic_file_reader::read_piece(wire::batch_entry& entry) {
   position_ = read_;
   std::array<std::byte, topic_file_piece_bytes> piece{};
   if (auto filled = fill(piece); !filled)
     return tl::unexpected{filled.error()};
-  auto [kind, entry] = *wire::from_fixed<piece_head>(piece);
+  const auto head = *wire::from_fixed<piece_head>(piece);
+  const auto kind = head.kind;
+  entry = head.entry;
   const auto place = "batch " + std::to_string(batches_ + 1);
   if (entry.payload_length > wire::payload_bytes_max)
     return damaged(place + " is corrupted");
@@ -137,15 +161,26 @@ result<std::optional<wire::fetched_batch>> topic_file_reader::next() {
   if (sum != sum_of_piece(sum_, piece, payload_))
     return damaged(place + " is corrupted");
   sum_ = sum;
-  if (kind != batch_piece && kind != end_piece && kind != record_batch_piece)
+  if (kind < batch_piece || kind > gap_piece)
     return damaged(place + " is of a kind that a newer lnc has written");
-  entry.record_batch = kind == record_batch_piece;
-  const bool follows =
-      !before_ || (entry.offset.value == before_->offset.value + before_->payload_length &&
-                   entry.first_record.value == before_->first_record.value + before_->record_count);
-  if (!follows)
+  entry.sparse = kind == sparse_batch_piece;
+  entry.record_batch = entry.sparse || kind == record_batch_piece;
+  if (!follows(entry) || (gap_ && (kind == gap_piece || kind == end_piece)))
     return damaged(place + " does not follow the previous one");
-  if (kind == end_piece) {
+  return kind;
+}
+
+result<std::optional<wire::fetched_batch>> topic_file_reader::next() {
+  gap_.reset();
+  wire::batch_entry entry;
+  auto kind = read_piece(entry);
+  if (kind && *kind == gap_piece) {
+    gap_ = {entry.offset, entry.first_record};
+    kind = read_piece(entry);
+  }
+  if (!kind)
+    return tl::unexpected{kind.error()};
+  if (*kind == end_piece) {
     if (auto taken = take_end(entry); !taken)
       return tl::unexpected{taken.error()};
     return std::nullopt;

@@ -32,6 +32,12 @@ struct topic_file_end {
   friend bool operator==(const topic_file_end&, const topic_file_end&) = default;
 };
 
+/// Compaction has removed what lay between this place and the next batch.
+struct topic_file_gap {
+  byte_offset offset;
+  record_number record;
+};
+
 class topic_file_writer {
  public:
   using sink = std::function<result<>(byte_view)>;
@@ -40,6 +46,8 @@ class topic_file_writer {
   /// First. `description` is JSON, at most topic_file_description_bytes_max.
   [[nodiscard]] result<> begin(std::string_view description);
   [[nodiscard]] result<> add(const wire::fetched_batch& batch);
+  /// Notes that compaction has removed what lay between this place and the next batch.
+  [[nodiscard]] result<> add_gap(byte_offset offset, record_number record);
   /// Last. `offset` and `record` are where the topic ended.
   [[nodiscard]] result<> end(byte_offset offset, record_number record);
   [[nodiscard]] std::uint64_t batches() const noexcept { return batches_; }
@@ -65,6 +73,8 @@ class topic_file_reader {
   [[nodiscard]] result<std::string> begin();
   /// The next batch, valid until the next call; nothing at a whole end, which finish() tells.
   [[nodiscard]] result<std::optional<wire::fetched_batch>> next();
+  /// Returns the gap in front of the batch that next() has returned last, if there is one.
+  [[nodiscard]] const std::optional<topic_file_gap>& gap() const noexcept { return gap_; }
   [[nodiscard]] const topic_file_end& finish() const noexcept { return end_; }
   /// As of the writer.
   [[nodiscard]] std::uint32_t sum() const noexcept { return sum_; }
@@ -76,6 +86,8 @@ class topic_file_reader {
  private:
   [[nodiscard]] result<> fill(byte_span into);
   [[nodiscard]] tl::unexpected<error> damaged(std::string problem);
+  [[nodiscard]] result<std::uint32_t> read_piece(wire::batch_entry& entry);
+  [[nodiscard]] bool follows(const wire::batch_entry& entry) const noexcept;
   [[nodiscard]] result<> take_end(const wire::batch_entry& entry);
 
   source from_;
@@ -85,6 +97,7 @@ class topic_file_reader {
   std::uint64_t position_ = 0;
   std::uint64_t read_ = 0;
   std::optional<wire::batch_entry> before_;
+  std::optional<topic_file_gap> gap_;
   topic_file_end end_;
   std::string problem_;
 };

@@ -24,6 +24,7 @@
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/progress.hpp"
+#include "client/cli/servers/compaction_look.hpp"
 #include "runtime/clock.hpp"
 
 namespace lance::client::cli {
@@ -232,9 +233,12 @@ class backup_command {
       return broker_trouble(asked.error());
     if (refused.any())
       return gives_up(refused.tell(shared_), "no backup was made");
+    leader_compactions leaders{shared_.connection()};
     for (auto& each : told)
-      if (each)
+      if (each) {
+        leaders.complete(*each);
         add_topic(*each);
+      }
     return {};
   }
 
@@ -246,7 +250,7 @@ class backup_command {
     topic.policy = told.topic.policy;
     topic.partitions.resize(told.partitions.size());
     for (const auto& each : told.partitions)
-      logs_.push_back({state_.topics.size() - 1, each.partition, each.log});
+      logs_.push_back({state_.topics.size() - 1, each.partition, each.log, each.compaction});
   }
 
   tried<> look_at_ends() {
@@ -285,26 +289,27 @@ class backup_command {
   // deleted.
   tried<> begin_with_batches() {
     std::vector<wire::log_begin*> starts;
-    std::vector<log_id> logs;
-    for (const auto& each : logs_)
+    std::vector<log_of_topic*> logs;
+    for (auto& each : logs_)
       if (auto& start = state_.topics[each.topic].partitions[each.partition].start;
           start.record > record_number{}) {
         starts.push_back(&start);
-        logs.push_back(each.log);
+        logs.push_back(&each);
       }
     const auto asked = ask_all(
         shared_.connection(), logs.size(), wire::command::offset_lookup,
         wire::command::offset_reply,
         [&](std::size_t at) {
           const auto bytes = wire::encode(wire::offset_lookup_request{
-              logs[at], wire::lookup_kind::record, starts[at]->record.value});
+              logs[at]->log, wire::lookup_kind::record, starts[at]->record.value});
           return std::vector<std::byte>{bytes.begin(), bytes.end()};
         },
         [&](std::size_t at, const outcome<byte_view>& answer) {
           const auto batch = answer ? wire::decode_offset_reply(*answer)
                                     : result<wire::offset_lookup_reply>{fail(errc::bad_frame)};
           if (batch && batch->offset == starts[at]->offset)
-            starts[at]->record = batch->first_record;
+            starts[at]->record = std::min(starts[at]->record, batch->first_record);
+          logs[at]->starts_in_gap = batch && batch->offset > starts[at]->offset;
         });
     return asked ? tried<>{} : broker_trouble(asked.error());
   }
@@ -318,11 +323,13 @@ class backup_command {
       auto& partition = topic.partitions[each.partition];
       if (partition.start == partition.end || gone_.contains(each.topic))
         continue;
-      partition_task task{&topic, each.partition, each.log, partition};
+      partition_task task{&topic, each.partition, each.log, partition, each.starts_in_gap};
       if (const auto* before = known(topic, each.partition))
         task.to.slices = before->slices;
       auto useful = still_useful(task.to.slices, partition.start, partition.end);
-      const bool all = !useful.empty() && useful.back().end == partition.end &&
+      task.from_start = each.compaction && outgrows(useful, *each.compaction);
+      const bool all = !task.from_start && !useful.empty() && task.may_begin_with(useful.front()) &&
+                       useful.back().end == partition.end &&
                        std::ranges::all_of(useful, [&](const saved_slice& slice) {
                          return directory_.has(topic, each.partition, slice);
                        });
@@ -490,7 +497,9 @@ class backup_command {
     std::size_t topic = 0; ///< in state_.topics
     std::uint32_t partition = 0;
     log_id log{};
+    std::optional<wire::compaction_status> compaction{};
     wire::log_begin told{}; ///< where it started when the run began
+    bool starts_in_gap = false;
   };
 
   context& shared_;

@@ -97,7 +97,7 @@ class backup_verifier {
           if (!known_.insert(path).second)
             continue;
           files_.emplace_back(std::move(path), slice);
-          bytes_ += slice.end.offset.value - slice.start.offset.value;
+          bytes_ += bytes_of(slice);
         }
   }
 

@@ -27,6 +27,15 @@ std::optional<wire::log_begin> missed_from(const saved_partition* before,
   return gap ? std::optional{reached} : std::nullopt;
 }
 
+bool outgrows(std::span<const saved_slice> slices,
+              const wire::compaction_status& partition) noexcept {
+  std::uint64_t saved = 0;
+  for (const auto& slice : slices)
+    saved += bytes_of(slice);
+  return partition.clean_end > record_number{} &&
+         saved / 2 >= partition.compacted_bytes + partition.dirty_bytes;
+}
+
 std::size_t slices_to_join(std::span<const saved_slice> slices) noexcept {
   std::size_t count = 0;
   while (count < slices.size() && slices[slices.size() - 1 - count].file_bytes < short_slice_bytes)

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/cli/backup/backup_state.hpp"
+#include "wire/compaction_status.hpp"
 
 namespace lance::client::cli {
 
@@ -31,6 +32,11 @@ inline constexpr std::uint64_t short_slice_bytes = slice_bytes / short_slices_ma
 [[nodiscard]] std::optional<wire::log_begin> missed_from(const saved_partition* before,
                                                          const wire::log_begin& told,
                                                          const saved_partition& now) noexcept;
+
+/// Tells whether the files hold twice as much as the compacted partition. Saving the partition from
+/// its start then bounds the backup, and drops the values that compaction has removed.
+[[nodiscard]] bool outgrows(std::span<const saved_slice> slices,
+                            const wire::compaction_status& partition) noexcept;
 
 /// How many slices at the end are written again, as one, together with the records that follow.
 [[nodiscard]] std::size_t slices_to_join(std::span<const saved_slice> slices) noexcept;

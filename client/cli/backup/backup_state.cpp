@@ -19,7 +19,8 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-constexpr std::uint64_t newest_version = 1;
+/// Only a state with gaps has version 2, so that released programs read all others.
+constexpr std::uint64_t newest_version = 2;
 
 std::uint32_t sum_of(std::string_view text) {
   return wire::checksum(wire::checksum_kind::castagnoli, as_bytes(text));
@@ -93,7 +94,8 @@ bool sound(const saved_slice& slice) {
   const auto& last = slice.last.entry;
   return slice.start.offset < slice.end.offset && slice.start.record <= slice.end.record &&
          slice.start.offset <= last.offset &&
-         last.payload_length == slice.end.offset.value - last.offset.value &&
+         (last.sparse ? slice.compacted_bytes && last.offset < slice.end.offset
+                      : last.payload_length == slice.end.offset.value - last.offset.value) &&
          last.record_count == slice.end.record.value - last.first_record.value;
 }
 
@@ -312,7 +314,12 @@ tl::unexpected<parse_problem> damaged(std::string what) {
 
 std::string encode(const backup_state& state) {
   std::string text;
-  json first{{"lance_backup", newest_version}, {"time", state.time_s}, {"cluster", state.cluster}};
+  const bool gaps = std::ranges::any_of(state.topics, [](const saved_topic& topic) {
+    return std::ranges::any_of(topic.partitions, has_gaps);
+  });
+  json first{{"lance_backup", gaps ? newest_version : 1},
+             {"time", state.time_s},
+             {"cluster", state.cluster}};
   if (state.run > 0)
     first["run"] = state.run;
   add_line(text, first);
@@ -382,16 +389,32 @@ tl::expected<backup_state, parse_problem> parse_backup_state(std::string_view te
   return state;
 }
 
+bool has_gaps(const saved_partition& partition) noexcept {
+  return std::ranges::any_of(
+      partition.slices, [](const saved_slice& slice) { return slice.compacted_bytes.has_value(); });
+}
+
+std::uint64_t bytes_of(const saved_slice& slice) noexcept {
+  return slice.compacted_bytes.value_or(slice.end.offset.value - slice.start.offset.value);
+}
+
 std::uint64_t bytes_of(const saved_partition& partition) noexcept {
-  return partition.end.offset.value - partition.start.offset.value;
+  if (!has_gaps(partition))
+    return partition.end.offset.value - partition.start.offset.value;
+  std::uint64_t bytes = 0;
+  for (const auto& slice : partition.slices)
+    bytes += bytes_of(slice);
+  return bytes;
 }
 
 std::uint64_t records_of(const saved_partition& partition) noexcept {
   auto records = partition.end.record.value - partition.start.record.value;
-  // The placeholders of a file that retention has cut may lie before the start, so they count.
-  for (const auto& slice : partition.slices)
-    if (slice.start.offset >= partition.start.offset)
-      records -= std::min(records, slice.placeholders);
+  for (const auto& slice : partition.slices) {
+    // The placeholders of a file that retention has cut may lie before the start.
+    const auto cut =
+        partition.start.record.value - std::min(partition.start.record, slice.start.record).value;
+    records -= std::min(records, slice.placeholders - std::min(slice.placeholders, cut));
+  }
   return records;
 }
 

@@ -31,9 +31,10 @@ struct saved_batch {
   friend bool operator==(const saved_batch&, const saved_batch&) = default;
 };
 
-/// The place of the next one.
+/// Returns the place behind a batch. The length of a sparse batch says nothing about its offsets,
+/// so the offset is only a lower bound then.
 [[nodiscard]] constexpr wire::log_begin end_of(const wire::batch_entry& batch) noexcept {
-  return {byte_offset{batch.offset.value + batch.payload_length},
+  return {byte_offset{batch.offset.value + (batch.sparse ? 1 : batch.payload_length)},
           record_number{batch.first_record.value + batch.record_count}};
 }
 
@@ -46,8 +47,12 @@ struct saved_slice {
   saved_batch last{};
   std::uint32_t longest = 0;   ///< payload of its longest batch; 0: an older `lnc` wrote the state
   bool record_batches = false; ///< it has some of Kafka's, which not every server takes
-  /// Markers and aborted records of transactions take so many of its record numbers.
+  /// Markers, aborted records and the gaps of compaction take so many of its record numbers.
   std::uint64_t placeholders = 0;
+  bool transactions = false; ///< Some of its batches were written in transactions.
+  /// Only a file with gaps or sparse batches has this sum of its payloads, which its offsets do not
+  /// tell.
+  std::optional<std::uint64_t> compacted_bytes{};
   static void layout(auto& self, auto& io) {
     auto& entry = self.last.entry;
     io("start", self.start);
@@ -60,6 +65,9 @@ struct saved_slice {
     io("record_batches", self.record_batches, {.sparse = true});
     io("placeholders", self.placeholders, {.sparse = true});
     io("last_is_record_batch", entry.record_batch, {.sparse = true});
+    io("last_is_sparse", entry.sparse, {.sparse = true});
+    io("transactions", self.transactions, {.sparse = true});
+    io("compacted_bytes", self.compacted_bytes, {.sparse = true});
   }
   friend bool operator==(const saved_slice&, const saved_slice&) = default;
 };
@@ -145,6 +153,11 @@ struct parse_problem {
 /// and cover it, and positions lie in its topics.
 [[nodiscard]] tl::expected<backup_state, parse_problem> parse_backup_state(std::string_view text);
 
+/// Tells whether compaction had removed some of the saved range. A restore then keeps the record
+/// numbers, but not the byte offsets.
+[[nodiscard]] bool has_gaps(const saved_partition& partition) noexcept;
+/// Returns the sum of the file's payloads.
+[[nodiscard]] std::uint64_t bytes_of(const saved_slice& slice) noexcept;
 /// Bytes and records of a state, as its broker had them.
 [[nodiscard]] std::uint64_t bytes_of(const saved_partition& partition) noexcept;
 [[nodiscard]] std::uint64_t records_of(const saved_partition& partition) noexcept;

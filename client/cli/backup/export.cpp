@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/admin/admin.hpp"
+#include "client/cli/backup/copy_cursor.hpp"
 #include "client/cli/backup/slice_file.hpp"
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/input/interrupt.hpp"
@@ -58,14 +59,16 @@ class export_command {
         asking.lookup(found->log, wire::lookup_kind::record, first->first_record.value);
     if (!batch)
       return shared_.give_up(batch.error());
-    const wire::log_begin start{
-        first->offset, batch->offset == first->offset ? batch->first_record : first->first_record};
+    const wire::log_begin start{first->offset,
+                                batch->offset == first->offset
+                                    ? std::min(batch->first_record, first->first_record)
+                                    : first->first_record};
     watch_for_interrupts();
     if (const auto begun =
             begin({described->topic.name, partition, start, described->topic.policy});
         !begun)
       return disk_trouble(begun.error());
-    return copy(found->log, start.offset, last->offset);
+    return copy(found->log, start, last->offset);
   }
 
  private:
@@ -82,10 +85,11 @@ class export_command {
     return {};
   }
 
-  // The batches that were there when the export began.
-  exit_code copy(log_id log, byte_offset start, byte_offset end) {
+  // The batches that were there when the export began, and those that supersede removed ones.
+  exit_code copy(log_id log, const wire::log_begin& start, byte_offset end) {
     batch_fetcher fetcher{shared_.connection(), log};
-    for (auto next = start; next < end;) {
+    for (copy_cursor cursor{start, end, false}; !cursor.done();) {
+      const auto next = cursor.next().offset;
       if (interrupted())
         return stopped(exit_code::failed, "interrupted; no complete export was written");
       const auto batch = fetcher.next(next);
@@ -94,16 +98,23 @@ class export_command {
       if (!*batch)
         return stopped(exit_code::failed, "topic '" + options_.topic + "' ends at offset " +
                                               std::to_string(next.value) + ", before " +
-                                              std::to_string(end.value));
-      if ((*batch)->entry.offset != next)
+                                              std::to_string(cursor.end().value));
+      const auto verdict = cursor.judge((*batch)->entry, fetcher.reply());
+      if (verdict == copy_cursor::verdict::tombstones_missed)
+        return stopped(exit_code::unavailable,
+                       "topic '" + options_.topic +
+                           "': compaction removed tombstones during the export; no complete export "
+                           "was written, try again or raise delete.retention.ms");
+      if (verdict != copy_cursor::verdict::follows)
         return stopped(exit_code::unavailable,
                        "topic '" + options_.topic + "': retention deleted offset " +
                            std::to_string(next.value) +
                            " during the export; no complete export was written, try again");
-      if (const auto added = file_->add(**batch); !added)
+      cursor.advance((*batch)->entry, fetcher.reply());
+      if (const auto added = file_->add(**batch, cursor.next().offset); !added)
         return disk_trouble(added.error());
-      next = end_of((*batch)->entry).offset;
-      bar_.show(next.value - start.value, end.value - start.value);
+      bar_.show(cursor.next().offset.value - start.offset.value,
+                cursor.end().value - start.offset.value);
     }
     const auto kept = file_->keep();
     if (!kept)
@@ -133,7 +144,7 @@ class export_command {
                                       {"file", options_.file},
                                       {"batches", file_->batches()},
                                       {"records", records},
-                                      {"bytes", slice.end.offset.value - slice.start.offset.value},
+                                      {"bytes", bytes_of(slice)},
                                       {"file_bytes", slice.file_bytes},
                                       {"start_offset", slice.start.offset.value},
                                       {"end_offset", slice.end.offset.value}};

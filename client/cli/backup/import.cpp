@@ -10,6 +10,8 @@
 
 #include "client/admin/admin.hpp"
 #include "client/cli/backup/file_description.hpp"
+#include "client/cli/backup/format_need.hpp"
+#include "client/cli/backup/slice_file.hpp"
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/input/interrupt.hpp"
 #include "client/cli/input/option_checks.hpp"
@@ -18,7 +20,6 @@
 #include "client/cli/servers/batch_sender.hpp"
 #include "client/cli/servers/fitting_policy.hpp"
 #include "client/cli/servers/payload_limit.hpp"
-#include "client/records/record_batch_walker.hpp"
 #include "client/records/topic_file.hpp"
 
 namespace lance::client::cli {
@@ -45,26 +46,22 @@ class import_command {
       return opened.error().system == ENOENT ? exit_code::not_found : exit_code::failed;
     }
     watch_for_interrupts();
-    std::uint32_t longest = 0;
-    bool record_batches = false;
-    if (const auto whole = pass("verify",
-                                [&](const auto& batch) {
-                                  longest = std::max(longest, batch.entry.payload_length);
-                                  record_batches = record_batches || batch.entry.record_batch;
-                                  placeholders_ +=
-                                      batch.entry.record_count - readable_records(batch);
-                                  return exit_code::done;
-                                });
+    if (const auto whole =
+            pass("verify", [](const auto&, std::uint64_t) { return exit_code::done; });
         whole != exit_code::done)
       return whole;
-    if (const auto taken = check_payload_limit(shared_.connection(), longest); !taken)
+    if (const auto taken = check_payload_limit(shared_.connection(), content_.longest); !taken)
       return shared_.give_up(taken.error());
-    if (record_batches && !admin_.offers(record_batches_feature))
+    if (content_.record_batches && !admin_.offers(record_batches_feature))
       return shared_.give_up(lacks_record_batches(admin_.node()));
+    format_need need;
+    need.add(content_);
+    if (const auto met = need.check(admin_); !met)
+      return shared_.give_up(met.error());
     if (const auto ready = prepare_topic(); ready != exit_code::done)
       return ready;
-    const auto sent = pass("import", [this](const auto& batch) {
-      const auto gone = sender_->send(batch);
+    const auto sent = pass("import", [this](const auto& batch, std::uint64_t gap) {
+      const auto gone = sender_->send(batch, gap);
       return gone ? exit_code::done : stopped(gone.error());
     });
     if (sent != exit_code::done)
@@ -102,9 +99,14 @@ class import_command {
         shared_.complain("interrupted");
         return exit_code::failed;
       }
-      if (!first)
-        first = {(*next)->entry.offset, (*next)->entry.first_record};
-      if (const auto end = each(**next); end != exit_code::done) {
+      const auto from = start_of(reader, (*next)->entry);
+      if (!first) {
+        first = from;
+        content_ = {from, from};
+      }
+      count_batch(content_, **next, reader.gap().has_value());
+      if (const auto end = each(**next, (*next)->entry.first_record.value - from.record.value);
+          end != exit_code::done) {
         bar.clear();
         return end;
       }
@@ -181,6 +183,8 @@ class import_command {
   // The exported topic's own policy, as far as it is not said here.
   wire::topic_policy wanted_policy() const {
     auto policy = description_.policy;
+    // A topic that kept everything does so here, whatever its cleanup.policy says.
+    policy.compact = policy.compact.value_or(false);
     if (options_.replicas)
       policy.replicas = options_.replicas;
     if (options_.mode)
@@ -213,8 +217,8 @@ class import_command {
     if (!end)
       return shared_.give_up(end.error());
     const auto numbers = finish_.record.value - first_.record.value;
-    const auto records = numbers - placeholders_;
-    const auto next = begin_.offset.value + finish_.offset.value - first_.offset.value;
+    const auto records = numbers - content_.placeholders;
+    const auto next = begin_.offset.value + sender_->stored();
     const auto record = begin_.record.value + numbers;
     if (end->offset.value != next || end->first_record.value != record) {
       shared_.complain("the topic ends at offset " + std::to_string(end->offset.value) +
@@ -242,7 +246,7 @@ class import_command {
   file_description description_;
   wire::log_begin first_; ///< of the file
   topic_file_end finish_;
-  std::uint64_t placeholders_ = 0; ///< Markers and aborted records take so many record numbers.
+  saved_slice content_;
   log_id log_;
   wire::log_begin begin_; ///< of the import, in the topic
   std::optional<batch_sender> sender_;

@@ -12,13 +12,14 @@ namespace lance::client::cli {
 tried<saved_partition> partition_saver::save() {
   saved_.start = task_.to.start;
   saved_.end = task_.to.end;
-  if (const auto kept = keep_known(); !kept)
+  if (const auto kept = task_.from_start ? tried<>{} : keep_known(); !kept)
     return tl::unexpected{kept.error()};
-  next_ = saved_.slices.empty() ? saved_.start : saved_.slices.back().end;
-  while (next_.offset < saved_.end.offset) {
+  const bool resumes = !saved_.slices.empty();
+  cursor_ = {resumes ? saved_.slices.back().end : saved_.start, saved_.end.offset, resumes};
+  while (!cursor_.done()) {
     if (interrupted())
       return gives_up(exit_code::failed, "interrupted");
-    const auto batch = fetcher_.next(next_.offset);
+    const auto batch = fetcher_.next(cursor_.next().offset);
     if (!batch)
       return fetch_trouble(batch.error());
     if (const auto taken = take(*batch); !taken)
@@ -26,7 +27,9 @@ tried<saved_partition> partition_saver::save() {
   }
   if (auto ended = end_slice(); !ended)
     return tl::unexpected{ended.error()};
-  if (next_ != saved_.end)
+  if (cursor_.met_gaps())
+    saved_.end = cursor_.next();
+  if (cursor_.next() != saved_.end)
     return gives_up(exit_code::unavailable,
                     place() + " changed while it was read: run the command again");
   return std::move(saved_);
@@ -41,6 +44,8 @@ tried<> partition_saver::keep_known() {
   saved_.slices.erase(missing, saved_.slices.end());
   if (auto added = add_unnamed(); !added)
     return added;
+  if (!saved_.slices.empty() && !task_.may_begin_with(saved_.slices.front()))
+    saved_.slices.clear();
   while (!saved_.slices.empty()) {
     const auto same = broker_has(saved_.slices.back().last);
     if (!same)
@@ -75,6 +80,9 @@ tried<> partition_saver::add_unnamed() {
     if (!found || !*found || (*found)->sum != longest->sum ||
         (first ? (*found)->start.record > from.record : (*found)->start != from))
       return {}; // it is saved again, under the same name or another one
+    // A file with gaps may lack the tombstones for values in the files of another run.
+    if (!first && (*found)->compacted_bytes)
+      return {};
     saved_.slices.push_back(**found);
   }
 }
@@ -109,28 +117,32 @@ tried<bool> partition_saver::broker_has(const saved_batch& batch) {
 
 // Nothing: the log ends there.
 tried<> partition_saver::take(const std::optional<wire::fetched_batch>& batch) {
-  if ((batch ? batch->entry.offset : fetcher_.log_end()) >= saved_.end.offset)
+  if (!batch && fetcher_.log_end() >= cursor_.end())
     return retention_took_all();
   if (!batch)
     return gives_up(exit_code::unavailable, place() + " ends at offset " +
-                                                std::to_string(next_.offset.value) + ", before " +
-                                                std::to_string(saved_.end.offset.value) +
+                                                std::to_string(cursor_.next().offset.value) +
+                                                ", before " + std::to_string(cursor_.end().value) +
                                                 ": run the command again");
-  const wire::log_begin found{batch->entry.offset, batch->entry.first_record};
-  if (found.offset < next_.offset)
+  const auto verdict = cursor_.judge(batch->entry, fetcher_.reply());
+  if (verdict == copy_cursor::verdict::tombstones_missed)
+    return restart();
+  if (verdict == copy_cursor::verdict::log_changed)
     return gives_up(exit_code::unavailable,
                     place() + " changed while it was read: run the command again");
-  if (found.offset > next_.offset) { // retention was faster
+  if (verdict == copy_cursor::verdict::start_moved) {
+    if (cursor_.done())
+      return retention_took_all();
     writing_.reset();
     saved_.slices.clear();
-    saved_.start = found;
+    saved_.start = cursor_.next();
   }
   if (!writing_)
     if (auto begun = begin_slice(); !begun)
       return begun;
-  if (const auto added = writing_->add(*batch); !added)
+  cursor_.advance(batch->entry, fetcher_.reply());
+  if (const auto added = writing_->add(*batch, cursor_.next().offset); !added)
     return disk_trouble(added.error());
-  next_ = end_of(batch->entry);
   amounts_.bytes += batch->entry.payload_length;
   amounts_.records += readable_records(*batch);
   return writing_->bytes() >= slice_bytes ? end_slice() : tried<>{};
@@ -140,7 +152,22 @@ tried<> partition_saver::take(const std::optional<wire::fetched_batch>& batch) {
 tried<> partition_saver::retention_took_all() {
   writing_.reset();
   saved_ = {saved_.end, saved_.end, {}, {}};
-  next_ = saved_.end;
+  cursor_ = {saved_.end, saved_.end.offset, false};
+  return {};
+}
+
+// The saved records may hold values whose tombstones are gone, and a restore would revive their
+// keys.
+tried<> partition_saver::restart() {
+  constexpr unsigned restarts_max = 3;
+  if (++restarts_ > restarts_max)
+    return gives_up(exit_code::unavailable,
+                    place() + ": compaction removes tombstones before the backup has read them: "
+                              "raise delete.retention.ms of the topic");
+  writing_.reset();
+  saved_.slices.clear();
+  fetcher_.rewind();
+  cursor_ = {saved_.start, saved_.end.offset, false};
   return {};
 }
 
@@ -149,10 +176,12 @@ tried<> partition_saver::begin_slice() {
   if (const auto made = make_private_directory(where, directory_.path()); !made)
     return file_trouble(where, made.error());
   const auto joined = slices_to_join(saved_.slices);
-  const auto start = joined == 0 ? next_ : saved_.slices[saved_.slices.size() - joined].start;
+  const auto start =
+      joined == 0 ? cursor_.next() : saved_.slices[saved_.slices.size() - joined].start;
   auto begun = slice_writer::begin(
       where,
-      encode(file_description{task_.topic->name, task_.partition, start, task_.topic->policy}));
+      encode(file_description{task_.topic->name, task_.partition, start, task_.topic->policy}),
+      start);
   if (!begun)
     return disk_trouble(begun.error());
   writing_ = std::move(*begun);

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "client/cli/backup/backup_directory.hpp"
+#include "client/cli/backup/copy_cursor.hpp"
 #include "client/cli/backup/slice_file.hpp"
 #include "client/cli/servers/batch_fetcher.hpp"
 
@@ -17,7 +18,14 @@ struct partition_task {
   const saved_topic* topic = nullptr; ///< as it will be in the new state
   std::uint32_t partition = 0;
   log_id log{};
-  saved_partition to{}; ///< start and end as the broker told; slices: those of earlier runs
+  saved_partition to{};       ///< start and end as the broker told; slices: those of earlier runs
+  bool starts_in_gap = false; ///< The batch at the start is gone.
+  bool from_start = false;    ///< The saver keeps no file of an earlier run.
+
+  /// A start in a gap may lie inside a batch of an older file, and a restore sends whole batches.
+  [[nodiscard]] bool may_begin_with(const saved_slice& slice) const noexcept {
+    return !starts_in_gap || slice.start == to.start;
+  }
 };
 
 /// Of all savers together.
@@ -50,6 +58,7 @@ class partition_saver {
   [[nodiscard]] tried<> join(const saved_slice& slice);
   [[nodiscard]] tried<> take(const std::optional<wire::fetched_batch>& batch);
   [[nodiscard]] tried<> retention_took_all();
+  [[nodiscard]] tried<> restart();
   [[nodiscard]] tried<> end_slice();
   [[nodiscard]] tl::unexpected<trouble> fetch_trouble(failure why);
   [[nodiscard]] bool is_repaired() const;
@@ -64,7 +73,8 @@ class partition_saver {
   saved_amounts& amounts_;
   batch_fetcher fetcher_;
   saved_partition saved_;
-  wire::log_begin next_;
+  copy_cursor cursor_{{}, {}, false};
+  unsigned restarts_ = 0;
   std::unique_ptr<slice_writer> writing_;
   std::string damaged_;
   bool gone_ = false;

@@ -1,6 +1,7 @@
 // `lnc restore`: a state of a backup into a broker or cluster, with the same offsets and record
-// numbers. Everything is looked at before the first change: the files, the topics that are there,
-// and whether the servers have the nodes for the policies.
+// numbers; a partition with the gaps of compaction keeps only the numbers. Everything is looked at
+// before the first change: the files, the topics that are there, and whether the servers have the
+// nodes for the policies.
 #include <algorithm>
 #include <array>
 #include <map>
@@ -12,6 +13,7 @@
 
 #include "client/admin/groups.hpp"
 #include "client/cli/backup/backup_look.hpp"
+#include "client/cli/backup/format_need.hpp"
 #include "client/cli/backup/log_ends.hpp"
 #include "client/cli/backup/parallel.hpp"
 #include "client/cli/backup/partition_restorer.hpp"
@@ -79,13 +81,15 @@ class restore_command {
   exit_code run() {
     watch_for_interrupts();
     using stage = tried<> (restore_command::*)();
-    constexpr std::array<stage, 6> looks{
+    constexpr std::array<stage, 7> looks{
         &restore_command::find_state,     &restore_command::choose_topics,
         &restore_command::check_files,    &restore_command::look_at_topics,
-        &restore_command::look_at_limits, &restore_command::look_at_nodes};
-    constexpr std::array<stage, 5> deeds{
+        &restore_command::look_at_limits, &restore_command::look_at_nodes,
+        &restore_command::look_at_formats};
+    constexpr std::array<stage, 6> deeds{
         &restore_command::create_topics, &restore_command::find_logs,
-        &restore_command::send_records, &restore_command::set_groups, &restore_command::add_rules};
+        &restore_command::send_records,  &restore_command::translate_positions,
+        &restore_command::set_groups,    &restore_command::add_rules};
     for (const auto look : looks)
       if (const auto done = (this->*look)(); !done)
         return end_with(done.error());
@@ -173,7 +177,7 @@ class restore_command {
       for (std::uint32_t at = 0; at < topic.partitions.size(); ++at)
         for (auto& slice : topic.partitions[at].slices) {
           files.push_back({directory_.path_of(topic, at, slice), &slice});
-          total += slice.end.offset.value - slice.start.offset.value;
+          total += bytes_of(slice);
           if (!directory_.has(topic, at, slice))
             found.add({exit_code::damaged, files.back().path + " is missing or damaged"});
         }
@@ -183,11 +187,11 @@ class restore_command {
       in_parallel(
           files.size(),
           [&](std::size_t at) {
-            const auto longest = verify_slice(files[at].path, *files[at].slice, done);
-            if (longest)
-              files[at].slice->longest = *longest;
+            const auto content = verify_slice(files[at].path, *files[at].slice, done);
+            if (content)
+              *files[at].slice = *content;
             else
-              found.add(longest.error());
+              found.add(content.error());
             return !interrupted();
           },
           [&] { bar.show(std::min<std::uint64_t>(done, total), total); });
@@ -351,6 +355,12 @@ class restore_command {
         task.from = {byte_offset{last.offset.value + wanted.start.offset.value},
                      record_number{last.record.value + wanted.start.record.value}};
       }
+      if (has_gaps(wanted)) {
+        if (task.from.record > wanted.end.record || task.from.record < wanted.start.record)
+          return false;
+        task.from.offset =
+            (task.from.record == wanted.end.record ? wanted.end : wanted.start).offset;
+      }
       if (first.offset.value + task.shift.offset.value < wanted.start.offset.value ||
           task.from.offset > wanted.end.offset)
         return false;
@@ -421,8 +431,25 @@ class restore_command {
     return {};
   }
 
+  tried<> look_at_formats() {
+    format_need need;
+    for (const auto& plan : plans_) {
+      if (!plan.there)
+        need.add(plan.saved->policy);
+      for (const auto& partition : plan.saved->partitions)
+        for (const auto& slice : partition.slices)
+          need.add(slice);
+    }
+    const auto met = need.check(admin_);
+    return met ? tried<>{}
+               : gives_up(exit_code_of(met.error()),
+                          to_text(met.error()) + "; nothing was changed");
+  }
+
   wire::topic_policy policy_of(const saved_topic& topic) const {
     auto policy = topic.policy;
+    // A topic that kept everything does so here, whatever its cleanup.policy says.
+    policy.compact = policy.compact.value_or(false);
     policy.partitions = static_cast<std::uint32_t>(topic.partitions.size());
     if (options_.replicas)
       policy.replicas = options_.replicas;
@@ -502,12 +529,11 @@ class restore_command {
       for (const auto& task : plan.tasks)
         if (task.from != task.saved().end) {
           tasks.push_back(&task);
-          total += task.saved().end.offset.value - task.from.offset.value;
+          total += task.bytes_left();
         }
     // The largest ones first: else one of them would be sent alone at the end.
-    std::ranges::stable_sort(tasks, std::greater{}, [](const restore_task* task) {
-      return task->saved().end.offset.value - task->from.offset.value;
-    });
+    std::ranges::stable_sort(tasks, std::greater{},
+                             [](const restore_task* task) { return task->bytes_left(); });
     troubles found;
     progress bar{shared_, "restore"};
     in_parallel(
@@ -536,6 +562,40 @@ class restore_command {
   template <class Number>
   static Number less(Number from, Number shift) {
     return Number{from.value - std::min(from.value, shift.value)};
+  }
+
+  // Gives the positions of groups and tees in partitions with gaps the offsets that their records
+  // have now. A position that retention had overtaken stays, so that its consumer learns of the
+  // loss.
+  tried<> translate_positions() {
+    struct position {
+      byte_offset* offset;
+      std::optional<record_number>* record;
+    };
+    const auto plans = plans_by_name();
+    std::map<const restore_task*, std::vector<position>> positions;
+    for (auto& group : state_.groups)
+      for (auto& each : group.positions)
+        positions[&plans.at(each.topic)->tasks[each.partition]].push_back(
+            {&each.offset, &each.record});
+    for (auto& tee : state_.tees)
+      if (const auto& tasks = plans.at(tee.topic)->tasks; tee.partition < tasks.size())
+        positions[&tasks[tee.partition]].push_back({&tee.offset, nullptr});
+    std::erase_if(positions, [](const auto& each) { return !has_gaps(each.first->saved()); });
+    for (const auto& [task, all] : positions) {
+      partition_restorer restored{connection_, directory_, *task};
+      for (const auto& [offset, record] : all) {
+        if (*offset < task->saved().start.offset)
+          continue;
+        const auto place = restored.translate(*offset, record != nullptr ? *record : std::nullopt);
+        if (!place)
+          return tl::unexpected{place.error()};
+        *offset = byte_offset{place->offset.value + task->shift.offset.value};
+        if (record != nullptr)
+          *record = record_number{place->record.value + task->shift.record.value};
+      }
+    }
+    return {};
   }
 
   tried<> set_groups() {

@@ -28,14 +28,32 @@ bool same_batch(const saved_batch& a, const saved_batch& b) noexcept {
   return a.sum == b.sum && a.entry == other && late - early <= clocks_differ_ns;
 }
 
+void count_batch(saved_slice& slice, const wire::fetched_batch& batch, bool after_gap) noexcept {
+  const auto& entry = batch.entry;
+  if (after_gap || entry.sparse || slice.compacted_bytes)
+    slice.compacted_bytes = bytes_of(slice) + entry.payload_length;
+  slice.placeholders +=
+      end_of(entry).record.value - slice.end.record.value - readable_records(batch);
+  slice.end = end_of(entry);
+  slice.last = note_of(batch);
+  slice.longest = std::max(slice.longest, entry.payload_length);
+  slice.record_batches = slice.record_batches || entry.record_batch;
+  if (entry.record_batch && batch.payload.size() >= wire::kafka::batch_head_bytes &&
+      wire::kafka::read_batch_head(batch.payload.data()).transactional)
+    slice.transactions = true;
+}
+
 // --- writing -----------------------------------------------------------------------------------
 
 result<std::unique_ptr<slice_writer>> slice_writer::begin(const std::string& directory,
-                                                          const std::string& description) {
+                                                          const std::string& description,
+                                                          std::optional<wire::log_begin> start) {
   auto file = begin_file(directory);
   if (!file)
     return tl::unexpected{file.error()};
   std::unique_ptr<slice_writer> made{new slice_writer{std::move(*file), directory}};
+  made->has_start_ = start.has_value();
+  made->slice_.start = made->slice_.end = start.value_or(wire::log_begin{});
   if (const auto begun = made->writer_.begin(description); !begun)
     return tl::unexpected{begun.error()};
   return made;
@@ -45,19 +63,23 @@ result<std::unique_ptr<slice_writer>> slice_writer::begin(runtime::user_file fil
                                                           const file_description& description) {
   std::unique_ptr<slice_writer> made{new slice_writer{std::move(file), {}}};
   made->slice_.start = made->slice_.end = description.start;
+  made->has_start_ = true;
   if (const auto begun = made->writer_.begin(encode(description)); !begun)
     return tl::unexpected{begun.error()};
   return made;
 }
 
-result<> slice_writer::add(const wire::fetched_batch& batch) {
-  if (writer_.batches() == 0)
-    slice_.start = {batch.entry.offset, batch.entry.first_record};
-  slice_.end = end_of(batch.entry);
-  slice_.last = note_of(batch);
-  slice_.longest = std::max(slice_.longest, batch.entry.payload_length);
-  slice_.record_batches = slice_.record_batches || batch.entry.record_batch;
-  slice_.placeholders += batch.entry.record_count - readable_records(batch);
+result<> slice_writer::add(const wire::fetched_batch& batch, byte_offset next_offset) {
+  const wire::log_begin found{batch.entry.offset, batch.entry.first_record};
+  if (!std::exchange(has_start_, true))
+    slice_.start = slice_.end = found;
+  const bool after_gap = found != slice_.end;
+  if (after_gap)
+    if (auto added = writer_.add_gap(slice_.end.offset, slice_.end.record); !added)
+      return added;
+  count_batch(slice_, batch, after_gap);
+  if (batch.entry.sparse)
+    slice_.end.offset = std::max(slice_.end.offset, next_offset);
   return writer_.add(batch);
 }
 
@@ -74,6 +96,11 @@ result<saved_slice> slice_writer::keep() {
 }
 
 // --- reading -----------------------------------------------------------------------------------
+
+wire::log_begin start_of(const topic_file_reader& reader, const wire::batch_entry& batch) noexcept {
+  const auto place = reader.gap().value_or(topic_file_gap{batch.offset, batch.first_record});
+  return {place.offset, place.record};
+}
 
 template <class T>
 tl::unexpected<trouble> slice_reader::broken(const result<T>& what) const {
@@ -106,11 +133,8 @@ tried<std::optional<wire::fetched_batch>> slice_reader::next() {
     return std::nullopt;
   }
   if (!std::exchange(begun_, true))
-    told_.start = {(*batch)->entry.offset, (*batch)->entry.first_record};
-  told_.last = note_of(**batch);
-  told_.longest = std::max(told_.longest, (*batch)->entry.payload_length);
-  told_.record_batches = told_.record_batches || (*batch)->entry.record_batch;
-  told_.placeholders += (*batch)->entry.record_count - readable_records(**batch);
+    told_.start = told_.end = start_of(reader_, (*batch)->entry);
+  count_batch(told_, **batch, reader_.gap().has_value());
   return *batch;
 }
 
@@ -130,8 +154,8 @@ tried<std::optional<saved_slice>> read_slice(const std::string& path,
   }
 }
 
-tried<std::uint32_t> verify_slice(const std::string& path, const saved_slice& wanted,
-                                  std::atomic<std::uint64_t>& done) {
+tried<saved_slice> verify_slice(const std::string& path, const saved_slice& wanted,
+                                std::atomic<std::uint64_t>& done) {
   const auto told = read_slice(path, [&done](std::uint64_t bytes) {
     done += bytes;
     return !interrupted();
@@ -140,7 +164,7 @@ tried<std::uint32_t> verify_slice(const std::string& path, const saved_slice& wa
     return tl::unexpected{told.error()};
   if (*told && !same_slice(**told, wanted))
     return gives_up(exit_code::damaged, path + " is not the file that the backup names");
-  return *told ? (*told)->longest : 0;
+  return told->value_or(wanted);
 }
 
 bool same_slice(const saved_slice& a, const saved_slice& b) noexcept {

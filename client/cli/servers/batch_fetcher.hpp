@@ -19,11 +19,16 @@ class batch_fetcher {
   /// next call.
   [[nodiscard]] outcome<wire::batches_view> fetch(byte_offset from, std::uint32_t max_bytes);
 
-  /// One by one: the batch at `from`, which is where the previous one ended, or, if retention has
-  /// deleted that, the first one behind it. Nothing where the log ends. Valid until the next call.
+  /// One by one: the batch at `from`, which is where the previous one ended, or, if retention or
+  /// compaction has deleted that, the first one behind it. Nothing where the log ends. Valid until
+  /// the next call.
   [[nodiscard]] outcome<std::optional<wire::fetched_batch>> next(byte_offset from);
   /// Where the log ended when next() asked for batches last.
   [[nodiscard]] byte_offset log_end() const noexcept { return log_end_; }
+  /// Returns the reply from which next() has just returned a batch.
+  [[nodiscard]] const wire::batches_view& reply() const noexcept { return *fetched_; }
+  /// Drops the batches that were fetched ahead, so that next() may begin at another place.
+  void rewind() noexcept { fetched_.reset(); }
 
  private:
   [[nodiscard]] outcome<wire::batches_view> ask(byte_offset from, std::uint32_t max_bytes,

@@ -18,13 +18,16 @@ constexpr std::size_t window_bytes = 8 * MiB;
 
 } // namespace
 
-outcome<> batch_sender::send(const wire::fetched_batch& batch) {
-  waiting_.push_back({++last_,
-                      batch.entry.record_count,
-                      batch.entry.record_batch,
-                      {batch.payload.begin(), batch.payload.end()}});
-  waiting_bytes_ += batch.payload.size();
-  return wait_below(window_batches, window_bytes);
+outcome<> batch_sender::send(const wire::fetched_batch& batch, std::uint64_t gap) {
+  copier_.begin(batch, gap, connector_.payload_limit());
+  while (const auto copy = copier_.next()) {
+    waiting_.push_back(
+        {++last_, copy->records, copy->format, {copy->payload.begin(), copy->payload.end()}});
+    waiting_bytes_ += copy->payload.size();
+    if (auto room = wait_below(window_batches, window_bytes); !room)
+      return room;
+  }
+  return {};
 }
 
 outcome<> batch_sender::finish() {
@@ -66,12 +69,11 @@ outcome<> batch_sender::go_on(deadline until) {
   if (auto taken = judge_payload(next.payload.size(), connector_.payload_limit(), line_->node());
       !taken)
     return taken;
-  if (next.record_batch && !connector_.offers(record_batches_feature))
+  if (next.format != wire::payload_format::plain && !connector_.offers(record_batches_feature))
     return tl::unexpected{lacks_record_batches(line_->node())};
   auto header =
       wire::ingest_header(log_, next.number, runtime::real_clock{}.wall_ns(), next.records);
-  if (next.record_batch)
-    header.format = wire::payload_format::record_batch;
+  header.format = next.format;
   auto posted = line_->post(header, next.payload, until);
   if (posted)
     ++posted_;

@@ -1,6 +1,7 @@
 // Appends batches to one log in their order, each once, with several in flight: as an idempotent
 // producer, so that the server refuses a batch whose predecessor is missing, and recognises one
-// that is sent again. Batches keep their bytes. Blocks; one thread.
+// that is sent again. Batches keep their bytes, but see batch_copier.hpp for gaps. Blocks; one
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "client/net/connector.hpp"
+#include "client/records/batch_copier.hpp"
 #include "wire/batch_commands.hpp"
 
 namespace lance::client::cli {
@@ -20,8 +22,8 @@ class batch_sender {
 
   /// The batch is on its way; returns when there is room for another one. Fails when nothing was
   /// stored for the request time-out, or a retry cannot help: unsupported where the server does not
-  /// take record batches.
-  [[nodiscard]] outcome<> send(const wire::fetched_batch& batch);
+  /// take record batches. The batch follows `gap` record numbers that stay unused.
+  [[nodiscard]] outcome<> send(const wire::fetched_batch& batch, std::uint64_t gap = 0);
   /// All are stored.
   [[nodiscard]] outcome<> finish();
   /// Bytes of the batches that are stored; those behind them may be, too.
@@ -31,7 +33,7 @@ class batch_sender {
   struct sent_batch {
     std::uint64_t number = 0;
     std::uint32_t records = 0;
-    bool record_batch = false;
+    wire::payload_format format{};
     std::vector<std::byte> payload;
   };
   [[nodiscard]] outcome<> wait_below(std::size_t batches, std::size_t bytes);
@@ -44,6 +46,7 @@ class batch_sender {
   connector connector_;
   backoff retry_;
   log_id log_;
+  batch_copier copier_;
   std::unique_ptr<channel> line_;
   std::deque<sent_batch> waiting_; ///< not known to be stored, in order
   std::size_t waiting_bytes_ = 0;

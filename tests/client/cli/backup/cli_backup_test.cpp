@@ -108,7 +108,7 @@ TEST_CASE("a state that is cut or changed anywhere is refused", "[backup]") {
     changed[random.up_to(text.size() - 1)] ^= static_cast<char>(1U << random.up_to(7));
     REQUIRE_FALSE(problem_of(changed).empty());
   }
-  const auto newer = parse_backup_state("{\"lance_backup\":2}\n");
+  const auto newer = parse_backup_state("{\"lance_backup\":3}\n");
   REQUIRE_FALSE(newer);
   CHECK(newer.error().newer);
   CHECK_FALSE(parse_backup_state("{\"other\":1}\n").error().newer);
