@@ -28,6 +28,8 @@ json with_gaps(json row, const json& more = json::object()) {
     else
       gap.erase("from");
     gap.update(more);
+    if (gap.contains("tombstones_before") && gap.contains("reason"))
+      gap["reason"] = tee_tombstones_reason;
   }
   return row;
 }

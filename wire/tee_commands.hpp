@@ -92,17 +92,22 @@ struct tee_gap {
   byte_offset to{};
   std::optional<record_number> record{};  ///< the first one, if the tee knows its number
   std::optional<std::uint64_t> records{}; ///< how many, likewise
+  /// Compaction has removed tombstones below this record that the tee had not reached.
+  std::optional<record_number> tombstones_before{};
   static void layout(auto& self, auto& io) {
     io("from_offset", self.from);
     io("to_offset", self.to);
     io("from", self.record, {.sparse = true});
     io("records", self.records, {.sparse = true});
+    io("tombstones_before", self.tombstones_before, {.sparse = true});
   }
   friend bool operator==(const tee_gap&, const tee_gap&) = default;
 };
 /// Of those the newest ones are reported.
 inline constexpr std::size_t tee_gaps_max = 8;
 inline constexpr std::string_view tee_gap_reason = "retention deleted them before they were copied";
+inline constexpr std::string_view tee_tombstones_reason =
+    "compaction removed tombstones before they were copied, so the target may keep deleted keys";
 
 struct tee_info {
   std::uint32_t id = 0;

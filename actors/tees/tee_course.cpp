@@ -25,6 +25,14 @@ tee_course::step tee_course::next(std::uint64_t now_ns) const noexcept {
   return {loaded_ ? deed::deliver : deed::read, tell_at};
 }
 
+void tee_course::loaded(bool compacted) noexcept {
+  // The remaining batches would get the sequence numbers of removed ones that the target may have,
+  // and the target would drop them as duplicates.
+  if (compacted && target_may_be_ahead_)
+    forgotten();
+  loaded_ = true;
+}
+
 void tee_course::worked() {
   backoff_.reset();
   problem_.clear();
@@ -46,6 +54,7 @@ void tee_course::failed(std::string why, std::uint64_t now_ns, std::uint64_t at_
 void tee_course::forgotten() noexcept {
   ++cursor_.epoch;
   cursor_.sequence = 0;
+  target_may_be_ahead_ = false;
   told_ns_ = 0;
 }
 
@@ -62,6 +71,7 @@ void tee_course::falter() noexcept {
     return; // the same load again
   batch_bytes_ = std::max(batch_bytes_ / 2, tee_batch_bytes_min);
   loaded_ = false;
+  target_may_be_ahead_ = true;
 }
 
 void tee_course::jump(byte_offset to) noexcept {

@@ -55,8 +55,8 @@ class tee_course {
 
   /// The log's end, whenever it is heard; the lag is counted from it.
   void saw_end(byte_offset end) noexcept { end_ = end; }
-  /// There is something to deliver.
-  void loaded() noexcept { loaded_ = true; }
+  /// There is something to deliver. `compacted` says that compaction has removed records of it.
+  void loaded(bool compacted = false) noexcept;
   /// What was tried worked, though nothing came of it: the log has no more.
   void worked();
   /// The target has what lies before `now`.
@@ -96,6 +96,9 @@ class tee_course {
   cluster::tee_cursor cursor_;
   byte_offset end_{};
   bool loaded_ = false;
+  /// The target may have batches of this epoch that lie behind the cursor: from an earlier run of
+  /// the tee, or from a load that was dropped.
+  bool target_may_be_ahead_ = true;
   std::string problem_;
   std::uint64_t again_ns_ = 0; ///< nothing is tried before
   // what was told

@@ -37,6 +37,10 @@ bool tee_filter::wants(byte_offset at, std::optional<byte_view> key) const noexc
   return sample_ == wire::tee_sample_all || scattered(at.value) % wire::tee_sample_all < sample_;
 }
 
+bool tee_filter::wants(const client::record& one, bool sparse) const noexcept {
+  return wants(sparse && one.number ? byte_offset{one.number->value} : one.offset, one.key);
+}
+
 tee_filter::picked tee_filter::pick(byte_offset at, byte_view payload, std::uint32_t records) {
   if (all())
     return {payload, records};
@@ -75,7 +79,7 @@ client::outcome<tee_filter::picked> tee_filter::pick_records(const wire::fetched
     if (!*next)
       break;
     const auto& one = **next;
-    if (!wants(one.offset, one.key))
+    if (!wants(one, batch.entry.sparse))
       continue;
     std::vector<wire::kafka::record_header> headers;
     for (const auto& each : one.headers.all())

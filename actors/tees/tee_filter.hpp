@@ -29,6 +29,9 @@ class tee_filter {
   }
   /// `at` is where the record begins in its log.
   [[nodiscard]] bool wants(byte_offset at, std::optional<byte_view> key) const noexcept;
+  /// Judges a record as a consumer gets it. The records of a sparse batch share an offset, so their
+  /// numbers tell them apart.
+  [[nodiscard]] bool wants(const client::record& one, bool sparse) const noexcept;
 
   struct picked {
     byte_view payload; ///< empty: nothing passes. Lives until the next pick()

@@ -1,5 +1,7 @@
 #include "actors/tees/tee_lance_sink.hpp"
 
+#include <algorithm>
+
 #include "actors/shard/record_count.hpp"
 
 namespace lance::actors {
@@ -8,6 +10,14 @@ namespace {
 
 /// Batches on their way. Their acknowledgements lie in the kernel's buffers until all are sent.
 constexpr std::uint64_t under_way_max = 256;
+
+// Returns how many record numbers the target leaves unused before a batch. The source's gap is not
+// known after a restart of the tee. A target that got some records twice is ahead, and smaller gaps
+// align it again.
+std::uint64_t gap_before(record_number first, std::optional<record_number> source_next,
+                         std::optional<record_number> target_next) noexcept {
+  return first.value - std::min(first, std::max(source_next, target_next).value_or(first)).value;
+}
 
 } // namespace
 
@@ -35,34 +45,66 @@ client::outcome<cluster::tee_cursor> tee_lance_sink::try_to(const tee_load& load
   if (!line_)
     if (auto connected = connect(load.from.epoch, until); !connected)
       return tl::unexpected{connected.error()};
-  auto at = load.from;
-  auto acknowledged = at.sequence;
-  auto batches = load.batches;
-  while (const auto batch = batches.next()) {
-    const auto picked = filter_.pick(*batch);
-    if (!picked)
-      return tl::unexpected{picked.error()};
-    const auto& sent = *picked;
-    if (sent.payload.empty())
-      continue;
-    if (sent.record_batch && !connector_.offers(client::record_batches_feature))
-      return tl::unexpected{client::lacks_record_batches(line_->node(), where_.topic)};
-    if (at.sequence - acknowledged == under_way_max)
-      if (auto taken = take_ack(++acknowledged, until); !taken)
-        return tl::unexpected{taken.error()};
-    auto header = wire::ingest_header(
-        log_, ++at.sequence, batch->entry.time_ns,
-        sent.record_batch ? sent.records : believable_count(sent.payload, sent.records));
-    if (sent.record_batch)
-      header.format = wire::payload_format::record_batch;
-    if (auto posted = line_->post(header, sent.payload, until); !posted)
+  const bool leaves_gaps = load.compacted && filter_.all();
+  if (leaves_gaps)
+    if (auto found = find_target_end(load.from); !found)
+      return tl::unexpected{found.error()};
+  auto source_next = load.from_record;
+  auto target_next = target_end_;
+  window sent{load.from.sequence, load.from.sequence};
+  for (auto batches = load.batches; const auto batch = batches.next();) {
+    const auto& entry = batch->entry;
+    const auto gap = leaves_gaps ? gap_before(entry.first_record, source_next, target_next) : 0;
+    if (auto posted = post(*batch, gap, sent, until); !posted)
       return tl::unexpected{posted.error()};
+    source_next = record_number{entry.first_record.value + entry.record_count};
+    if (target_next)
+      target_next->value += gap + entry.record_count;
   }
-  while (acknowledged < at.sequence)
-    if (auto taken = take_ack(++acknowledged, until); !taken)
+  while (sent.acknowledged < sent.posted)
+    if (auto taken = take_ack(++sent.acknowledged, until); !taken)
       return tl::unexpected{taken.error()};
-  at.offset = load.next;
-  return at;
+  return cluster::tee_cursor{load.from.epoch, load.next, sent.posted};
+}
+
+// A tee that may only produce at its target goes by the gaps of its source alone.
+client::outcome<> tee_lance_sink::find_target_end(const cluster::tee_cursor& from) {
+  if (looked_at_ == from)
+    return {};
+  const auto end = names_.lookup(log_, wire::lookup_kind::latest);
+  if (!end && end.error().code != errc::not_authorized)
+    return tl::unexpected{end.error()};
+  target_end_ = end ? std::optional{end->first_record} : std::nullopt;
+  looked_at_ = from;
+  return {};
+}
+
+client::outcome<> tee_lance_sink::post(const wire::fetched_batch& batch, std::uint64_t gap,
+                                       window& sent, client::deadline until) {
+  const auto picked = filter_.pick(batch);
+  if (!picked)
+    return tl::unexpected{picked.error()};
+  if (picked->payload.empty())
+    return {};
+  auto entry = batch.entry;
+  entry.sparse = entry.sparse && filter_.all();
+  entry.record_count =
+      picked->record_batch ? picked->records : believable_count(picked->payload, picked->records);
+  if (entry.record_batch && !connector_.offers(client::record_batches_feature))
+    return tl::unexpected{client::lacks_record_batches(line_->node(), where_.topic)};
+  if ((entry.sparse || gap > 0) && !connector_.offers(wire::compaction_feature))
+    return tl::unexpected{client::lacks_compaction(line_->node(), where_.topic)};
+  copier_.begin({entry, picked->payload}, gap, connector_.payload_limit());
+  while (const auto copy = copier_.next()) {
+    if (sent.posted - sent.acknowledged == under_way_max)
+      if (auto taken = take_ack(++sent.acknowledged, until); !taken)
+        return taken;
+    auto header = wire::ingest_header(log_, ++sent.posted, entry.time_ns, copy->records);
+    header.format = copy->format;
+    if (auto posted = line_->post(header, copy->payload, until); !posted)
+      return posted;
+  }
+  return {};
 }
 
 client::outcome<> tee_lance_sink::take_ack(std::uint64_t sequence, client::deadline until) {

@@ -25,6 +25,24 @@ tee_means ending(tee_means means, const client::wakeup& end, const std::atomic<b
   return means;
 }
 
+bool lacks_records(const tee_load& load) noexcept {
+  const auto bounds = load.batches.compaction();
+  if (!bounds)
+    return false;
+  auto offset = load.from.offset;
+  auto record = load.from_record;
+  for (auto batches = load.batches; const auto batch = batches.next();) {
+    const auto& entry = batch->entry;
+    // Without the cursor's record, the previous batch may have lost its last records unseen.
+    if (entry.sparse || entry.offset > offset ||
+        (record ? entry.first_record > *record : entry.first_record < bounds->border))
+      return true;
+    offset = byte_offset{entry.offset.value + entry.payload_length};
+    record = record_number{entry.first_record.value + entry.record_count};
+  }
+  return false;
+}
+
 } // namespace
 
 tee_runner::tee_runner(tee_task task, tee_means means, const tee_pace& pace,
@@ -115,20 +133,58 @@ void tee_runner::read(deadline until) {
                  {{"tee", task_.row.id},
                   {"offset", course_.cursor().offset.value},
                   {"end", end->offset.value}});
+    next_record_ = end->first_record;
     return course_.jump(end->offset);
   }
   const auto& head = load->batches.head();
   course_.saw_end(head.end);
   auto batches = load->batches;
   const auto first = batches.next();
+  const auto bounds = batches.compaction();
   // Without a batch between the cursor and the end, those that were there are deleted.
-  if (first ? first->entry.offset > course_.cursor().offset : head.end > course_.cursor().offset)
+  const auto found = first ? first->entry.offset : head.end;
+  if ((bounds ? bounds->first_offset : found) > course_.cursor().offset)
     return pass_over();
   if (!first)
     return course_.worked();
-  next_record_ = first->entry.first_record;
+  if (bounds && bounds->first_offset == course_.cursor().offset)
+    next_record_ = bounds->first_record;
+  load->from_record = next_record_;
+  load->compacted = lacks_records(*load);
+  if (!load->compacted)
+    next_record_ = first->entry.first_record;
+  watch_tombstones(*load, first->entry);
   load_ = std::move(*load);
-  course_.loaded();
+  course_.loaded(load_->compacted);
+}
+
+void tee_runner::watch_tombstones(const tee_load& load, const wire::batch_entry& first) {
+  const auto bounds = load.batches.compaction().value_or(wire::compaction_bounds{});
+  const auto offset = load.from.offset;
+  if (!tombstones_) {
+    tombstones_.emplace();
+    if (offset > bounds.first_offset)
+      tombstones_->resume();
+  }
+  const auto reached =
+      next_record_.value_or(first.offset <= offset ? first.first_record : bounds.first_record);
+  if (!tombstones_->missed(reached, bounds.clean_end, bounds.horizon))
+    return;
+  runtime::log(
+      log_level::warning, "tee_tombstones_missed",
+      {{"tee", task_.row.id},
+       {"topic", task_.topic},
+       {"partition", task_.row.partition},
+       {"before_record", bounds.horizon.value},
+       {"reason", wire::tee_tombstones_reason},
+       {"remedy", "copy the topic again into an empty target, and raise delete.retention.ms"}});
+  note_gap({offset, offset, {}, {}, bounds.horizon});
+}
+
+void tee_runner::note_gap(const wire::tee_gap& gap) {
+  if (gaps_.size() == wire::tee_gaps_max)
+    gaps_.erase(gaps_.begin());
+  gaps_.push_back(gap);
 }
 
 // The log begins behind the cursor.
@@ -152,9 +208,7 @@ void tee_runner::pass_over() {
                 {"reason", "retention deleted these records before they were copied"}});
   figures_.passed_over_bytes.fetch_add(gap.to.value - gap.from.value, std::memory_order_relaxed);
   figures_.passed_over_records.fetch_add(gap.records.value_or(0), std::memory_order_relaxed);
-  if (gaps_.size() == wire::tee_gaps_max)
-    gaps_.erase(gaps_.begin());
-  gaps_.push_back(gap);
+  note_gap(gap);
   next_record_ = begin->first_record;
   course_.jump(begin->offset);
 }
@@ -169,7 +223,8 @@ outcome<tee_load> tee_runner::fetch(deadline until) {
   const auto wait_ms = std::min<std::uint64_t>(until.left_ns() / ms_in_ns, wire::fetch_wait_ms_max);
   const auto asked = wire::encode(
       wire::fetch_batches_request{task_.log, course_.cursor().offset, course_.batch_bytes(),
-                                  static_cast<std::uint32_t>(wait_ms), 1, true});
+                                  static_cast<std::uint32_t>(wait_ms), 1, true, false,
+                                  connector_.offers(wire::compaction_feature)});
   const auto reply =
       log_->call(wire::control_header(wire::command::fetch_batches), asked,
                  deadline::after(std::chrono::milliseconds{wait_ms} + means_.timeout));

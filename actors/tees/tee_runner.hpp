@@ -13,6 +13,7 @@
 #include "actors/tees/tee_sink.hpp"
 #include "client/admin/admin.hpp"
 #include "client/net/wakeup.hpp"
+#include "client/records/tombstone_watch.hpp"
 
 namespace lance::actors {
 
@@ -45,6 +46,8 @@ class tee_runner {
   void read(client::deadline until);
   client::outcome<tee_load> fetch(client::deadline until);
   void pass_over();
+  void watch_tombstones(const tee_load& load, const wire::batch_entry& first);
+  void note_gap(const wire::tee_gap& gap);
   void deliver();
   void tell(client::admin& to);
   void stumble(const client::failure& why);
@@ -64,6 +67,7 @@ class tee_runner {
   std::optional<record_number> next_record_; ///< at the cursor, once it is known
   std::vector<wire::tee_gap> gaps_;          ///< the newest ones
   bool noted_ = false;                       ///< the present trouble has its line in the log
+  std::optional<client::tombstone_watch> tombstones_; ///< The first load creates it.
   std::unique_ptr<tee_sink> sink_;
   std::function<void()> ended_;
   std::thread thread_; // last: it uses all others

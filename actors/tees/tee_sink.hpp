@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "actors/tees/tee_reach.hpp"
 #include "client/net/connector.hpp"
@@ -18,6 +19,8 @@ struct tee_load {
   cluster::tee_cursor from; ///< before them
   byte_offset next{};       ///< behind them
   wire::batches_view batches;
+  bool compacted = false; ///< Compaction has removed records before, between or in the batches.
+  std::optional<record_number> from_record{}; ///< The cursor is at this record, if that is known.
 };
 
 class tee_sink {

@@ -63,7 +63,7 @@ outcome<> tee_lines::read(const tee_load& load) {
       return refuse(next.error().code, records.problem(), {}, topic_);
     if (!*next)
       return {};
-    if (filter_.wants((*next)->offset, (*next)->key))
+    if (filter_.wants(**next, records.in_sparse_batch()))
       client::append_json_record(text_, topic_, partition_, **next);
   }
 }
@@ -222,8 +222,9 @@ outcome<cluster::tee_cursor> tee_http_sink::deliver(const tee_load& load, deadli
   if (auto read = lines_.read(load); !read)
     return tl::unexpected{read.error()};
   const auto& body = lines_.text();
-  if (load.from.offset != begun_) {
-    begun_ = load.from.offset;
+  // In a new epoch, compaction may have removed lines that the sink has taken.
+  if (load.from != begun_) {
+    begun_ = load.from;
     taken_ = 0;
   }
   // The same records are the same lines, however many of them come this time.
@@ -247,7 +248,7 @@ outcome<cluster::tee_cursor> tee_http_sink::deliver(const tee_load& load, deadli
     most_bytes_ = piece.size() / 2;
   }
   taken_ -= std::min(taken_, body.size());
-  begun_ = load.next;
+  begun_ = behind(load);
   return behind(load);
 }
 

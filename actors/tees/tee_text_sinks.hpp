@@ -124,7 +124,7 @@ class tee_http_sink final : public tee_sink {
   std::string head_; ///< of a request, up to the length
   tee_talk talk_;
   std::size_t most_bytes_ = ~std::size_t{0}; ///< of a request; the sink refused larger ones
-  byte_offset begun_{};                      ///< of the load under way
+  cluster::tee_cursor begun_{};              ///< of the load under way
   std::size_t taken_ = 0;                    ///< bytes of its lines that the sink has
 };
 

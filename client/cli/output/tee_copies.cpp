@@ -41,6 +41,10 @@ std::string percent_of(std::uint32_t sample) {
 }
 
 std::string gap_text(const wire::tee_info& tee, const wire::tee_gap& gap) {
+  if (gap.tombstones_before)
+    return "topic '" + tee.topic + "', partition " + std::to_string(tee.partition) +
+           ", before record " + std::to_string(gap.tombstones_before->value) + ": " +
+           std::string{wire::tee_tombstones_reason};
   const std::string reason{wire::tee_gap_reason};
   if (gap.record && gap.records)
     return to_text(passed_over{tee.topic, tee.partition, *gap.record, *gap.records, reason});
