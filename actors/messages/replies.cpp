@@ -19,6 +19,7 @@ constexpr std::string_view reader_too_old =
     "the partition has transactions, whose markers this client would take for records: use version "
     "0.3.0 or later";
 
+// The client library looks for the words "is compacted", and then says Hello again.
 constexpr std::string_view reader_needs_gaps =
     "the partition is compacted, and this client cannot read across the removed records: use "
     "lance::client or lnc of version 0.4.0 or later, or a Kafka client";
