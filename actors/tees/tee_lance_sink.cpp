@@ -93,7 +93,10 @@ client::outcome<> tee_lance_sink::post(const wire::fetched_batch& batch, std::ui
   if (entry.record_batch && !connector_.offers(client::record_batches_feature))
     return tl::unexpected{client::lacks_record_batches(line_->node(), where_.topic)};
   if ((entry.sparse || gap > 0) && !connector_.offers(wire::compaction_feature))
-    return tl::unexpected{client::lacks_compaction(line_->node(), where_.topic)};
+    return client::refuse(errc::unsupported,
+                          "the target cannot keep the record numbers of a compacted topic: upgrade "
+                          "all its servers, then run 'lnc cluster upgrade --finish'",
+                          line_->node(), where_.topic);
   copier_.begin({entry, picked->payload}, gap, connector_.payload_limit());
   while (const auto copy = copier_.next()) {
     if (sent.posted - sent.acknowledged == under_way_max)

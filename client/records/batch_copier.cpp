@@ -64,10 +64,4 @@ copied_batch batch_copier::fill_gap() {
   return {wire::payload_format::sparse_batch, numbers, made_};
 }
 
-failure lacks_compaction(std::string_view node, std::string_view topic) {
-  return {errc::unsupported, false, std::string{node}, std::string{topic},
-          "the server cannot store the records of a compacted topic with their numbers: upgrade "
-          "all servers, then run 'lnc cluster upgrade --finish'"};
-}
-
 } // namespace lance::client

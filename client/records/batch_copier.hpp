@@ -10,10 +10,8 @@
 
 #include <cstdint>
 #include <optional>
-#include <string_view>
 #include <vector>
 
-#include "client/net/failure.hpp"
 #include "wire/batch_commands.hpp"
 
 namespace lance::client {
@@ -41,8 +39,5 @@ class batch_copier {
   std::uint64_t payload_limit_ = 0;
   std::vector<std::byte> made_;
 };
-
-/// Returns the failure of a copy whose target does not offer wire::compaction_feature.
-[[nodiscard]] failure lacks_compaction(std::string_view node, std::string_view topic = {});
 
 } // namespace lance::client

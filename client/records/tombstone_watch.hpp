@@ -21,6 +21,7 @@ class tombstone_watch {
   /// record that the reader asked for. Returns true at most once for each horizon.
   [[nodiscard]] bool missed(record_number position, record_number clean_end,
                             record_number horizon) noexcept {
+    clean_end = std::max(clean_end, horizon); // A repaired log has forgotten its clean end.
     const bool late = needed_from_ && horizon > std::max(position, *needed_from_);
     needed_from_ = late ? horizon : std::min(needed_from_.value_or(clean_end), clean_end);
     return late;

@@ -38,6 +38,20 @@ struct course_fixture {
 
 } // namespace
 
+TEST_CASE_METHOD(course_fixture, "a tee repeats compacted batches in a new epoch", "[tee]") {
+  tell_first();
+  copy_to(200); // An earlier run of the tee may have been further than this load.
+  course.loaded(true);
+  CHECK(course.cursor() == cluster::tee_cursor{1, byte_offset{200}, 0});
+  tell_first();
+  course.delivered({1, byte_offset{300}, 4});
+  course.loaded(true);
+  CHECK(course.cursor().epoch == 1);
+  course.falter();
+  course.loaded(true);
+  CHECK(course.cursor() == cluster::tee_cursor{2, byte_offset{300}, 0});
+}
+
 TEST_CASE_METHOD(course_fixture, "a tee reads, delivers, and reads on", "[tee]") {
   tell_first(); // that it runs
   CHECK(course.next(course_start) == step{deed::read, course_start + tee_silence_ns});

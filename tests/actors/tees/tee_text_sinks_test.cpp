@@ -228,6 +228,19 @@ TEST_CASE_METHOD(sinks_fixture, "a load that is too large goes in halves", "[tee
   CHECK(sink.sent.ends_with("\r\n\r\n" + lines.substr(first.size())));
 }
 
+TEST_CASE_METHOD(sinks_fixture, "a load of a new epoch is sent from its first line", "[tee]") {
+  const std::string no = "HTTP/1.1 413 Too Large\r\nConnection: close\r\n\r\n";
+  const std::string yes = "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n";
+  sink.answers = {no, yes, no, yes, yes};
+  auto to = http();
+  REQUIRE_FALSE(deliver(to));
+  sink.sent.clear();
+  auto repeated = load();
+  ++repeated.from.epoch;
+  REQUIRE(to.deliver(repeated, client::deadline::never()));
+  CHECK(sink.sent.find(lines.substr(0, lines.find('\n'))) != std::string::npos);
+}
+
 TEST_CASE_METHOD(sinks_fixture, "a connection that ends as it is used again is no failure",
                  "[tee]") {
   sink.ends_late = true;

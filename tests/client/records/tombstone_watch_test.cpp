@@ -20,6 +20,10 @@ TEST_CASE("tombstone_watch: reports the removed tombstones that a reader needs")
     CHECK_FALSE(missed(10, 40, 0));
     CHECK(missed(20, 100, 41));
   }
+  SECTION("a repaired log can be read from its start") {
+    CHECK_FALSE(missed(0, 0, 50));
+    CHECK_FALSE(missed(10, 0, 50));
+  }
   SECTION("a reader that resumes needs all from its position on") {
     watch.resume();
     CHECK_FALSE(missed(50, 100, 50));
