@@ -1,30 +1,13 @@
 #include "actors/compaction/compaction_thread.hpp"
 
-#include <pthread.h>
-#include <sched.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
+#include "runtime/background_thread.hpp"
 #include "runtime/check.hpp"
 
 namespace lance::actors {
-
-namespace {
-
-// The thread inherits the CPU of the lane that starts it, so it takes the CPUs of the main thread
-// instead. As a batch thread it preempts no lane when it wakes. A refusal only costs speed.
-void leave_cpu_to_lanes() {
-  cpu_set_t cpus;
-  if (::sched_getaffinity(::getpid(), sizeof cpus, &cpus) == 0)
-    (void)::sched_setaffinity(0, sizeof cpus, &cpus);
-  const sched_param no_priority{};
-  (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &no_priority);
-}
-
-} // namespace
 
 // -- on the threads of shards ----------------------------------------------------------------
 
@@ -95,8 +78,7 @@ compaction_thread::~compaction_thread() {
 // -- on the compaction thread ----------------------------------------------------------------
 
 void compaction_thread::loop() {
-  ::pthread_setname_np(::pthread_self(), "lance-compact");
-  leave_cpu_to_lanes();
+  runtime::become_background_thread("lance-compact");
   for (;;) {
     std::unique_lock hold{mutex_};
     changed_.wait(hold, [this] { return next_ || stop_; });

@@ -21,7 +21,7 @@ running_pass::running_pass(shard_context& shard, shard_log& log, compaction_thre
 }
 
 bool running_pass::advance() {
-  if (shard_.closing || !log_.is<shard_log::serving>() || log_.replica.copies_compacted())
+  if (log_closes() || log_.replica.copies_compacted())
     cancel();
   if (thread_.busy())
     return false;
@@ -39,9 +39,12 @@ bool running_pass::advance() {
   return false;
 }
 
+bool running_pass::log_closes() const noexcept {
+  return shard_.closing || !log_.is<shard_log::serving>();
+}
+
 bool running_pass::needs_log() const noexcept {
-  return stage_ == stage::offering_switch || stage_ == stage::switching ||
-         !log_.is<shard_log::serving>();
+  return stage_ == stage::offering_switch || stage_ == stage::switching || log_closes();
 }
 
 void running_pass::cancel() {
@@ -102,12 +105,15 @@ void running_pass::offer_switch() {
 
 void running_pass::finish_switch() {
   const auto outcome = log_.replica.take_switch_outcome();
+  // A cancelled pass waits too, because the next pass must not begin with the previous list.
+  if (!outcome && !log_closes())
+    return;
   if (outcome && !*outcome)
     return fail_with(outcome->error());
   finished_ = outcome && pass_->done();
-  if (finished_ || cancelled_)
+  if (finished_ || cancelled_ || !outcome)
     clean_up();
-  else if (outcome)
+  else
     start_step();
 }
 

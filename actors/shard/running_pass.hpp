@@ -43,6 +43,7 @@ class running_pass {
  private:
   enum class stage : std::uint8_t { stepping, offering_switch, switching, cleaning_up };
 
+  [[nodiscard]] bool log_closes() const noexcept;
   void start_step();
   [[nodiscard]] std::uint64_t run_step();
   void finish_step();
