@@ -6,6 +6,7 @@
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
 #include "actors/messages/state_messages.hpp"
+#include "actors/shard/damage_watch.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_state_reports.hpp"
 #include "actors/shard/shard_context.hpp"
@@ -85,6 +86,9 @@ void log_replica::settle() {
   visible_.first = seen.first;
   find_begin(files);
   find_stable_end(files);
+  // The replica doubts a compacted file that a follower could not verify.
+  if (files.compacted() != nullptr && files.damage().has_news())
+    shard_.damage->damage_changed(files);
   if (log_.id == meta_log || is_group_log(log_.id))
     report_settled();
   if (!current_ && has_caught_up()) {
