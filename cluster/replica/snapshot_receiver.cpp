@@ -7,6 +7,7 @@
 
 #include "runtime/log.hpp"
 #include "storage/node/data_dir.hpp"
+#include "storage/segments/segment_files.hpp"
 
 namespace lance::cluster {
 
