@@ -1,6 +1,6 @@
 // What a shard's groups say to one other node in one turn, as frames (wire/protocol.md, "Between
-// nodes"): appends and rebases travel one by one on the bulk lane, all other messages together on
-// the control lane. So the beats of all groups are one write.
+// nodes"): appends, rebases and pieces of files travel one by one on the bulk lane, all other
+// messages together on the control lane. So the beats of all groups are one write.
 //
 // Plain; one owner. Bounded by its owner, who takes what is there in every turn.
 #pragma once
