@@ -400,6 +400,17 @@ def kafka_messages():
             yield f"records-{codec}", bytes([3, number]) + bytes.fromhex(data)[61:]
 
 
+def compactions():
+    """Yields a list with one mark and one file, an LWP payload, and a record batch of each codec."""
+    facts = (1, 2, 0, 900, 0, 9, 5, 6, 5, 6, 400)
+    yield "list", b"\0LNCCMP\0\1" + struct.pack("<I12QI3QI27Q", 7, 1, 0, 0, 3, 900, 9, 9, 9, 4, 2, 1, 8,
+                                                1, 9, 8, 8, 1, 77, *facts, *facts, 3, 0, 2, 5)
+    yield "lwp", bytes([2, 3, 0b101]) + 2 * b"\x10\4\0\0\0\1\0kv" + b"\1\1\0\0\0v"
+    for name, data in kafka_messages():
+        if name.startswith("batch-"):
+            yield name, bytes([1, 255, 0b101]) + data[1:]
+
+
 def main():
     root = sys.argv[1] if len(sys.argv) > 1 else os.path.join(HERE, "seeds")
     for target, made in (("frame", frames()), ("partitions", partitions()), ("tlv", tlvs()),
@@ -408,7 +419,7 @@ def main():
                          ("peer_assembler", peer_streams()), ("config", configs()),
                          ("http", https()), ("backup_state", backup_states()),
                          ("kafka", kafka_messages()), ("wal", wals()),
-                         ("deferred", deferred_files()),
+                         ("deferred", deferred_files()), ("compaction", compactions()),
                          ("transaction_command", transaction_seeds.commands()),
                          ("transaction_entry", transaction_seeds.entries()),
                          ("transaction_file", transaction_seeds.files())):
