@@ -9,6 +9,7 @@
 #include "storage/recovery/cut_log.hpp"
 #include "storage/recovery/list_repair.hpp"
 #include "storage/recovery/repair.hpp"
+#include "storage/segments/open_segments.hpp"
 #include "tests/storage/bench_of_log.hpp"
 #include "tests/storage/sim_disk.hpp"
 
