@@ -55,8 +55,9 @@ class backup_command {
     directory_ = std::move(*opened);
     for (const auto step : {&backup_command::find_previous, &backup_command::look_at_cluster,
                             &backup_command::look_at_groups, &backup_command::look_at_topics,
-                            &backup_command::find_earlier, &backup_command::look_at_ends,
-                            &backup_command::begin_with_batches, &backup_command::find_unchanged})
+                            &backup_command::find_earlier, &backup_command::look_at_compaction,
+                            &backup_command::look_at_ends, &backup_command::begin_with_batches,
+                            &backup_command::find_unchanged})
       if (const auto done = (this->*step)(); !done)
         return end_with(done.error());
     if (const auto end = save_partitions(); end != exit_code::done)
@@ -233,12 +234,32 @@ class backup_command {
       return broker_trouble(asked.error());
     if (refused.any())
       return gives_up(refused.tell(shared_), "no backup was made");
-    leader_compactions leaders{shared_.connection()};
     for (auto& each : told)
-      if (each) {
-        leaders.complete(*each);
+      if (each)
         add_topic(*each);
+    return {};
+  }
+
+  // The offsets of a compacted partition do not tell its size, but its leader does.
+  tried<> look_at_compaction() {
+    leader_compactions leaders{shared_.connection()};
+    wire::topic_description described;
+    for (auto& each : logs_) {
+      const auto& topic = state_.topics[each.topic];
+      if (!topic.policy.compact.value_or(false) || known(topic, each.partition) == nullptr)
+        continue;
+      if (described.topic.name != topic.name) {
+        auto told = admin_.describe_topic(topic.name);
+        if (!told && told.error().code == errc::topic_not_found)
+          continue;
+        if (!told)
+          return broker_trouble(told.error());
+        described = std::move(*told);
+        leaders.complete(described);
       }
+      if (each.partition < described.partitions.size())
+        each.compaction = described.partitions[each.partition].compaction;
+    }
     return {};
   }
 
@@ -250,7 +271,7 @@ class backup_command {
     topic.policy = told.topic.policy;
     topic.partitions.resize(told.partitions.size());
     for (const auto& each : told.partitions)
-      logs_.push_back({state_.topics.size() - 1, each.partition, each.log, each.compaction});
+      logs_.push_back({state_.topics.size() - 1, each.partition, each.log});
   }
 
   tried<> look_at_ends() {
@@ -309,7 +330,7 @@ class backup_command {
                                     : result<wire::offset_lookup_reply>{fail(errc::bad_frame)};
           if (batch && batch->offset == starts[at]->offset)
             starts[at]->record = std::min(starts[at]->record, batch->first_record);
-          logs[at]->starts_in_gap = batch && batch->offset > starts[at]->offset;
+          logs[at]->starts_in_gap = batch && batch->first_record > starts[at]->record;
         });
     return asked ? tried<>{} : broker_trouble(asked.error());
   }
