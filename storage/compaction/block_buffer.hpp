@@ -1,6 +1,7 @@
 // The buffer is memory for direct I/O outside of the lanes' pools. It has one owner.
 #pragma once
 
+#include <bit>
 #include <cstring>
 #include <memory>
 #include <new>
@@ -18,7 +19,7 @@ class block_buffer {
   void reserve(std::size_t bytes, std::size_t kept) {
     if (bytes <= capacity_)
       return;
-    capacity_ = align_up(bytes + bytes / 2, block_bytes);
+    capacity_ = std::bit_ceil(align_up(bytes, block_bytes));
     aligned_bytes larger{static_cast<std::byte*>(::operator new(capacity_, alignment))};
     if (kept > 0)
       std::memcpy(larger.get(), data(), kept);

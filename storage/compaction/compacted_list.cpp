@@ -142,7 +142,7 @@ std::optional<std::vector<compacted_facts>> compacted_list::apply(const compacti
     thin_marks(marks, delete_retention_ns, now);
   }
   if (runtime::planted(runtime::plant::start_moves_with_border))
-    drop_before(border);
+    drop_before(change.from);
   return replaced;
 }
 

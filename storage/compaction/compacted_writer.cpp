@@ -9,8 +9,8 @@
 namespace lance::storage {
 
 compacted_writer::compacted_writer(disk& files, std::string directory, log_id log,
-                                   const compacted_facts& facts)
-    : disk_(files), directory_(std::move(directory)), log_(log), facts_(facts) {
+                                   const compacted_facts& facts, block_buffer& buffer)
+    : disk_(files), directory_(std::move(directory)), log_(log), facts_(facts), buffer_(buffer) {
   facts_.stored = {};
   facts_.stored.id.first = facts.covers.id.first;
   previous_.header_crc = chain_seed(log, facts.covers.id.first);

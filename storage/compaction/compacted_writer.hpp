@@ -18,8 +18,10 @@ namespace lance::storage {
 class compacted_writer {
  public:
   /// `directory` is that of the log. `facts` have the id and the beginning of `covers`. The first
-  /// write makes the files.
-  compacted_writer(disk& files, std::string directory, log_id log, const compacted_facts& facts);
+  /// write makes the files. Successive writers share the buffer, because freed aligned memory
+  /// fragments the heap.
+  compacted_writer(disk& files, std::string directory, log_id log, const compacted_facts& facts,
+                   block_buffer& buffer);
   ~compacted_writer();
   compacted_writer(const compacted_writer&) = delete;
   compacted_writer& operator=(const compacted_writer&) = delete;
@@ -50,7 +52,7 @@ class compacted_writer {
   batch_header previous_;
   std::unique_ptr<file> data_;
   std::unique_ptr<file> index_;
-  block_buffer buffer_; // The buffer has the file's bytes from buffer_begin_ on.
+  block_buffer& buffer_; // The buffer has the file's bytes from buffer_begin_ on.
   std::uint64_t buffer_begin_ = 0;
   std::uint64_t written_ = 0;
   std::vector<std::byte> entries_; // The index file lacks these bytes.

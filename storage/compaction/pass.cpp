@@ -69,6 +69,7 @@ class compaction_pass::progress {
   key_map keys_;
   filter_rules rules_;
   filtered_batch filtered_;
+  block_buffer output_buffer_;
   std::optional<compacted_writer> output_;
 
   phase phase_ = phase::created;
@@ -175,7 +176,7 @@ void compaction_pass::progress::begin_output() {
   facts.covers.file_bytes = 0;
   // File names are public, so the id must tell nothing about the hashes of keys.
   facts.id = hash_key({input_.seed[0] + at_, ~input_.seed[1]}, {}).front();
-  output_.emplace(disk_, input_.directory, input_.list.log, facts);
+  output_.emplace(disk_, input_.directory, input_.list.log, facts, output_buffer_);
 }
 
 void compaction_pass::progress::end_input() {

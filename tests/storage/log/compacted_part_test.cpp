@@ -67,7 +67,9 @@ struct compacted_scene {
                                last.end_offset(),
                                first.first_record,
                                last.end_record()};
-    compacted_writer writer{files, directory, first.log, {.id = ++last_id, .covers = covers}};
+    block_buffer buffer;
+    compacted_writer writer{
+        files, directory, first.log, {.id = ++last_id, .covers = covers}, buffer};
     for (const auto number : kept) {
       const auto payload = payload_of(number + 100, 40);
       auto header = headers[number];
