@@ -81,6 +81,23 @@ bool undo_would_compact(const context& shared, const wire::topic_policy& before,
   return !status || status->formats >= runtime::compaction_level;
 }
 
+// The output of a change hardly shows that retention deletes newest values, or that a limit is
+// idle.
+void tell_of_retention_beside_compaction(const context& shared, const wire::topic_info& now,
+                                         const wire::topic_policy& changed) {
+  const auto has_limit = [](const wire::topic_policy& policy) {
+    return policy.max_age_secs.value_or(0) != 0 || policy.max_bytes.value_or(0) != 0;
+  };
+  const auto topic = "topic '" + now.name + "': ";
+  const auto command = "lnc topic set " + now.name + " --setting cleanup.policy=compact";
+  const bool deletes = wire::has_retention(now.policy.settings);
+  if (deletes && has_limit(now.policy) && changed.compact.value_or(false))
+    shared.notice(topic + retention_text(now.policy) +
+                  ", the newest value of a key too; this keeps it: " + command);
+  if (!deletes && has_limit(changed) && wire::is_compacted(now.policy.settings))
+    shared.notice(topic + "the limit has no effect until you run: " + command + ",delete");
+}
+
 } // namespace
 
 std::string retention_text(const wire::topic_policy& policy) {
@@ -126,6 +143,7 @@ void tell_of_waiting_compaction(const context& shared, const wire::topic_info& t
 
 void tell_of_compaction(const context& shared, const wire::topic_info& now,
                         const wire::topic_policy& before, const wire::topic_policy& changed) {
+  tell_of_retention_beside_compaction(shared, now, changed);
   const bool names_policy = wire::is_compacted(changed.settings);
   if (names_policy)
     tell_of_waiting_compaction(shared, now);
