@@ -215,6 +215,16 @@ groups:
             the transaction of a Flink job that will be restored: the job commits it then. Raise the limit of this
             rule above your longest checkpoint interval. For a transaction that is committing or aborting, see lnc
             cluster health.
+      - alert: LanceCompactionBlocked
+        expr: lance_compaction_blocked_partitions > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot compact {{ $value }} partitions"
+          runbook: >-
+            The partitions grow, and deleted keys stay on the disk. lnc cluster health names a partition and the
+            cause: too little disk space for an output file, a corrupted batch, or a failed read or write. The node
+            retries automatically, and no record is lost.
       - alert: LanceTeeStuck
         expr: lance_tees_retrying > 0
         for: 15m

@@ -52,6 +52,7 @@ FIRES = {
     "LanceVersionsDiffer": ({'lance_build_info{version="1",commit="a"}': "1" + FLAT,
                              'lance_build_info{version="1",commit="b"}': "1" + FLAT}, 61),
     "LanceTransactionOpen": ({"lance_transaction_oldest_age_seconds": "301" + FLAT}, 0),
+    "LanceCompactionBlocked": ({"lance_compaction_blocked_partitions": "1" + FLAT}, 16),
     "LanceTeeStuck": ({"lance_tees_retrying": "1" + FLAT}, 16),
 }
 
