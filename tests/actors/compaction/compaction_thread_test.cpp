@@ -1,0 +1,56 @@
+#include "actors/compaction/compaction_thread.hpp"
+
+#include <optional>
+#include <string>
+
+#include <catch2/catch.hpp>
+
+namespace lance::actors {
+
+TEST_CASE("compaction_thread: shards get turns in the order of their requests", "[compaction]") {
+  const runtime::metrics_registry metrics;
+  compaction_thread thread{metrics, 0};
+  std::string woken;
+  compaction_thread::client a{thread, [&] { woken += 'a'; }};
+  std::optional<compaction_thread::client> b{std::in_place, thread, [&] { woken += 'b'; }};
+  compaction_thread::client c{thread, [&] { woken += 'c'; }};
+  CHECK(a.take_turn());
+  CHECK(!b->take_turn());
+  CHECK(!c.take_turn());
+  CHECK(!b->take_turn());
+
+  a.end_turn();
+  CHECK(!a.take_turn());
+  CHECK(b->take_turn());
+  b.reset();
+  CHECK(c.take_turn());
+  c.end_turn();
+
+  CHECK(a.take_turn());
+  CHECK(woken == "bca");
+}
+
+TEST_CASE("compaction_thread: a pause holds up neither a cancelled pass nor the end",
+          "[compaction]") {
+  const runtime::metrics_registry metrics;
+  int steps = 0;
+  const auto step = [&steps] {
+    ++steps;
+    return 1 * MiB;
+  };
+  {
+    compaction_thread thread{metrics, 1};
+    compaction_thread::client shard{thread, [] {}};
+    REQUIRE(shard.take_turn());
+    for (int each = 0; each < 2; ++each) {
+      shard.start(step, false);
+      shard.skip_pause();
+      while (shard.busy())
+        std::this_thread::yield();
+    }
+    shard.start(step, true);
+  }
+  CHECK(steps == 2);
+}
+
+} // namespace lance::actors
