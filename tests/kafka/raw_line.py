@@ -16,7 +16,7 @@ DENY, ALLOW = 2, 3
 OPERATIONS = {"All": 2, "Read": 3, "Write": 4, "Create": 5, "Delete": 6, "Alter": 7, "Describe": 8,
               "ClusterAction": 9, "DescribeConfigs": 10, "AlterConfigs": 11, "IdempotentWrite": 12}
 REFUSALS = {29, 30, 31, 53}
-FIRST_FLEXIBLE = {0: 9, 3: 9, 9: 6, 10: 3, 19: 5, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3, 45: 0, 46: 0,
+FIRST_FLEXIBLE = {0: 9, 2: 6, 3: 9, 9: 6, 10: 3, 19: 5, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3, 45: 0, 46: 0,
                   50: 0, 51: 0, 55: 0, 60: 0, 61: 0, 65: 0, 66: 0, 68: 0, 69: 0, 74: 0, 75: 0}
 
 
