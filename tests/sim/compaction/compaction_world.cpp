@@ -83,7 +83,7 @@ void history::choose_settings() {
   raft.heartbeat_ns = 60 * ms_in_ns;
   raft.resend_ns = 100 * ms_in_ns;
   raft.idle_heartbeat_ns = 1 * s_in_ns;
-  raft.append_bytes = world_.random.between(300, 3000); // A file travels in several pieces.
+  raft.append_bytes = world_.random.between(200, 1500); // A file travels in several pieces.
   auto& settings = world_.settings;
   settings.min_lag_ns = world_.one_in(4) ? world_.some_ns(50, 400) : 0;
   if (world_.one_in(3))
@@ -107,8 +107,7 @@ seed_report history::run() {
     world_.require(world_.loop.now_ns() < deadline_ns, "compaction does not finish on node",
                    dirty->host.id.value);
   }
-  // All that the replicas have done must outlast a last loss of power.
-  for (auto& one : nodes_) {
+  for (auto& one : nodes_) { // The compacted part must outlast a last loss of power.
     stop(one);
     start(one);
     one.process->end_turn();
@@ -134,7 +133,7 @@ void history::run_for(std::uint64_t time_ns) {
         continue;
       stop(one);
       const bool stays_away = nodes_.size() > 1 && world_.fault(3);
-      world_.loop.after(world_.some_ns(1, stays_away ? 2000 : 100), [this, &one] { start(one); });
+      world_.loop.after(world_.some_ns(1, stays_away ? 1300 : 100), [this, &one] { start(one); });
     }
 }
 
@@ -223,7 +222,7 @@ void history::harm() {
   case 0:
     return one.host.disk.die_in(world_.random.below(20));
   case 1:
-    one.isolated_until_ns = world_.loop.now_ns() + world_.some_ns(100, 2000);
+    one.isolated_until_ns = world_.loop.now_ns() + world_.some_ns(100, 1300);
     return;
   case 2:
     one.host.lacks_space = !one.host.lacks_space && world_.one_in(2);

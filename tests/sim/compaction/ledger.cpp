@@ -96,8 +96,7 @@ void ledger::check_removal(const storage::compacted_list& list, std::uint64_t nu
   if (removed.state == outcome::aborted)
     return;
   world_.require(removed.state == outcome::committed, "an open record is removed", number);
-  // While a pass is unfinished, the records that it has mapped follow the border.
-  world_.require(number + 1 < std::max(list.border.record, list.mapped_end).value,
+  world_.require(number + 1 < end_record(),
                  "a reader cannot reach the end, because the last record is removed", number);
   if (removed.what.is_marker() || is_superseded(number, list.mapped_end.value))
     return;

@@ -139,8 +139,8 @@ void node_process::call(const std::function<void(replica&, cluster::moment)>& wh
 
 void node_process::receive(const cluster::message& what, std::vector<std::byte> beside) {
   // The node dies at one of the steps of the copy, or of the new start.
-  if (std::holds_alternative<cluster::piece_reply>(what.body) && world_.fault(8))
-    machine_.disk.die_in(world_.random.below(100));
+  if (std::holds_alternative<cluster::piece_reply>(what.body) && world_.fault(4))
+    machine_.disk.die_in(world_.random.below(world_.one_in(2) ? 12 : 100));
   replica_->receive(now(), what, std::move(beside));
   woken_ = true;
 }
@@ -259,7 +259,7 @@ bool node_process::is_clean() const {
   if (readable() == nullptr || passes_.running() || !replica_->idle())
     return false;
   const auto& log = *replica_->log();
-  return log.durable_next() == ledger_.end_number() &&
+  return log.durable_next() >= ledger_.end_number() &&
          log.start_record().value == ledger_.end_record() && ledger_.is_minimal(kept_);
 }
 

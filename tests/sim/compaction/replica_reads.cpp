@@ -64,6 +64,9 @@ result<> replica_reads::read_batch(fetch_reply& reply, std::uint64_t end) {
     return {};
   }
   const auto aborted = found ? log_.is_aborted(*found) : tl::unexpected(found.error());
+  // The helper thread may have met an I/O error while it rebuilt a file of outcomes.
+  if (found && !aborted && aborted.error().code == errc::io_failed)
+    return fail(errc::log_opening);
   if (!aborted)
     return tl::unexpected(aborted.error());
   for (; reply.next < found->entry.end_record().value; ++reply.next)
