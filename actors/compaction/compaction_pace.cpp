@@ -35,11 +35,15 @@ void compaction_pace::add(const runtime::histogram_snapshot& commits,
 
 std::uint64_t compaction_pace::pause_ns(std::uint64_t step_ns,
                                         std::uint64_t now_ns) const noexcept {
-  constexpr std::uint64_t idle_after_ns = 100 * ms_in_ns;
   // The step's own time does not count as idle, because the step may have held up all commits.
-  if (!last_commit_ns_ || now_ns > *last_commit_ns_ + step_ns + idle_after_ns)
+  if (is_idle(now_ns - step_ns))
     return 0;
   return std::min(static_cast<std::uint64_t>(ratio_ * static_cast<double>(step_ns)), pause_max_ns);
+}
+
+bool compaction_pace::is_idle(std::uint64_t now_ns) const noexcept {
+  constexpr std::uint64_t idle_after_ns = 100 * ms_in_ns;
+  return !last_commit_ns_ || now_ns > *last_commit_ns_ + idle_after_ns;
 }
 
 } // namespace lance::actors

@@ -22,12 +22,18 @@ class compaction_pace {
   /// Shorter pauses would have too few undisturbed commits to compare with.
   static constexpr double ratio_min = 1;
   static constexpr std::uint64_t pause_max_ns = 1 * s_in_ns;
+  /// A commit may wait for one step, so steps beside producers are short. Devices read long steps
+  /// about twice as fast.
+  static constexpr std::size_t short_step_bytes = 256 * KiB;
+  static constexpr std::size_t long_step_bytes = 4 * MiB;
 
   /// Takes the latencies of commits that ended while compaction had long been waiting.
   void add_undisturbed(const runtime::histogram_snapshot& commits) noexcept;
   /// Takes the latencies of all commits that ended during a step or its pause.
   void add(const runtime::histogram_snapshot& commits, std::uint64_t now_ns) noexcept;
   [[nodiscard]] std::uint64_t pause_ns(std::uint64_t step_ns, std::uint64_t now_ns) const noexcept;
+  /// Returns whether no commit has ended recently.
+  [[nodiscard]] bool is_idle(std::uint64_t now_ns) const noexcept;
 
  private:
   runtime::histogram_snapshot undisturbed_;

@@ -95,7 +95,9 @@ void compaction_thread::loop() {
 void compaction_thread::run(const step& work, bool urgent) {
   pace_.add_undisturbed(take_commits());
   const auto began_ns = clock_.steady_ns();
-  const auto bytes = work();
+  const bool unpaced = max_bytes_per_s_ == 0 && (urgent || pace_.is_idle(began_ns));
+  const auto bytes =
+      work(unpaced ? compaction_pace::long_step_bytes : compaction_pace::short_step_bytes);
   const auto ended_ns = clock_.steady_ns();
   {
     const std::lock_guard hold{mutex_};

@@ -23,8 +23,8 @@ namespace lance::actors {
 
 class compaction_thread {
  public:
-  /// A step may block, and returns the number of bytes that it has read and written.
-  using step = std::function<std::uint64_t()>;
+  /// A step may block. It gets the size for its read or write, and returns the actual size.
+  using step = std::function<std::uint64_t(std::size_t)>;
 
   /// One shard uses the thread through a client, whose functions it calls on its own thread.
   class client {

@@ -56,12 +56,12 @@ void running_pass::cancel() {
 
 void running_pass::start_step() {
   stage_ = stage::stepping;
-  thread_.start([this] { return run_step(); }, shard_.disk_low);
+  thread_.start([this](std::size_t bytes) { return run_step(bytes); }, shard_.disk_low);
 }
 
 // The function runs on the compaction thread. An output is mostly far smaller than its inputs, so
 // the pass asks for no space in advance. It gives up when only the metadata log's reserve is left.
-std::uint64_t running_pass::run_step() {
+std::uint64_t running_pass::run_step(std::size_t bytes) {
   if (check_space_) {
     const auto space = disk_->space(directory_);
     if (!space || space->free_bytes < storage::watermark::least_free_bytes) {
@@ -69,7 +69,7 @@ std::uint64_t running_pass::run_step() {
       return 0;
     }
   }
-  stepped_ = pass_->step();
+  stepped_ = pass_->step(bytes);
   const auto written = pass_->counts().written_bytes - counts_.written_bytes;
   check_space_ = written > 0;
   return written + pass_->counts().read_bytes - counts_.read_bytes;
@@ -123,7 +123,7 @@ void running_pass::fail_with(const error& why) {
   if (!cancelled_ && log_.files->first_number() == start_)
     failure_ = why;
   if (failure_ && !stepped_ && why.code == errc::corrupt) {
-    log_.files->damage().doubt(pass_->damage().segment.first);
+    log_.files->damage().doubt(pass_->corrupted_input());
     shard_.damage->damage_changed(*log_.files);
   }
   clean_up();
@@ -133,7 +133,7 @@ void running_pass::fail_with(const error& why) {
 void running_pass::clean_up() {
   stage_ = stage::cleaning_up;
   thread_.start(
-      [this] {
+      [this](std::size_t) {
         pass_.reset();
         return std::uint64_t{0};
       },

@@ -45,7 +45,7 @@ class running_pass {
 
   [[nodiscard]] bool log_closes() const noexcept;
   void start_step();
-  [[nodiscard]] std::uint64_t run_step();
+  [[nodiscard]] std::uint64_t run_step(std::size_t bytes);
   void finish_step();
   void offer_switch();
   void finish_switch();

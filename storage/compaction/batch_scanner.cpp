@@ -16,12 +16,11 @@ result<> batch_scanner::open(const compacted_facts& compacted) {
   return open_path(compacted_path(directory_, compacted), compacted.stored);
 }
 
-result<> batch_scanner::open_path(std::string path, const segment_facts& facts) {
-  path_ = std::move(path);
+result<> batch_scanner::open_path(const std::string& path, const segment_facts& facts) {
   facts_ = facts;
   checker_.emplace(log_, facts.id, facts.file_bytes);
   position_ = batches_ = buffer_begin_ = buffer_end_ = 0;
-  auto opened = disk_.open(path_, {.direct = true, .read_only = true});
+  auto opened = disk_.open(path, {.direct = true, .read_only = true});
   if (!opened)
     return tl::unexpected(opened.error());
   data_ = std::move(*opened);

@@ -33,25 +33,19 @@ class batch_scanner {
   [[nodiscard]] result<std::optional<batch_image>> next();
 
   [[nodiscard]] bool at_end() const noexcept { return position_ == facts_.file_bytes; }
-  /// Returns the file position of the next batch, which is the corrupted one after an error.
-  [[nodiscard]] std::uint64_t position() const noexcept { return position_; }
-  /// Returns the number of batches that next() has returned.
-  [[nodiscard]] std::uint64_t batches() const noexcept { return batches_; }
-  [[nodiscard]] const std::string& path() const noexcept { return path_; }
 
  private:
-  result<> open_path(std::string path, const segment_facts& facts);
+  result<> open_path(const std::string& path, const segment_facts& facts);
   [[nodiscard]] byte_view bytes_from(std::uint64_t position) const noexcept;
 
   disk& disk_;
   std::string directory_;
   log_id log_;
 
-  std::string path_;
   std::unique_ptr<file> data_;
   segment_facts facts_;
   std::optional<batch_checker> checker_;
-  std::uint64_t position_ = 0;
+  std::uint64_t position_ = 0; // The next batch begins here.
   std::uint64_t batches_ = 0;
 
   block_buffer buffer_; // The buffer has the file's bytes in [buffer_begin_, buffer_end_).

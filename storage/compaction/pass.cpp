@@ -358,16 +358,9 @@ const pass_counts& compaction_pass::counts() const noexcept {
   return progress_->counts_;
 }
 
-pass_damage compaction_pass::damage() const {
-  if (!progress_->scanning_)
-    return {};
-  const auto& scanner = progress_->scanner_;
-  const auto* const old = progress_->compacted(progress_->at_);
-  return {.path = scanner.path(),
-          .position = scanner.position(),
-          .segment = old != nullptr ? old->stored.id : progress_->range_of(progress_->at_).id,
-          .compacted_id = old != nullptr ? std::optional{old->id} : std::nullopt,
-          .entry = scanner.batches()};
+batch_number compaction_pass::corrupted_input() const noexcept {
+  LANCE_CHECK(progress_->scanning_);
+  return progress_->range_of(progress_->at_).id.first;
 }
 
 } // namespace lance::storage

@@ -58,15 +58,6 @@ struct pass_counts {
   bool key_map_full = false; ///< The pass ends before the limit, and the next one continues.
 };
 
-/// A step has failed with `corrupt` at this batch.
-struct pass_damage {
-  std::string path{};
-  std::uint64_t position = 0;
-  segment_id segment{};                        ///< A compacted file has `stored.id`.
-  std::optional<std::uint64_t> compacted_id{}; ///< A segment has no id.
-  std::uint64_t entry = 0;                     ///< The batch has this place in the file's index.
-};
-
 class compaction_pass {
  public:
   /// The constructor does not block, and takes no memory for keys. `files` outlives the pass.
@@ -82,14 +73,15 @@ class compaction_pass {
   /// list and writes that, trims the segments below the border, and deletes the replaced files.
   ///
   /// An error ends the pass, and its earlier switches stay valid. The errors are io_failed (see
-  /// no_space()), corrupt (see damage()), outcome_unknown for a transaction whose marker was lost,
-  /// and those of the codecs.
+  /// no_space()), corrupt (see corrupted_input()), outcome_unknown for a transaction whose marker
+  /// was lost, and those of the codecs.
   [[nodiscard]] result<std::optional<compaction_switch>> step(std::size_t bytes = 1 * MiB);
 
   /// Returns whether step() has returned the last switch. Every pass has at least one.
   [[nodiscard]] bool done() const noexcept;
   [[nodiscard]] const pass_counts& counts() const noexcept;
-  [[nodiscard]] pass_damage damage() const;
+  /// Returns the first batch of the segment or file in which a step has failed with `corrupt`.
+  [[nodiscard]] batch_number corrupted_input() const noexcept;
 
  private:
   class progress;

@@ -33,10 +33,10 @@ TEST_CASE("compaction_thread: shards get turns in the order of their requests", 
 TEST_CASE("compaction_thread: a pause holds up neither a cancelled pass nor the end",
           "[compaction]") {
   const runtime::metrics_registry metrics;
-  int steps = 0;
-  const auto step = [&steps] {
-    ++steps;
-    return 1 * MiB;
+  std::size_t stepped_bytes = 0;
+  const auto step = [&stepped_bytes](std::size_t bytes) {
+    stepped_bytes += bytes;
+    return bytes;
   };
   {
     compaction_thread thread{metrics, 1};
@@ -50,7 +50,7 @@ TEST_CASE("compaction_thread: a pause holds up neither a cancelled pass nor the 
     }
     shard.start(step, true);
   }
-  CHECK(steps == 2);
+  CHECK(stepped_bytes == 2 * compaction_pace::short_step_bytes);
 }
 
 } // namespace lance::actors

@@ -42,7 +42,7 @@ class keyed_segments {
                    .list = compacted_list::empty_at(log_id{7}, {}),
                    .limit = batch_number{~std::uint64_t{0}}};
   pass_counts counts; ///< The last pass had these counts.
-  pass_damage damage;
+  batch_number corrupted_input;
 
   /// The record at place n has the timestamp 1000 + n.
   static std::vector<std::byte> batch_of(const record_texts& records,
@@ -142,7 +142,8 @@ class keyed_segments {
     for (; !pass.done() && steps > 0; --steps) {
       const auto change = pass.step(block_bytes);
       counts = pass.counts();
-      damage = pass.damage();
+      if (!change && change.error().code == errc::corrupt)
+        corrupted_input = pass.corrupted_input();
       if (!change)
         return tl::unexpected(change.error());
       if (const auto done = *change ? apply(**change) : result<>{}; !done)

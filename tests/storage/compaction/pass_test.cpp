@@ -236,7 +236,7 @@ TEST_CASE("pass: needs the space of one file, and leaves nothing when it fails o
   CHECK(given.records() == before);
 }
 
-TEST_CASE("pass: stops at a corrupted batch, and says where it is") {
+TEST_CASE("pass: stops at a corrupted batch, and names its file") {
   keyed_segments given;
   add_distinct_segments(given, 1);
   REQUIRE(given.compact());
@@ -248,10 +248,7 @@ TEST_CASE("pass: stops at a corrupted batch, and says where it is") {
   given.files.overwrite(path, second + GENERATE(20U, 2000U), as_bytes("!"));
 
   CHECK(given.compact() == fail(errc::corrupt));
-  CHECK(given.damage.path == path);
-  CHECK(given.damage.position == second);
-  CHECK(given.damage.entry == 1);
-  CHECK(given.damage.compacted_id.has_value() == compacted);
+  CHECK(given.corrupted_input == batch_number{compacted ? 1U : 3U});
   CHECK(given.input.list.passes == 1);
 }
 
