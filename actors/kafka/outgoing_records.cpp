@@ -93,8 +93,10 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
   wire::kafka::store_be(epoch.data(), epoch_of(in_term));
   std::vector<byte_span> payload;
   std::optional<wire::kafka::batch_head> last_blank;
+  // A copy of a compacted log has blank batches for its gaps. The next batch takes the consumer
+  // past them, and kafka-go would deliver a marker as a record of a topic without transactions.
   const auto end_blanks = [&] {
-    if (last_blank)
+    if (last_blank && last_blank->transactional)
       add_abort_marker(*last_blank);
     last_blank.reset();
   };
@@ -130,7 +132,8 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
     std::ranges::copy(epoch, made.begin() + epoch_at);
     add(made);
   }
-  end_blanks();
+  if (last_blank)
+    add_abort_marker(*last_blank);
 }
 
 void outgoing_records::add_abort_marker(const wire::kafka::batch_head& blank) {

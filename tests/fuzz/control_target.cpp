@@ -86,21 +86,20 @@ void batches(byte_view payload) {
     return;
   const auto head = wire::encode(view->head());
   LANCE_CHECK(head.size() <= payload.size(), payload.size());
+  const auto front = head.size() + (view->compaction() ? wire::compaction_bounds_bytes : 0);
   std::uint64_t count = 0;
   std::uint64_t bytes = 0;
   while (const auto batch = view->next()) {
     LANCE_CHECK(batch->payload.size() == batch->entry.payload_length, batch->payload.size());
     const auto entry = wire::encode(batch->entry);
-    LANCE_CHECK(
-        same(entry, payload.subspan(wire::batches_head_bytes + count * wire::batch_entry_bytes,
-                                    wire::batch_entry_bytes)),
-        count);
+    LANCE_CHECK(same(entry, payload.subspan(front + count * wire::batch_entry_bytes,
+                                            wire::batch_entry_bytes)),
+                count);
     ++count;
     bytes += batch->payload.size();
   }
   LANCE_CHECK(count == view->head().batch_count, count, view->head().batch_count);
-  LANCE_CHECK(wire::batches_head_bytes + count * wire::batch_entry_bytes + bytes <= payload.size(),
-              count, bytes);
+  LANCE_CHECK(front + count * wire::batch_entry_bytes + bytes <= payload.size(), count, bytes);
 }
 
 void topic(byte_view payload) {

@@ -171,8 +171,8 @@ TEST_CASE("a batch count or length beyond the bytes is refused") {
 }
 
 TEST_CASE("the largest ingest payload fits into a reply of its own") {
-  STATIC_REQUIRE(batches_reply_bytes_max ==
-                 payload_bytes_max + batches_head_bytes + batch_entry_bytes);
+  STATIC_REQUIRE(batches_reply_bytes_max == payload_bytes_max + batches_head_bytes +
+                                                compaction_bounds_bytes + batch_entry_bytes);
 }
 
 TEST_CASE("random and mutated batch commands are decoded within their bounds") {

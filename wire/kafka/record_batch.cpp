@@ -241,8 +241,10 @@ std::optional<record> record_reader::next() noexcept {
   found.value = io.optional_bytes();
   const auto count = io.number();
   found.headers = io.rest();
-  good_ = frame.good() && io.good() && delta > delta_ && delta <= head_.last_offset_delta &&
-          count >= 0 && static_cast<std::uint64_t>(count) <= found.headers.size() / 2;
+  // The remaining records need an offset each.
+  const auto delta_max = std::int64_t{head_.last_offset_delta} - head_.records + read_ + 1;
+  good_ = frame.good() && io.good() && delta > delta_ && delta <= delta_max && count >= 0 &&
+          static_cast<std::uint64_t>(count) <= found.headers.size() / 2;
   if (!good_)
     return std::nullopt;
   found.header_count = static_cast<std::int32_t>(count);
