@@ -12,7 +12,7 @@ import sys
 
 # folder -> what of ours it may include: whole folders, or single headers.
 VOCABULARY = ["runtime/result.hpp", "runtime/check.hpp", "runtime/types.hpp", "runtime/bytes.hpp",
-              "runtime/formats.hpp"]
+              "runtime/formats.hpp", "runtime/fnv.hpp"]
 OURS = {
     "runtime": ["runtime/"],
     "wire": ["wire/", *VOCABULARY],
@@ -37,7 +37,8 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
 # The rooms of a folder, from the bottom up: each may include itself and those before it. Files that
 # stand in no room are above all of them.
 ROOMS = {
-    "storage": ["disk", "format", "segments", "wal", "node", "integrity", "recovery", "log"],
+    "storage": ["disk", "format", "segments", "compaction", "wal", "node", "integrity", "recovery",
+                "log"],
     "cluster": ["raft", "entries", "replica", "metadata", "groups", "transactions", "security",
                 "health"],
     "client": ["records", "net", "admin", "producer", "consumer"],
