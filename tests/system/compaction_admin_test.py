@@ -120,13 +120,15 @@ class Switch(Operator):
             self.alter_configs("t", {"cleanup.policy": policy})
             self.assertEqual(self.described("t").get("compact"), compact)
 
-    def test_set_says_whether_retention_holds_too(self):
+    def test_set_says_what_limits_and_partitions_mean_for_keys(self):
         self.start()
         self.lnc("topic", "create", "t", "--max-age", "7d")
         notice = self.lnc("topic", "set", "t", "--compact").errors
         self.assertIn("deleted after 7 days, the newest value of a key too", notice)
         self.lnc(*notice.split("this keeps it: lnc ")[1].split())
         self.assertIn("the limit has no effect", self.lnc("topic", "set", "t", "--max-age", "1h").errors)
+        for command in (("set", "t", "--partitions", "2"), ("add-partitions", "t", "1")):
+            self.assertIn("each partition is compacted alone", self.lnc("topic", *command).errors)
 
     def test_invalid_requests_change_nothing(self):
         self.start()

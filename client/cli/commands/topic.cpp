@@ -118,8 +118,10 @@ exit_code add_partitions(context& shared, const topic_options& options) {
                               std::to_string(now->size()) + " partitions; the maximum is " +
                               std::to_string(wire::topic_partitions_max));
   shared.notice("the new partitions cannot be removed, and keys may map to other partitions now");
-  return tell(shared, server.set_topic(options.name, policy),
-              "now " + std::to_string(*policy.partitions) + " partitions:");
+  const auto grown = server.set_topic(options.name, policy);
+  if (grown)
+    tell_of_compaction(shared, *grown, {}, policy);
+  return tell(shared, grown, "now " + std::to_string(*policy.partitions) + " partitions:");
 }
 
 // Where the replicas are, which only a cluster's leader knows; nothing from other servers.

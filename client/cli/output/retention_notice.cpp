@@ -81,8 +81,7 @@ bool undo_would_compact(const context& shared, const wire::topic_policy& before,
   return !status || status->formats >= runtime::compaction_level;
 }
 
-// The output of a change hardly shows that retention deletes newest values, or that a limit is
-// idle.
+// Says so if retention deletes newest values too, or if the policy lets a new limit have no effect.
 void tell_of_retention_beside_compaction(const context& shared, const wire::topic_info& now,
                                          const wire::topic_policy& changed) {
   const auto has_limit = [](const wire::topic_policy& policy) {
@@ -144,6 +143,10 @@ void tell_of_waiting_compaction(const context& shared, const wire::topic_info& t
 void tell_of_compaction(const context& shared, const wire::topic_info& now,
                         const wire::topic_policy& before, const wire::topic_policy& changed) {
   tell_of_retention_beside_compaction(shared, now, changed);
+  if (changed.partitions && wire::is_compacted(now.policy.settings))
+    shared.notice("topic '" + now.name +
+                  "': a key that maps to another partition now keeps its last value in the "
+                  "previous one, because each partition is compacted alone");
   const bool names_policy = wire::is_compacted(changed.settings);
   if (names_policy)
     tell_of_waiting_compaction(shared, now);

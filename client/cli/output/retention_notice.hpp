@@ -22,7 +22,8 @@ bool tell_of_deletion(const context& shared, const wire::topic_info& now,
 void tell_of_waiting_compaction(const context& shared, const wire::topic_info& topic);
 
 /// Warns if the change has switched compaction on for a topic with records, and names the command
-/// that undoes the change. Also says whether the limits of age and size hold beside compaction.
+/// that undoes the change. Also says whether the limits of age and size hold beside compaction, and
+/// what more partitions mean for keys.
 void tell_of_compaction(const context& shared, const wire::topic_info& now,
                         const wire::topic_policy& before, const wire::topic_policy& changed);
 
