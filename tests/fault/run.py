@@ -33,6 +33,8 @@ KINDS = {
     "wal-full": ("wal_crash_test.py", "FullDisk"),
     "ext4": ("wal_crash_test.py", "Ext4"),
     "xfs": ("wal_crash_test.py", "Xfs"),
+    "pass-kill": ("compaction_crash_test.py", "Kills"),
+    "pass-power": ("compaction_crash_test.py", "PowerCuts"),
 }
 CLUSTER_KINDS = {
     "kill": ("cluster_kill_test.py", "ClusterKill"),
@@ -52,6 +54,8 @@ CLUSTER_KINDS = {
     "wal-kill": ("wal_crash_test.py", "ClusterKills"),
     "wal-power": ("wal_crash_test.py", "ClusterPowerCuts"),
     "ext4-xfs": ("wal_crash_test.py", "ClusterRealDisks"),
+    "pass-kill": ("compaction_crash_test.py", "ClusterKills"),
+    "pass-power": ("compaction_crash_test.py", "ClusterPowerCuts"),
 }
 ROUND_SECONDS = (20, 120)  # long enough to say something; many seeds rather than one long round
 ENDING_SECONDS = 180  # the last cycle, its verification and the end of the program
@@ -113,13 +117,13 @@ class Round:
 
 def table(rounds):
     """One line per kind."""
-    lines = [f"{'kind':9}{'rounds':>7}" + "".join(f"{name:>14}" for name in COLUMNS) + "  promises"]
+    lines = [f"{'kind':10}{'rounds':>7}" + "".join(f"{name:>14}" for name in COLUMNS) + "  promises"]
     for kind in sorted({one.kind for one in rounds}):
         own = [one for one in rounds if one.kind == kind]
         sums = [sum(tally[name] for one in own for tally in one.tallies) for name in COLUMNS]
         verdicts = {one.verdict for one in own}
         verdict = "BROKEN" if "BROKEN" in verdicts else "kept" if "kept" in verdicts else "skipped"
-        lines.append(f"{kind:9}{len(own):7}" + "".join(f"{value:14}" for value in sums)
+        lines.append(f"{kind:10}{len(own):7}" + "".join(f"{value:14}" for value in sums)
                      + f"  {verdict}")
     return "\n".join(lines)
 
