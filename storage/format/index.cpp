@@ -81,8 +81,12 @@ void encode(const index_entry& entry, std::byte* to) noexcept {
   wire::write_fixed(entry, to);
 }
 
-index_entry decode_entry(const std::byte* from) noexcept {
-  return *wire::from_fixed<index_entry>({from, index_entry_bytes});
+// Any bytes are an entry, so the decoder writes straight into its result. A fetch decodes dozens.
+[[gnu::flatten]] index_entry decode_entry(const std::byte* from) noexcept {
+  wire::basic_byte_reader<true> reader{byte_view{from, index_entry_bytes}};
+  index_entry entry;
+  reader(entry);
+  return entry;
 }
 
 index_header header_of(const sealed_batch& first) noexcept {
