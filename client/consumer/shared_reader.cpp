@@ -601,6 +601,7 @@ void shared_reader::refused(lane& one, failure why) {
     one.by_->outdated = true;
     one.form_ = fetch_form::partitions;
     why.retriable = true;
+    why.sentence = "the servers were upgraded, and the partition needs a new connection";
     return fail(one, std::move(why));
   }
   if (why.code != errc::unsupported || one.plain())

@@ -405,7 +405,7 @@ void add_options(CLI::App& command, produce_options& options) {
                         ->excludes(raw);
   command
       .add_flag("--tombstone", options.tombstone,
-                "send one record without a value, which deletes its key")
+                "delete --key in its partition; add --partition if librdkafka wrote the key")
       ->needs(key)
       ->excludes(data)
       ->excludes(file)
