@@ -18,11 +18,13 @@ replica_compaction& replica::compaction() {
 
 // A longer delete.retention.ms protects the tombstones that no pass has removed yet.
 void replica::set_compaction(const std::optional<wire::compaction_settings>& settings) {
-  policy_.compaction = settings;
+  const auto previous = std::exchange(policy_.compaction, settings);
   auto& state = compaction();
+  state.due_ns = state.aging_ns = 0;
+  if (previous && settings && settings->delete_retention_ns <= previous->delete_retention_ns)
+    return;
   state.leader.reset();
   state.told.horizon = state.view.horizon = {};
-  state.due_ns = 0;
 }
 
 void replica::set_compaction_wish(moment at, batch_number old_end, bool ignore_replicas) {
@@ -75,7 +77,7 @@ void replica::take_compaction_message() {
   state.due_ns = 0;
   if (const auto* bounds = std::get_if<compaction_state>(&what.body); bounds != nullptr && !leads) {
     if (std::exchange(state.told_in, what.in_term) != what.in_term ||
-        bounds->sequence > state.told.sequence)
+        bounds->sequence >= state.told.sequence)
       state.told = *bounds;
     report_clean_end();
   } else if (const auto* reply = std::get_if<compaction_reply>(&what.body); reply != nullptr) {

@@ -21,7 +21,7 @@ constexpr std::uint64_t seeds_per_event = 100;
 } // namespace
 
 bool seed_runner::run_seed(std::uint64_t seed, bool print) const {
-  if (print) { // The events of the product stand among those of the history.
+  if (print) { // The events of the product go to the standard error, a little later.
     std::setvbuf(stdout, nullptr, _IOLBF, 0);
     runtime::configure_log(runtime::log_level::info, runtime::log_format::text);
   }

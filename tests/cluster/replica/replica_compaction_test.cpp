@@ -145,6 +145,12 @@ TEST_CASE("compaction horizon: rises when every replica has been clean for long 
   CHECK(leader.compaction_horizon() == record_number{1});
   CHECK(nodes.follower.one->compaction_horizon() == record_number{1});
 
+  // A follower that drops its horizon for a new setting gets it again.
+  nodes.follower.policy.compaction->delete_retention_ns += 1;
+  nodes.follower.one->set_policy(nodes.follower.policy);
+  nodes.run(30);
+  CHECK(nodes.follower.one->compaction_horizon() == record_number{1});
+
   // A longer delete.retention.ms takes the horizon back.
   nodes.leader.policy.compaction->delete_retention_ns *= 100;
   leader.set_policy(nodes.leader.policy);
