@@ -39,7 +39,13 @@ std::uint64_t log_space::step() const noexcept {
   const auto& chosen = shared_.environment.chosen;
   const auto bytes =
       shared_.policy.allocate_bytes != 0 ? shared_.policy.allocate_bytes : chosen.allocate_bytes;
-  return std::min(bytes, chosen.segment_bytes);
+  const auto most = std::min(bytes, chosen.segment_bytes);
+  // A short segment would give most of its space back unused. It gets twice its size, because the
+  // log allocates again when half of a step is left.
+  const auto& compaction = shared_.policy.compaction;
+  if (compaction && compaction->segment_bytes < most / 2)
+    return align_up(2 * compaction->segment_bytes, block_bytes);
+  return most;
 }
 
 // A log allocates as much as it got lately, so a thousand slow logs never take 36 MiB each.

@@ -148,6 +148,20 @@ TEST_CASE("a slow log allocates what it got in the last 10 s, not all that it go
   CHECK(here.active_bytes() >= here.log().segment_at(0).file_bytes + 3 * MiB);
 }
 
+TEST_CASE("a compacted log with short segments allocates little for each", "[cheap]") {
+  auto how = roomy();
+  how.policy.compaction = wire::compaction_settings{.segment_bytes = 1 * MiB};
+  cheap_world here{how};
+  for (int i = 0; i < 20; ++i) {
+    here.bench.append_durably(1, 400 * KiB);
+    CHECK(here.active_bytes() <= 4 * MiB);
+  }
+  CHECK(here.log().segment_count() > 4);
+  CHECK(here.bench.append_next(5 * MiB));
+  here.bench.settle();
+  CHECK(here.log().durable_next() == batch_number{22});
+}
+
 TEST_CASE("a log without new batches gives back what it holds ahead of them", "[cheap]") {
   cheap_world here;
   here.bench.append_durably(20, 700 * KiB);
