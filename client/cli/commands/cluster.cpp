@@ -15,8 +15,6 @@
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/waiting.hpp"
 #include "client/cli/servers/cluster_look.hpp"
-#include "client/cli/servers/compaction_look.hpp"
-#include "cluster/health/compaction_findings.hpp"
 
 namespace lance::client::cli {
 
@@ -127,24 +125,6 @@ exit_code tell_done(context& shared, const outcome<T>& done, const std::string& 
     return shared.give_up(done.error());
   shared.answer(wire::encode(*done), sentence);
   return exit_code::done;
-}
-
-void tell_of_waiting_topics(context& shared) {
-  admin server{shared.brief()};
-  const auto topics = topics_with_compact_policy(server);
-  if (!topics)
-    return shared.complain("see lnc cluster health for topics that are not compacted yet: " +
-                           to_text(topics.error()));
-  std::vector<std::string> waiting;
-  for (const auto& each : *topics)
-    if (!each.policy.compact)
-      waiting.push_back(each.name);
-  if (waiting.empty())
-    return;
-  const auto list = names_with_sizes(shared.brief(), waiting, deadline::after(shared.patience()));
-  const auto advice = cluster::compaction_off_advice(list, {});
-  shared.notice(advice.problem);
-  shared.notice(advice.remedy);
 }
 
 exit_code upgrade(context& shared, const cluster_options& options) {

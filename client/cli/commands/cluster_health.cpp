@@ -1,6 +1,7 @@
 // `lnc cluster health`: one answer for scripts, by exit code, within seconds.
 #include "client/cli/commands/cluster_health.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -42,6 +43,21 @@ std::vector<wire::finding> urgent_advice(std::vector<wire::finding> findings) {
             each.kind != cluster::tombstones_held_kind);
   });
   return findings;
+}
+
+// No node knows the sizes of all partitions, so the servers' advice on compaction has only names.
+void add_sizes_to_advice(std::vector<wire::finding>& findings, const connection_options& servers,
+                         deadline until) {
+  for (auto& each : findings) {
+    // A client that may not see all topics gets placeholders instead of their names.
+    if (each.kind != cluster::compaction_off_kind ||
+        !std::ranges::all_of(each.concerns, wire::valid_topic_name))
+      continue;
+    auto list = names_with_sizes(servers, each.concerns, until);
+    if (each.count > each.concerns.size())
+      list += " and " + std::to_string(each.count - each.concerns.size()) + " more";
+    each.problem = cluster::compaction_off_advice(list, {}).problem;
+  }
 }
 
 exit_code show_health(context& shared, const cluster_picture& picture, bool whole) {
@@ -102,6 +118,24 @@ exit_code show_stop(context& shared, const cluster_picture& picture, node_id nod
 }
 
 } // namespace
+
+void tell_of_waiting_topics(context& shared) {
+  admin server{shared.brief()};
+  const auto topics = topics_with_compact_policy(server);
+  if (!topics)
+    return shared.complain("see lnc cluster health for topics that are not compacted yet: " +
+                           to_text(topics.error()));
+  std::vector<std::string> waiting;
+  for (const auto& each : *topics)
+    if (!each.policy.compact)
+      waiting.push_back(each.name);
+  if (waiting.empty())
+    return;
+  const auto list = names_with_sizes(shared.brief(), waiting, deadline::after(shared.patience()));
+  const auto advice = cluster::compaction_off_advice(list, {});
+  shared.notice(advice.problem);
+  shared.notice(advice.remedy);
+}
 
 void add_cluster_health(CLI::App& cluster, const CLI::App& app, context& shared) {
   auto* command = cluster.add_subcommand(

@@ -5,7 +5,7 @@
 #include "client/admin/admin.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/losses.hpp"
-#include "client/cli/servers/compaction_look.hpp"
+#include "client/cli/output/topic_text.hpp"
 #include "runtime/clock.hpp"
 
 namespace lance::client::cli {

@@ -89,6 +89,18 @@ std::optional<replica_count> count_replicas(std::span<const wire::cluster_log> l
   return replica_count{voters(fewest), std::max(fewest.replicas_wanted, placed)};
 }
 
+std::optional<std::uint64_t> stored_bytes(const wire::topic_description& topic) {
+  std::uint64_t bytes = 0;
+  for (const auto& each : topic.partitions) {
+    if (each.state == wire::partition_unreachable)
+      return std::nullopt;
+    // Byte offsets still count the records that compaction has removed.
+    bytes += each.compaction ? each.compaction->compacted_bytes + each.compaction->dirty_bytes
+                             : each.end.value - each.start.value;
+  }
+  return bytes;
+}
+
 std::uint64_t bytes_per_second(const wire::partition_info& partition,
                                const wire::offset_lookup_reply& first,
                                std::uint64_t now_ns) noexcept {

@@ -30,6 +30,9 @@ struct replica_count {
 count_replicas(std::span<const wire::cluster_log> logs,
                const std::vector<wire::cluster_node>& nodes);
 
+/// Returns the bytes of the records that a topic holds, or nothing if a partition is unreachable.
+[[nodiscard]] std::optional<std::uint64_t> stored_bytes(const wire::topic_description& topic);
+
 /// A topic in a list. What its partitions say is not known where they cannot be reached.
 struct listed_topic {
   wire::topic_info topic;

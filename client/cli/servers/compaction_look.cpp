@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include "client/cli/input/units.hpp"
-#include "cluster/health/compaction_findings.hpp"
+#include "client/cli/output/topic_text.hpp"
 
 namespace lance::client::cli {
 
@@ -33,18 +33,6 @@ const leader_compactions::statuses& leader_compactions::statuses_at(const std::s
       if (each.compaction)
         known->second[{each.topic, each.partition}] = *each.compaction;
   return known->second;
-}
-
-std::optional<std::uint64_t> stored_bytes(const wire::topic_description& topic) {
-  std::uint64_t bytes = 0;
-  for (const auto& each : topic.partitions) {
-    if (each.state == wire::partition_unreachable)
-      return std::nullopt;
-    // Byte offsets still count the records that compaction has removed.
-    bytes += each.compaction ? each.compaction->compacted_bytes + each.compaction->dirty_bytes
-                             : each.end.value - each.start.value;
-  }
-  return bytes;
 }
 
 outcome<std::vector<wire::topic_info>> topics_with_compact_policy(admin& server) {
@@ -76,20 +64,6 @@ std::string names_with_sizes(connection_options servers, const std::vector<std::
       list += " (" + show_bytes(*bytes) + ")";
   }
   return list;
-}
-
-void add_sizes_to_advice(std::vector<wire::finding>& findings, const connection_options& servers,
-                         deadline until) {
-  for (auto& each : findings) {
-    // A client that may not see all topics gets placeholders instead of their names.
-    if (each.kind != cluster::compaction_off_kind ||
-        !std::ranges::all_of(each.concerns, wire::valid_topic_name))
-      continue;
-    auto list = names_with_sizes(servers, each.concerns, until);
-    if (each.count > each.concerns.size())
-      list += " and " + std::to_string(each.count - each.concerns.size()) + " more";
-    each.problem = cluster::compaction_off_advice(list, {}).problem;
-  }
 }
 
 } // namespace lance::client::cli

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,19 +28,11 @@ class leader_compactions {
   std::map<std::string, statuses> by_address_;
 };
 
-/// Returns the bytes of the records that a topic holds, or nothing if a partition is unreachable.
-[[nodiscard]] std::optional<std::uint64_t> stored_bytes(const wire::topic_description& topic);
-
 /// Returns the topics with cleanup.policy=compact that the client may see, with their policies.
 [[nodiscard]] outcome<std::vector<wire::topic_info>> topics_with_compact_policy(admin& server);
 
 /// Returns `a (3 GiB), b (17 B)`. A size is left out unless the servers tell it before `until`.
 [[nodiscard]] std::string names_with_sizes(connection_options servers,
                                            const std::vector<std::string>& topics, deadline until);
-
-/// Adds sizes to the advice on topics that wait for `lnc topic set --compact`. No node knows the
-/// sizes of all partitions, so the servers' advice has only names.
-void add_sizes_to_advice(std::vector<wire::finding>& findings, const connection_options& servers,
-                         deadline until);
 
 } // namespace lance::client::cli
