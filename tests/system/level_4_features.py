@@ -8,6 +8,7 @@ import sys
 import time
 
 import harness
+import keyed_topic
 
 sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import raw  # noqa: E402  (the path first)
@@ -82,6 +83,7 @@ class Level4Features:
         self.addresses = [node.client_address for node in test.cluster]
         self.address = self.addresses[0]
         self.lines = []  # TOPIC has these records.
+        self.table = keyed_topic.KeyedTopic(test.cluster, "table")
 
     def create(self, name, validate_only=False, **how):
         topics = [kafka.new_topic(name, **how)]
@@ -134,6 +136,34 @@ class Level4Features:
         test.assertTrue(harness.wait_until(
             lambda: sorted(map(newest_record, self.addresses)) == only_the_leader, SECONDS, 0.2))
         self.check_transactions_refused()
+        self.check_compaction_refused()
+
+    def check_compaction_refused(self):
+        if not self.table.written:
+            settings = {"cleanup.policy": "compact", "max.compaction.lag.ms": "100"}
+            self.test.assertEqual(self.create(self.table.name, replicas=3, settings=settings)[0], 0)
+        self.table.write([(b"a", b"1"), (b"b", b"1"), (b"c", b"1"), (b"a", b"2"), (b"b", None)])
+        self.test.assertIn(ADVICE, self.test.lnc("topic", "set", self.table.name, "--compact", code=None).errors)
+
+    def run_released(self, *words):
+        return harness.run(self.released_lnc, *words, env={"LANCE_SERVER": self.test.cluster.servers})
+
+    def check_compaction(self):
+        """Both versions have stored the topic. The released `lnc` must get a refusal for its compacted part."""
+        test, table = self.test, self.table
+        read = self.run_released("--json", "consume", "--topic", table.name)
+        test.assertEqual((read.code, len(read.lines())), (0, len(table.written[0])), read)
+        table.set({}, "--compact").wait_clean()
+        test.assertEqual(table.records(), table.written[0][-3:])
+        for node in test.cluster:
+            test.assert_logged("event=compaction_finished", node)
+        test.assertEqual([row["key"] for row in test.lnc("--json", "consume", "--topic", table.name).json_lines()],
+                         ["c", "a", "b"])
+        for words in (("consume", "--topic", table.name), ("backup", os.path.join(harness.temp_dir(), "saved"))):
+            refused = self.run_released(*words)
+            test.assertNotEqual(refused.code, 0, refused)
+            test.assertIn("is compacted", refused.errors)
+            test.assertEqual(refused.out, b"")
 
     def check_transactions_refused(self):
         for address in self.addresses:
@@ -172,6 +202,7 @@ class Level4Features:
         """The nodes run either version."""
         self.test.assertEqual(self.test.lnc("consume", "--topic", TOPIC).lines(), self.lines)
         self.test.assertEqual(self.settings(TOPIC), OLD_SETTINGS)
+        self.test.assertEqual(self.table.records(), self.table.written[0])
         self.test.assertTrue(harness.wait_until(
             lambda: raw.committed(self.address, GROUP, TOPIC)[0] == len(self.lines), SECONDS, 0.2))
 
@@ -195,3 +226,4 @@ class Level4Features:
         test.assertEqual(self.commit(-2), 0)
         test.assertEqual(raw.committed(self.address, GROUP, TOPIC)[0], -2)
         self.check_transactions()
+        self.check_compaction()

@@ -137,6 +137,7 @@ class Upgrade(clusters.Test):
                            for topic in (attached_clients.TOPICS if self.kafka else ()))
             if self.features:
                 of_kafka += len(other.lnc("consume", "--topic", level_4_features.TOPIC).lines())
+                of_kafka += len(self.features.table.written[0])
             self.assertEqual(len(saved), restored.json_lines()[-1]["records"] - len(idle) - of_kafka)
             self.assertGreater(len(saved), 1000)
             self.assertLessEqual(set(saved), records)
@@ -186,6 +187,8 @@ class Upgrade(clusters.Test):
                     print(f"upgraded and taken back {cycle + 1} of {CYCLES} times, "
                           f"{'kill -9' if kill else 'SIGTERM'}, "
                           f"{sum(producer.sent for producer in producers)} records", flush=True)
+                for node in self.cluster if self.features else ():  # Compaction would wait for the grace.
+                    node.env = {"LANCE_RETENTION_GRACE_S": "0"}
                 self.replace_all(new, kill=False)
                 with self.cluster[1].client() as client:
                     newest = client.cluster_status()["newest_formats"]
