@@ -145,7 +145,10 @@ void log_compaction::lead(shard_log& log, const compaction_outlook& outlook) {
     // On a full disk no segment fills up any more, so its old values would stay.
     const bool frees_disk =
         shard_.disk_full && last->file_bytes >= wire::compacted_segment_bytes_min;
-    if ((outlook.ages.end_active || frees_disk) && !files.ending())
+    // A queued log ends its segment when its pass begins. A thousand logs with short times would
+    // otherwise make files faster than passes remove them, and producers would wait for each file.
+    const bool too_old = outlook.ages.end_active && !log.compaction->queued;
+    if ((too_old || frees_disk) && !files.ending())
       shard_.send(shard_.routes.ingestion, end_segment{log.id});
   } else if (last != nullptr && !shard_.options.groups.alone &&
              last->end_number() == log.replica.core().log().terms.end()) {
