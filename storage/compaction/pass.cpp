@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/check.hpp"
+#include "runtime/log.hpp"
 #include "runtime/plant.hpp"
 #include "storage/compaction/aborted_batches.hpp"
 #include "storage/compaction/batch_filter.hpp"
@@ -10,6 +11,29 @@
 #include "storage/compaction/compacted_writer.hpp"
 
 namespace lance::storage {
+
+namespace {
+
+// The batch matches its checksum, so no repair changes it. The pass cannot leave it as it is,
+// because its values would return when their tombstones are removed.
+void report_failed_batch(const batch_header& header, const error& why) {
+  if (why.code == errc::io_failed || why.code == errc::exhausted)
+    return;
+  const std::string_view cause = why.code == errc::outcome_unknown
+                                     ? "the marker of its transaction cannot be read"
+                                     : describe(why.code);
+  runtime::log(
+      runtime::log_level::error, "batch_not_compacted",
+      {{"log", header.log.value},
+       {"first_record", header.first_record.value},
+       {"end_record", header.end_record().value},
+       {"error", cause},
+       {"remedy",
+        "if the error persists, produce the needed values below end_record again; then delete the "
+        "records below it by Kafka's DeleteRecords, which needs cleanup.policy=compact,delete"}});
+}
+
+} // namespace
 
 // The inputs of a pass are numbered: the compacted files come first, and then the segments.
 class compaction_pass::progress {
@@ -250,8 +274,10 @@ result<> compaction_pass::progress::scan(std::size_t bytes) {
     if (needs_read_)
       return {};
     if (const auto done = phase_ == phase::mapping ? map_batch(**batch) : copy_batch(**batch);
-        !done)
+        !done) {
+      report_failed_batch((*batch)->header, done.error());
       return done;
+    }
   }
   if (scanning_ && scanner_.at_end())
     end_input();

@@ -237,19 +237,18 @@ class keyed_segments {
     }
   }
   void add_texts(stored_batch batch, record_texts& into) {
-    using namespace wire::kafka;
     if (!batch.header.has(batch_flag::record_batch)) {
       wire::batch_entry entry;
       entry.record_count = batch.header.record_count;
       const auto payload = std::exchange(batch.payload, {});
-      append_record_batch(batch.payload, entry, payload);
+      wire::kafka::append_record_batch(batch.payload, entry, payload);
     }
     auto head = batch.head();
-    LANCE_CHECK(head.checksum == batch_checksum(batch.payload));
+    LANCE_CHECK(head.checksum == wire::kafka::batch_checksum(batch.payload));
     head.base_offset =
         static_cast<std::int64_t>(batch.header.end_record().value) - 1 - head.last_offset_delta;
-    const auto packed = byte_view{batch.payload}.subspan(batch_head_bytes);
-    record_reader walk{head, expander_.expand(head.compression, packed, MiB).value()};
+    const auto packed = byte_view{batch.payload}.subspan(wire::kafka::batch_head_bytes);
+    wire::kafka::record_reader walk{head, expander_.expand(head.compression, packed, MiB).value()};
     while (const auto each = walk.next()) {
       std::string text{as_text(each->key.value_or(byte_view{}))};
       if (each->value)

@@ -163,6 +163,19 @@ TEST_CASE("pass: removes what DeleteRecords has deleted, and makes no empty file
   CHECK(given.files.list("log/compacted").value() == record_texts{"list"});
 }
 
+TEST_CASE("pass: fails at a batch with malformed records, until DeleteRecords has deleted it") {
+  keyed_segments given;
+  auto cut = keyed_segments::batch_of({"a=1", "b=1"});
+  cut.pop_back();
+  given.add_payload(cut, 2, batch_flag::record_batch);
+  given.add({"c=1"});
+  given.roll();
+  CHECK(given.compact() == fail(errc::bad_format));
+  given.input.deleted_before = record_number{2};
+  REQUIRE(given.compact());
+  CHECK(given.records() == record_texts{"2:c=1"});
+}
+
 TEST_CASE("pass: a full key map ends it within a batch, and the next ones continue") {
   keyed_segments given;
   given.add({"a=1", "b=1", "a=2", "c=1", "b=2", "d=1", "c=2"});
