@@ -186,8 +186,16 @@ transaction_verdict transaction_draft::check(const wire::join_transaction_reques
 
 transaction_verdict transaction_draft::end_transaction(const wire::transaction_request& request) {
   const auto error = validate_producer(request.producer, request.epoch);
-  if (!exists() || is_inherited())
+  if (!exists())
     return failure(error);
+  if (is_inherited()) {
+    // A decided commit outlasts a recovery. A request of the row's own epoch may mean a later
+    // transaction, whose row was lost.
+    const bool committed = request.commit && made_last_step(request) &&
+                           row().last_step->kind == producer_step_kind::committed &&
+                           (request.producer != row().producer || request.epoch != row().epoch);
+    return committed ? repeat_end(true) : failure(error);
+  }
   const bool repeats =
       made_last_step(request) && row().last_step->kind != producer_step_kind::initialized;
   if (error != error_code::none)

@@ -190,4 +190,17 @@ TEST_CASE("transactions: a new cluster aborts what is ongoing, and issues new pr
   CHECK(host.ask(add_request(resumed)).error == error_code::none);
 }
 
+TEST_CASE(
+    "transactions: a new cluster confirms a repeated commit only if the epoch identifies it") {
+  const int version = GENERATE(4, 5);
+  coordinator_bench host;
+  const auto request = commit_request(host.begin(), version);
+  REQUIRE(host.ask(request).error == error_code::none);
+  host.core.became_leader({.cluster = 1});
+  const auto repeated = host.ask(request);
+  CHECK(repeated.error == (version == 5 ? error_code::none : error_code::producer_fenced));
+  if (version == 5)
+    CHECK(host.ask(add_request(repeated)).error == error_code::producer_fenced);
+}
+
 } // namespace lance::cluster::transaction_testing
