@@ -156,7 +156,8 @@ void session::admit_transaction(produce_calls::call& call, std::string_view id) 
     call.transaction_refusal = {error_code::transactional_id_authorization_failed};
   } else if (!has_transactions()) {
     call.transaction_refusal = {
-        error_code::unsupported_for_message_format,
+        code_of_missing(host_.view().tables, error_code::not_leader_or_follower,
+                        error_code::unsupported_for_message_format),
         "transactions need a finished upgrade: lnc cluster upgrade --finish"};
   } else {
     call.transaction_refusal = {};
