@@ -35,7 +35,7 @@ struct compaction_facts {
     wire::blocked_compaction report;
   };
   std::vector<blocked_replica> blocked = {}; ///< Each node reports at most one.
-  /// These topics have cleanup.policy=compact, and compaction was neither switched on nor off.
+  /// The topics have cleanup.policy=compact, and compaction was neither switched on nor off.
   std::vector<std::string> waiting_topics = {};
   /// The compacted partitions have these indexes in the logs of health_facts::cluster.
   std::vector<std::size_t> compacted_logs = {};
