@@ -45,9 +45,13 @@ result<bool> expects_compacted_list(const opening_log& log) {
   const auto start = read_log_start(log.disk, log.policy.directory, log.policy.log);
   if (!start && no_descriptor(start.error()))
     return tl::unexpected(start.error());
-  if (!start)
-    return log.disk.exists(compacted_directory(log.policy.directory));
-  return *start && (*start)->compacted;
+  if (start)
+    return *start && (*start)->compacted;
+  // An interrupted first pass or copy leaves the directory too, so a failed read proves no loss.
+  const bool has_directory = log.disk.exists(compacted_directory(log.policy.directory));
+  if (has_directory && start.error().code == errc::io_failed)
+    return tl::unexpected(start.error());
+  return has_directory;
 }
 
 // A truncation to the border makes a compacted segment active again, which would then grow across
