@@ -12,10 +12,12 @@ import time
 import brokers
 import clusters
 import harness
+import keyed_topic
 import tools
 import topic_requests
 from every_setting import EVERY_SETTING
 from frameworks_base import HERE, LOG, SECONDS, Framework, answer, jars, java
+from frameworks_compaction import AfterPasses
 from frameworks_debezium import Debezium
 from frameworks_exactly_once import (ExactSource, ExactStreams, Flink, FlinkPooling,
                                      SpringTransactions)
@@ -214,8 +216,10 @@ class Registry(Framework):
 
     def begin(self):
         place = tools.installed("registry", f"Apicurio {REGISTRY}", self.install)
-        self.start([java(newest=True), "-jar", os.path.join(place, "quarkus-run.jar")],
+        self.start([java(newest=True), "-XX:TieredStopAtLevel=1", "-jar",
+                    os.path.join(place, "quarkus-run.jar")],
                    APICURIO_STORAGE_KIND="kafkasql", QUARKUS_HTTP_HOST="127.0.0.1",
+                   QUARKUS_MANAGEMENT_HOST="127.0.0.1",
                    APICURIO_KAFKASQL_BOOTSTRAP_SERVERS=self.broker.servers,
                    QUARKUS_HTTP_PORT=str(self.port), QUARKUS_MANAGEMENT_PORT=str(self.management))
         self.until("the registry answers", lambda: answer(f"{self.url}/system/info") is not None)
@@ -231,10 +235,46 @@ class Registry(Framework):
             answer(f"{artifacts}/order{each}") for each in range(1, turn + 1)))
 
 
+class CompactedStreams(AfterPasses, ExactStreams):
+    STATE_TOPICS = ("exact-KSTREAM-AGGREGATE-STATE-STORE-0000000002-changelog",)
+
+
+class CompactedConnect(AfterPasses, ExactSource):
+    """An old offset of the source would repeat lines. Each turn also deletes a connector, which must not
+    return."""
+
+    STATE_TOPICS = ("connect.config", "connect.offset", "connect.status")
+
+    def work(self, turn):
+        super().work(turn)
+        name = f"Passing{turn}"
+        self.add_connector(name, {"connector.class": "Lines$Sink", "topics": "input", "file": self.path("out")})
+
+        def is_deleted():
+            answer(f"{self.url}/{name}", method="DELETE")
+            return answer(self.url) == ["Source"]
+
+        self.until("only the source is left", is_deleted)
+
+
+class CompactedRegistry(AfterPasses, Registry):
+    """Apicurio refuses to start with cleanup.policy=compact, so compaction is on only while it is down. Each
+    change has a key of its own, and passes remove only the tombstone that the registry writes at each start."""
+
+    STATE_TOPICS = ("kafkasql-journal",)
+
+    def compact(self, name):
+        self.broker.lnc("topic", "set", name, "--compact")
+        gaps = super().compact(name)
+        self.broker.lnc("topic", "set", name, "--setting", "cleanup.policy=delete")
+        return gaps
+
+
 ALL = {"streams": Streams, "connect": Connect, "mirror": Mirror, "registry": Registry,
        "debezium": Debezium, "spring": Spring, "streams-exact": ExactStreams,
        "spring-exact": SpringTransactions, "connect-exact": ExactSource, "flink": Flink,
-       "flink-pooling": FlinkPooling}
+       "flink-pooling": FlinkPooling, "streams-compacted": CompactedStreams,
+       "connect-compacted": CompactedConnect, "registry-compacted": CompactedRegistry}
 
 
 def run(nodes, names):
@@ -242,7 +282,7 @@ def run(nodes, names):
     failed = []
     for name in names:
         began = time.monotonic()
-        with brokers.Lance(nodes) as broker:
+        with brokers.Lance(nodes, more=keyed_topic.NO_GRACE) as broker:
             try:
                 ALL[name](broker).run()
                 verdict = "ok"

@@ -10,7 +10,7 @@ import subprocess
 import typing
 import urllib.error
 import urllib.request
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import brokers
 import harness
@@ -105,22 +105,29 @@ class Framework(abc.ABC):
     def close(self) -> None:  # noqa: B027  (most frameworks start one program only)
         """Ends the other programs that the framework started."""
 
-    def run(self) -> None:
+    def restart_node(self, node: int, turns: Iterator[int]) -> None:
+        """Kills a node and starts it again. In a cluster the program works meanwhile."""
+        self.broker.kill([node])
+        if self.broker.replicas > 1:
+            self.work(next(turns))
+        self.broker.start([node])
+        if self.broker.replicas > 1:
+            self.wait_for_replicas()
+
+    def work_through_faults(self) -> None:
         turns = itertools.count(1)
+        self.work(next(turns))
+        for node in self.broker.numbers:  # Each leader and coordinator dies once.
+            self.restart_node(node, turns)
+        self.work(next(turns))
+        self.kill()
+        self.begin()
+        self.work(next(turns))
+
+    def run(self) -> None:
         try:
             self.begin()
-            self.work(next(turns))
-            for node in self.broker.numbers:  # so each leader and coordinator dies
-                self.broker.kill([node])
-                if self.broker.replicas > 1:
-                    self.work(next(turns))
-                self.broker.start([node])
-                if self.broker.replicas > 1:
-                    self.wait_for_replicas()
-            self.work(next(turns))
-            self.kill()
-            self.begin()
-            self.work(next(turns))
+            self.work_through_faults()
             self.judge()
         finally:
             self.kill()

@@ -1,7 +1,7 @@
 """What is expected of each test of a client's suite (suite_lists/), and the verdict on a run.
 
 The base of a suite is every test that passes against Apache Kafka, less those whose source uses
-share groups or compaction. A line of a list has a test, its standing, and a reason:
+share groups. A line of a list has a test, its standing, and a reason:
 
     pass      in the base, and on the allow-list: it must pass
     missing   in the base, and LANCE does not pass it yet

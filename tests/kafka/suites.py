@@ -91,12 +91,14 @@ def build_librdkafka_tests(place, tests):
 
 
 def install_kafka_path(place):
-    """Test 0098 runs a producer in Java, and expects these parts of Kafka's distribution."""
-    tools.jars(os.path.join(place, "libs"), f"org.apache.kafka:kafka-clients:{tools.KAFKA}")
+    """Tests 0077 and 0098 expect these parts of Kafka's distribution."""
+    tools.jars(os.path.join(place, "libs"), f"org.apache.kafka:kafka-tools:{tools.KAFKA}")
     os.mkdir(os.path.join(place, "bin"))
-    with open(os.path.join(place, "bin", "kafka-run-class.sh"), "w", encoding="ascii") as file:
-        file.write('#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -cp "$CLASSPATH:$KAFKA_PATH/libs/*" "$@"\n')
-    os.chmod(file.name, 0o755)
+    for name, main_class in (("run-class", ""), ("topics", "org.apache.kafka.tools.TopicCommand")):
+        with open(os.path.join(place, "bin", f"kafka-{name}.sh"), "w", encoding="ascii") as file:
+            file.write('#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -cp "$CLASSPATH:$KAFKA_PATH/libs/*" '
+                       f'{main_class} "$@"\n')
+        os.chmod(file.name, 0o755)
 
 
 def librdkafka(servers, left_out):
@@ -114,10 +116,10 @@ def librdkafka(servers, left_out):
 
         def run_number(number):
             flags, more, seconds = ["-Q"], {}, 240
-            if number == "0098":  # The test skips itself in the quick mode.
+            if number in ("0077", "0098"):  # The quick mode skips the codecs of 0077, and all of 0098.
                 flags, seconds = [], 900
-                more = {"KAFKA_PATH": tools.installed("kafka-path", f"kafka-clients {tools.KAFKA}",
-                                                      install_kafka_path)}
+                more = {"KAFKA_PATH": tools.installed("kafka-path", f"kafka-tools {tools.KAFKA}",
+                                                      install_kafka_path), "BROKERS": servers}
             return output_of(["./test-runner", "-p1", "-L", *flags], tests,
                              {"TESTS": number, "RDKAFKA_TEST_CONF": settings.name,
                               "TEST_KAFKA_VERSION": tools.KAFKA,
