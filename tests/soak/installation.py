@@ -9,6 +9,7 @@ import auth_test
 import brokers
 import clusters
 import harness
+import keyed_topic
 
 import plan
 import with_librdkafka
@@ -43,7 +44,8 @@ class Installation:
         session_ms = 1000 * plan.SESSION_SECONDS
         config = access.config(with_rules=False, segments="[disk]\nballast_bytes = 0\n", extra=(
             f'[tls]\ncert = "{made.path("node.crt")}"\nkey = "{made.path("node.key")}"\n'
-            f"[groups]\nsession_timeout_ms = {session_ms}\nheartbeat_ms = {session_ms // 5}\n"))
+            f"[groups]\nsession_timeout_ms = {session_ms}\nheartbeat_ms = {session_ms // 5}\n" +
+            keyed_topic.NO_GRACE))
         env = {"LANCE_NODE_MEMORY_BYTES": str(MEMORY_BYTES)}
         if cores:
             env |= {"LD_PRELOAD": harness.program("many_cpus.so"), "PRETENDED_CPUS": str(cores)}
@@ -61,7 +63,8 @@ class Installation:
         first = self.lnc("acl", "allow", "token:root", "all", "*", "--cluster")
         assert first.code == 0, first
         client = admin.AdminClient(self.as_root)
-        done(client.create_topics([admin.NewTopic(name, count, 3)
+        settings = dict.fromkeys(self.plan.tables, self.plan.table_settings)
+        done(client.create_topics([admin.NewTopic(name, count, 3, config=settings.get(name, {}))
                                    for name, count in self.plan.all_topics.items()],
                                   operation_timeout=SECONDS, request_timeout=SECONDS))
         for mechanism in (admin.ScramMechanism.SCRAM_SHA_256, admin.ScramMechanism.SCRAM_SHA_512):
@@ -140,10 +143,18 @@ class Installation:
     def stored(self):
         """Returns the ids of all records by topic and partition, in the order of their offsets."""
         found = {(topic, n): [] for topic, count in self.plan.topics.items() for n in range(count)}
+        for each in self.read_all(found):
+            place = each.topic(), each.partition()
+            assert each.offset() == len(found[place]), f"{place} has a gap at {each.offset()}"
+            found[place].append(each.value().partition(b"|")[0].decode())
+        return found
+
+    def read_all(self, places):
+        """Yields all records of these pairs of topic and partition."""
         consumer = Consumer(self.as_root | {"group.id": "judge", "enable.auto.commit": False,
                                             "enable.partition.eof": True, "check.crcs": True})
-        consumer.assign([TopicPartition(*place, 0) for place in found])
-        left, last = set(found), time.monotonic()
+        consumer.assign([TopicPartition(*place, 0) for place in places])
+        left, last = set(places), time.monotonic()
         while left:
             assert time.monotonic() < last + SECONDS, f"no end of {sorted(left)[:5]}"
             for each in consumer.consume(10_000, 1.0):
@@ -152,7 +163,5 @@ class Installation:
                     assert each.error().code() == KafkaError._PARTITION_EOF, each.error()
                     left.discard(place)
                 else:
-                    assert each.offset() == len(found[place]), f"{place} has a gap at {each.offset()}"
-                    found[place].append(each.value().partition(b"|")[0].decode())
+                    yield each
         consumer.close()
-        return found

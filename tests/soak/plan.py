@@ -39,6 +39,9 @@ COPY_USER = "copier"
 COPY_JOBS = {library: f"{COPY_USER}.{library}" for library in copy_job.PROGRAMS}
 TRANSACTION_SECONDS = 15  # The broker aborts a transaction after this time.
 TRANSACTION_OPEN_MS = 300
+TABLES = 5  # Each of these compacted topics has a partition for each application.
+TABLE_BATCHES_PER_SECOND = 25  # The batches go to all compacted partitions in turn.
+TABLE_BATCHES_PER_PASS = 4  # A partition gets so many batches within max.compaction.lag.ms.
 
 
 @dataclasses.dataclass
@@ -90,6 +93,10 @@ class Plan:
     def __init__(self, scale, rate=None):
         count = max(len(CONSUMERS), round(APPLICATIONS * scale))
         rates = divide_rate(rate or RECORDS_PER_SECOND * count / APPLICATIONS, count)
+        self.tables = {f"table{number}": count for number in range(TABLES)}
+        lag_ms = 1000 * TABLE_BATCHES_PER_PASS * TABLES * count // TABLE_BATCHES_PER_SECOND
+        self.table_settings = {"cleanup.policy": "compact", "max.compaction.lag.ms": str(lag_ms),
+                               "delete.retention.ms": "30000"}
         self.applications, self.clients = [], []
         self.vanishing = []  # These members run in a process of their own, which is stopped.
         for number in range(count):
@@ -119,6 +126,6 @@ class Plan:
 
     @property
     def all_topics(self):
-        """Returns the topics of the applications and of the copy jobs."""
-        return self.topics | {topic: copy_job.PARTITIONS for name in COPY_JOBS.values()
-                              for topic in copy_job.topics_of(name)}
+        """Returns the topics of the applications and of the copy jobs, and the compacted ones."""
+        return self.topics | self.tables | {topic: copy_job.PARTITIONS for name in COPY_JOBS.values()
+                                            for topic in copy_job.topics_of(name)}

@@ -16,6 +16,7 @@ import copy_job
 import installation
 import ledger
 import plan
+import tables
 import tools
 import with_librdkafka
 
@@ -73,6 +74,7 @@ class Soak:
         self.site = installation.Installation(planned, cores)
         self.cluster = self.site.cluster
         self.book = ledger.Ledger()
+        self.tables = tables.Tables(self.site)
         self.workers, self.vanishing = [], None
         as_copier = with_librdkafka.settings(self.cluster.servers, self.site.ca, plan.COPY_USER,
                                              plan.PASSWORD.format(plan.COPY_USER))
@@ -97,6 +99,7 @@ class Soak:
         self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
         for job in self.jobs:
             job.start()
+        self.tables.thread.start()
 
     def in_all_jobs(self, step, *arguments):
         with concurrent.futures.ThreadPoolExecutor() as threads:
@@ -157,6 +160,7 @@ class Soak:
         self.await_health(installation.HEALTHY, PATIENCE)
         pollers = [f"{each.name}.complete" for each in self.plan.clients if each.role == "poll"]
         self.await_success(pollers, ended, self.progress_seconds)
+        self.wait(self.tables.are_small, PATIENCE, self.tables.summary)
         self.site.note_memory()
         if (peak := max(self.site.peak_bytes.values())) > installation.MEMORY_BYTES:
             raise Broken(f"a node has taken {peak} bytes of memory")
@@ -207,6 +211,7 @@ class Soak:
     # -- the whole --------------------------------------------------------------------------------
 
     def judge(self):
+        self.tables.stop()
         of_jobs = [each for found in self.in_all_jobs(copy_job.CopyJob.finish) for each in found]
         for job in self.jobs:
             self.say(job.summary())
@@ -225,6 +230,10 @@ class Soak:
                  f"{self.slowest:.1f} s at most, peak memory in MiB: "
                  f"{[each >> 20 for each in self.site.peak_bytes.values()]}")
         found = self.book.judge_log(stored) + self.book.unread(groups, stored) + of_jobs + self.late
+        # The last passes may still be due. No pass repairs a lost or a revived key.
+        if not harness.wait_up_to(lambda: not self.tables.judge(), PATIENCE, 5.0):
+            found += self.tables.judge()
+        self.say(self.tables.summary())
         found += [f"node {number} has taken {peak} bytes of memory"
                   for number, peak in self.site.peak_bytes.items()
                   if peak > installation.MEMORY_BYTES]
@@ -248,6 +257,7 @@ class Soak:
                 kinds[self.faults % len(kinds)]()
             self.judge()
         finally:
+            self.tables.ending.set()
             for each in filter(None, [*self.workers, self.vanishing]):
                 each.kill()
             for job in self.jobs:

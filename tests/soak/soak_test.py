@@ -52,6 +52,7 @@ class Judgement(harness.Test):
     def test_the_real_size(self):
         whole = plan.Plan(1.0)
         self.assertEqual((len(whole.topics), sum(whole.topics.values())), (200, 2000))
+        self.assertEqual(sum(whole.tables.values()), 500)
         self.assertEqual(len(whole.clients + whole.vanishing), 300)
         self.assertEqual(sum(each.rate for each in whole.clients), 5000)
 
