@@ -128,7 +128,7 @@ class replica_bench final : public storage::log_owner, public replica_owner {
     collect();
     settle();
   }
-  // The members below belong to the turn that collect() ends.
+  // Appends a batch in the turn that collect() ends.
   void take(std::size_t bytes, const storage::producer_stamp& stamp = {}) {
     const std::vector<std::byte> payload(bytes, std::byte{'x'});
     const byte_view piece{payload};
