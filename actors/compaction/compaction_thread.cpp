@@ -93,7 +93,7 @@ void compaction_thread::loop() {
 }
 
 void compaction_thread::run(const step& work, bool urgent) {
-  pace_.add_undisturbed(take_commits());
+  (void)take_commits(); // The commits before a step may be those of another load.
   const auto began_ns = clock_.steady_ns();
   const bool unpaced = max_bytes_per_s_ == 0 && (urgent || pace_.is_idle(began_ns));
   const auto bytes =
@@ -109,14 +109,16 @@ void compaction_thread::run(const step& work, bool urgent) {
   pace_.add(take_commits(), ended_ns);
   const auto step_ns = ended_ns - began_ns;
   const auto allowed_ns = max_bytes_per_s_ == 0 ? 0 : bytes * s_in_ns / max_bytes_per_s_;
-  const auto pause_ns = std::max(urgent ? 0 : pace_.pause_ns(step_ns, ended_ns),
+  const auto pause_ns = std::max(urgent ? 0 : pace_.pause_ns(step_ns, bytes, ended_ns),
                                  allowed_ns - std::min(allowed_ns, step_ns));
   if (pause_ns == 0)
     return;
-  // The commits that the step has delayed end in the first half of the pause.
-  sleep(pause_ns / 2);
+  const bool probes = !urgent && pace_.take_probe(ended_ns);
+  sleep(std::max(pause_ns, probes ? compaction_pace::probe_ns / 2 : 0));
   pace_.add(take_commits(), clock_.steady_ns());
-  sleep(pause_ns / 2);
+  if (!probes)
+    return;
+  sleep(compaction_pace::probe_ns / 2);
   const auto undisturbed = take_commits();
   pace_.add_undisturbed(undisturbed);
   pace_.add(undisturbed, clock_.steady_ns());
