@@ -43,12 +43,12 @@ def older_files(root: str) -> list[str]:
 
 def units(files: list[str]) -> dict[str, list[str]]:
     """The C++ files of a folder are looked at as one, as they are compiled: headers of libraries
-    take most of the time. Each target of the fuzzer is a program of its own."""
+    take most of the time. Each fuzz target and each main.cpp is a program of its own."""
     together = collections.defaultdict(list)
     for path in files:
         if path.endswith((".cpp", ".hpp")) and not path.startswith(APART):
             parts = path.removesuffix(".cpp").split("/")
-            alone = path.endswith("_target.cpp")
+            alone = path.endswith(("_target.cpp", "/main.cpp"))
             depth = len(parts) if alone else 2 if parts[0] == "tests" else 1
             together["_".join(parts[:depth])].append(path)
     return together

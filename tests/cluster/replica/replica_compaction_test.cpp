@@ -74,7 +74,7 @@ struct compacted_pair {
     }
   }
   template <class Body>
-  void intercept(std::function<bool(sent_message&)> passes_on) {
+  void intercept(const std::function<bool(sent_message&)>& passes_on) {
     filter = [passes_on](sent_message& each) {
       return !std::holds_alternative<Body>(each.what.body) || passes_on(each);
     };
