@@ -169,7 +169,7 @@ TEST_CASE("retention: ages beyond 64 bits of nanoseconds are no limit", "[retent
 
 TEST_CASE("retention: a limit of size makes segments a quarter of it", "[retention]") {
   options chosen;
-  CHECK(roll_position({}, chosen) == chosen.segment_bytes);
+  CHECK(roll_position(retention_policy{}, chosen) == chosen.segment_bytes);
   CHECK(roll_position(size(1 * MiB), chosen) == 4 * MiB);
   CHECK(roll_position(size(64 * MiB), chosen) == 16 * MiB);
   CHECK(roll_position(size(100 * GiB), chosen) == chosen.segment_bytes);
