@@ -45,6 +45,7 @@ struct stopped_node {
     if (orderly) {
       bench.close();
       REQUIRE(extents->save_last());
+      REQUIRE(extents->save(20 * s_in_ns)); // The timer may fire once more before the node ends.
     } else {
       bench.stop();
       REQUIRE(extents->save(20 * s_in_ns));
