@@ -347,43 +347,6 @@ result<> replica::resume_fetch(moment at, node_id to) {
   });
 }
 
-void replica::trim(moment at, batch_number end) {
-  at_ = at;
-  if (compaction_) { // The jobs of the compacted part go first.
-    compaction_->upkeep.retention_start = end;
-    compaction_->upkeep.retention_due = true;
-    return go_on();
-  }
-  go_on();
-  if (settled() && job_ == deed::none && log_)
-    begin_retention(end);
-}
-
-bool replica::begin_retention(batch_number end) {
-  const auto settled_end = std::min(core_->log().committed_end, core_->log().durable_end);
-  // Where a segment ends is decided by the batch behind it: one that may still be cut off may be
-  // followed by another that stands in the middle of its segment, and could not begin a log here.
-  // Nothing is cut off where no other node has had the log.
-  const auto last = settled_end.value - (who_.unshared ? 0 : 1);
-  return begin_trim(std::min(end, batch_number{last}));
-}
-
-// Returns false if no segment lies below `end`.
-bool replica::begin_trim(batch_number end) {
-  const auto& known = core_->log();
-  settled_end_ = std::min(known.committed_end, known.durable_end);
-  removal_ = log_->take_before(end);
-  if (removal_.empty())
-    return false;
-  // Segments that an earlier removal left may be in front of what the core knows.
-  const auto start = std::max(log_->start_number(), known.terms.start());
-  job_state_ = state_of(policy_.log, known, start);
-  job_state_->truncate(known.durable_end);
-  core_->trimmed(start);
-  submit_job(deed::trim);
-  return true;
-}
-
 // -- one thing after the other -------------------------------------------------------------------
 
 void replica::go_on() {
