@@ -333,6 +333,7 @@ class Slip(RetentionTest):
 
     def test_a_setting_names_the_command_that_takes_it_back(self):
         self.produce("--max-age", "1s", "--setting", "cleanup.policy=compact")
+        self.set_retention("--no-compact")  # The command must not switch compaction on.
         told = self.set_retention("--setting", "cleanup.policy=delete")
         self.assertIn("1000 records", told.errors)
         undo = told.errors.partition("this keeps them: lnc ")[2].split()
