@@ -39,10 +39,13 @@ foreach(library lz4 snappy zstd uring numa re2 isal)
     find_library(${library}_archive lib${library}.a REQUIRED)
     file(CREATE_LINK "${${library}_archive}" "${CMAKE_BINARY_DIR}/lib/lib${library}.a" SYMBOLIC)
   endif()
+  # With the same flags as the release build, the packages find its objects in the compiler cache.
+  list(JOIN ${library}_CFLAGS_OTHER " " flags)
   file(WRITE "${CMAKE_BINARY_DIR}/lib/pkgconfig/${package}.pc"
 "Name: ${package}
 Description: ${package} as an archive
 Version: ${${library}_VERSION}
+Cflags: ${flags}
 Libs: -L${CMAKE_BINARY_DIR}/lib -l${library}
 ")
 endforeach()
