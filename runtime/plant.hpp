@@ -111,7 +111,7 @@ enum class plant : std::uint8_t {
   open_transaction_forgotten,   ///< A partition forgets a producer with an open transaction.
   missing_aborts_as_empty,      ///< A deleted `.abt` file counts as an empty one.
   old_instance_not_fenced,      ///< InitProducerId gives a new instance the old epoch.
-  // These bugs are in compaction by key.
+  // The simulator of compaction must find the following bugs.
   horizon_of_leader_alone, ///< The horizon ignores the clean ends of the followers.
   clean_end_moved_early,   ///< The clean end moves before the last file of a pass.
   aborted_record_mapped,   ///< An aborted record supersedes older ones.

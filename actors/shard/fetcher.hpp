@@ -67,8 +67,8 @@ class fetcher final : public storage::read_operation {
   /// Where this read lies in the reply: the buffer, and the place in its data.
   [[nodiscard]] std::size_t first_buffer() const noexcept { return first_; }
   [[nodiscard]] std::uint32_t first_byte() const noexcept { return first_byte_; }
-  /// What was read of the log, and whether all of it was in memory. The offsets of a compacted file
-  /// are packed ones (storage::packed_offset).
+  /// The fetcher reports the range that it has read, and whether memory had all of it. The offsets
+  /// of a compacted file are packed ones (storage::packed_offset).
   [[nodiscard]] byte_offset begin_offset() const noexcept { return begin_; }
   [[nodiscard]] byte_offset end_offset() const noexcept { return at_; }
   [[nodiscard]] bool from_memory() const noexcept { return from_memory_; }

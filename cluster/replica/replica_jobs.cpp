@@ -34,8 +34,8 @@ void replica::trim(moment at, batch_number end) {
 
 bool replica::begin_retention(batch_number end) {
   const auto settled_end = std::min(core_->log().committed_end, core_->log().durable_end);
-  // Where a segment ends is decided by the batch behind it: one that may still be cut off may be
-  // followed by another that stands in the middle of its segment, and could not begin a log here.
+  // A segment is trimmed only if the batch behind it is committed. A truncation could otherwise
+  // replace that batch by one that continues the segment, and no log can begin with such a batch.
   // Nothing is cut off where no other node has had the log.
   const auto last = settled_end.value - (who_.unshared ? 0 : 1);
   return begin_trim(std::min(end, batch_number{last}));

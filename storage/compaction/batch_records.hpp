@@ -1,5 +1,5 @@
 // The class shows the records of a batch to a pass, and makes the batch again without some of them.
-// It hides the difference between Kafka's record batches and LWP's payloads.
+// Kafka's record batches and LWP's payloads look the same to the pass.
 //
 // The class is pure, and has one owner. Its memory holds one expanded and one rewritten batch.
 #pragma once

@@ -2,7 +2,7 @@
 // then rewrites the compacted files and the mapped segments, oldest first, one output at a time.
 //
 // The pass shares nothing with its log: it has a copy of what it needs, and opens the files itself.
-// It never writes the list and deletes none of its inputs. So any thread may call step(), one at a
+// The pass never writes the list and deletes no input. So any thread may call step(), one at a
 // time. While a pass lives, its inputs must stay in place: the log holds retention back, or its
 // owner destroys the pass and ignores its last result.
 #pragma once

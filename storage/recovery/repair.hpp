@@ -46,7 +46,7 @@ struct repair_plan {
   byte_offset end_offset;
 };
 
-/// What is to be done; changes nothing. The name of the file must be that of a segment or of a
+/// Plans the repair of a file, and changes nothing. The path must name a segment or a
 /// listed compacted file. Errors: io_failed; bad_format for another name.
 [[nodiscard]] result<repair_plan> plan_repair(disk& disk, const std::string& path);
 

@@ -19,7 +19,7 @@ struct restore_task {
   const saved_topic* topic = nullptr;
   std::uint32_t partition = 0;
   log_id log{};
-  /// Where the log ends now, in the numbers of the backup. If the saved partition has gaps, only
+  /// The target log ends here, in the numbers of the backup. If the saved partition has gaps, only
   /// the record is exact, and the offset is that of the saved start until all is restored.
   wire::log_begin from{};
   /// What to take off the backup's numbers to get the log's: 0, unless it is the default topic's.

@@ -151,7 +151,7 @@ class replica_bench final : public storage::log_owner, public replica_owner {
       cache.shrink_to(0);
     }
   }
-  // What the replica has asked ingestion for.
+  // Appends the control batch that the replica has requested from ingestion.
   void append_asked_control() {
     REQUIRE_FALSE(control.empty());
     const byte_view piece{control};
