@@ -1,9 +1,12 @@
 // Two replicas of a compacted log exchange their messages by hand. The simulator of compaction
 // checks the records, and these tests check who waits for whom.
+#include <cstdio>
 #include <functional>
 
 #include <catch2/catch.hpp>
+#include <unistd.h>
 
+#include "runtime/log_writer.hpp"
 #include "storage/compaction/pass.hpp"
 #include "tests/cluster/replica/replica_bench.hpp"
 
@@ -89,6 +92,25 @@ struct compacted_pair {
   batch_number wish;
   std::uint64_t passes = 0;
 };
+
+// The function returns the lines that the process logs during `work`.
+std::string logged_during(const std::function<void()>& work) {
+  auto* const file = std::tmpfile();
+  REQUIRE(file != nullptr);
+  runtime::flush_log(std::chrono::seconds{30});
+  const int original = ::dup(STDERR_FILENO);
+  ::dup2(::fileno(file), STDERR_FILENO);
+  CHECK_NOTHROW(work());
+  runtime::flush_log(std::chrono::seconds{30});
+  ::dup2(original, STDERR_FILENO);
+  ::close(original);
+  std::rewind(file);
+  std::string lines;
+  for (int each = std::fgetc(file); each != EOF; each = std::fgetc(file))
+    lines += static_cast<char>(each);
+  std::fclose(file);
+  return lines;
+}
 
 } // namespace
 
@@ -184,7 +206,10 @@ TEST_CASE("compaction switch: a failed list ends the pass, and keeps the segment
     if (name.find("compacted/list") != std::string::npos)
       nodes.leader.door.rates.flush_failed = 1'000'000;
   };
-  CHECK_FALSE(nodes.compact(nodes.leader));
+  result<> done;
+  const auto lines = logged_during([&] { done = nodes.compact(nodes.leader); });
+  CHECK_FALSE(done);
+  CHECK(lines.find("event=compacted_part_not_changed log=7") != std::string::npos);
   CHECK(nodes.leader.one->log()->start_number() == batch_number{1});
   nodes.leader.door.on_change = {};
   nodes.leader.door.rates = {};
@@ -249,6 +274,7 @@ TEST_CASE("snapshot: a follower retries a copy that has failed") {
   nodes.leave_follower_behind();
   bool broken = true;
   bool doubts = false;
+  std::string event = "snapshot_copy_failed";
   SECTION("a piece is corrupted") {
     doubts = true;
     nodes.intercept<piece_reply>([&](auto& each) {
@@ -258,9 +284,11 @@ TEST_CASE("snapshot: a follower retries a copy that has failed") {
   }
   SECTION("the leader cannot read its file") {
     doubts = true;
+    event = "snapshot_read_failed";
     nodes.leader.door.rates.cold_failed = 1'000'000;
   }
   SECTION("the list is cut short") {
+    event.clear(); // The follower rejects the message, and begins no copy.
     nodes.intercept<rebase>([&](auto& each) {
       each.beside.resize(broken ? storage::log_start_bytes + 10 : each.beside.size());
       return true;
@@ -269,7 +297,9 @@ TEST_CASE("snapshot: a follower retries a copy that has failed") {
   SECTION("the copy would fill the disk") {
     nodes.follower.door.capacity = 30'000;
   }
-  nodes.run(3);
+  const auto lines = logged_during([&] { nodes.run(3); });
+  INFO(lines);
+  CHECK((event.empty() || lines.find("event=" + event + " log=7") != std::string::npos));
   CHECK(nodes.follower.one->log()->compacted() == nullptr);
   CHECK(nodes.leader.one->log()->damage().take_doubted().has_value() == doubts);
 
