@@ -60,8 +60,8 @@ class snapshot_sender {
   const raft_options& chosen_;
   storage::log& log_;
   std::function<void()> wake_;
-  std::vector<copy>
-      copies_; // Each follower has at most one entry, and the oldest request is first.
+  // Each follower has at most one entry, and the oldest request is first.
+  std::vector<copy> copies_;
 
   storage::cold_job job_;
   std::optional<piece> read_;

@@ -85,7 +85,7 @@ class export_command {
     return {};
   }
 
-  // The batches that were there when the export began, and those that supersede removed ones.
+  // An export copies the batches that existed at its start, and those that supersede removed ones.
   exit_code copy(log_id log, const wire::log_begin& start, byte_offset end) {
     batch_fetcher fetcher{shared_.connection(), log};
     for (copy_cursor cursor{start, end, false}; !cursor.done();) {

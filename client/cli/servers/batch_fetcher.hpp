@@ -19,9 +19,9 @@ class batch_fetcher {
   /// next call.
   [[nodiscard]] outcome<wire::batches_view> fetch(byte_offset from, std::uint32_t max_bytes);
 
-  /// One by one: the batch at `from`, which is where the previous one ended, or, if retention or
-  /// compaction has deleted that, the first one behind it. Nothing where the log ends. Valid until
-  /// the next call.
+  /// Each call returns the batch at `from`, where the previous one ended, or the first one behind
+  /// it if retention or compaction has deleted that batch. The result is empty at the end of the
+  /// log, and is valid until the next call.
   [[nodiscard]] outcome<std::optional<wire::fetched_batch>> next(byte_offset from);
   /// Where the log ended when next() asked for batches last.
   [[nodiscard]] byte_offset log_end() const noexcept { return log_end_; }
