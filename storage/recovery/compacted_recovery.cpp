@@ -14,7 +14,7 @@ namespace {
 log_place start_of_segments(const opening_log& log) {
   const auto& next = log.made.start;
   return log.made.segments.empty() ? log_place{next.next_number, next.next_offset, next.next_record}
-                                   : begin_of(log.made.segments.front()->facts());
+                                   : begin_place(log.made.segments.front()->facts());
 }
 
 void note_damaged_part(opening_log& log, batch_number from, std::string_view reason,
@@ -124,6 +124,10 @@ result<> recover_compacted_part(opening_log& log) {
     check_listed_files(log, **list);
     log.made.compacted = std::move(*list);
   }
+  // The owner trims a fenced log too, so its list must be durable. An error is ignored, because the
+  // log has to stay readable on a disk that takes no writes.
+  if (log.fenced() && log.made.compacted && !log.made.damaged)
+    (void)log.disk.sync_directory(compacted_directory(directory));
   // A new start that a fence has held up still needs its copied files.
   if (log.made.damaged || log.fenced() || !log.disk.exists(compacted_directory(directory)) ||
       log.disk.exists(log.path(layout::next_replica_name)))

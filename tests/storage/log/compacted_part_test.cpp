@@ -2,6 +2,7 @@
 #include <map>
 
 #include "storage/compaction/compacted_writer.hpp"
+#include "storage/format/fence_note.hpp"
 #include "storage/integrity/compacted_check.hpp"
 #include "storage/integrity/examine.hpp"
 #include "storage/log/compacted_job.hpp"
@@ -246,6 +247,29 @@ TEST_CASE("compacted part: a crash at any step of a switch leaves the old or the
     CHECK((after == kept_batches{7, 12} || (!switched && after == before)));
     CHECK(scene.files_on_disk() == std::ssize(scene.log().compacted_or_empty().files));
     CHECK(scene.log().durable_next().value == 13);
+  }
+}
+
+TEST_CASE("compacted part: a fenced log makes its list durable before a trim", "[compacted]") {
+  const auto seed = GENERATE(1U, 2U, 3U, 4U);
+  bool switched = false;
+  for (std::uint64_t steps = 0; !switched; ++steps) {
+    CAPTURE(seed, steps);
+    compacted_scene scene{seed};
+    const auto change = scene.write(1, 9, {7});
+    REQUIRE(change);
+    scene.files.die_in(steps);
+    switched = scene.switch_to(change);
+    scene.files.kill();
+    const fence_note note{"flush_failed", EIO, 1, batch_number{13}, byte_offset{1200}};
+    REQUIRE(write_fence_note(scene.files, directory, note));
+    scene.reopen();
+    REQUIRE(scene.trim());
+    const auto before = scene.read_all();
+    scene.files.crash();
+    scene.reopen();
+    REQUIRE(scene.log().state() == log_state::fenced);
+    CHECK(scene.read_all() == before);
   }
 }
 
