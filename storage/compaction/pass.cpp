@@ -288,8 +288,10 @@ result<> compaction_pass::progress::scan(std::size_t bytes) {
 result<bool> compaction_pass::progress::open_records(const batch_image& batch) {
   const auto& header = batch.header;
   if (compacted(at_) == nullptr) {
-    if (header.has(batch_flag::control) || (header.first_record < rules_.deleted_before &&
-                                            header.end_record() <= rules_.deleted_before))
+    // Control batches take no offsets, and neither do the empty lost batches of a repair. A lookup
+    // in a compacted file would take such a batch for a corrupted entry of the index.
+    if (header.stream_bytes() == 0 || (header.first_record < rules_.deleted_before &&
+                                       header.end_record() <= rules_.deleted_before))
       return false;
     const auto aborted = aborted_.contains(at_ - input_.list.files.size(), header);
     if (!aborted)

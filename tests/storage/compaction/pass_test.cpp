@@ -6,6 +6,7 @@
 
 #include "storage/compaction/key_map.hpp"
 #include "tests/storage/compaction/keyed_segments.hpp"
+#include "tests/storage/logged_lines.hpp"
 
 namespace lance::storage::testing {
 
@@ -150,6 +151,20 @@ TEST_CASE("pass: keeps the numbers of a batch with a gap in front, and a lost ba
   CHECK(given.records() == record_texts{"8:a=1", "10:a=lost", "11:b=2"});
 }
 
+TEST_CASE("pass: removes the lost batches of a repair that take no offsets") {
+  keyed_segments given;
+  given.add_payload(as_bytes("lost"), 2, batch_flag::lost);
+  given.add_payload(as_bytes(""), 0, batch_flag::lost);
+  given.roll();
+  given.add({"a=1"});
+  given.roll();
+  REQUIRE(given.compact());
+  const auto after = given.batches();
+  REQUIRE(after.size() == 2);
+  CHECK(after[0].header.original_length() == 4);
+  CHECK(after[1].header.first_record == record_number{2});
+}
+
 TEST_CASE("pass: removes what DeleteRecords has deleted, and makes no empty file") {
   keyed_segments given;
   given.add({"=x"});
@@ -174,6 +189,25 @@ TEST_CASE("pass: fails at a batch with malformed records, until DeleteRecords ha
   given.input.deleted_before = record_number{2};
   REQUIRE(given.compact());
   CHECK(given.records() == record_texts{"2:c=1"});
+}
+
+TEST_CASE("pass: batch_not_compacted names the records of the batch, and the cause") {
+  keyed_segments given;
+  given.add({"a=1"});
+  const bool malformed = GENERATE(false, true);
+  if (malformed)
+    given.add_payload(as_bytes("no record batch"), 2, batch_flag::record_batch);
+  else
+    given.add_in_transaction({"a=2", "b=1"});
+  given.roll();
+
+  const auto logged = logged_while([&] { CHECK_FALSE(given.compact()); });
+
+  CAPTURE(logged);
+  CHECK(logged.find("event=batch_not_compacted log=7 first_record=1 end_record=3 ") !=
+        std::string::npos);
+  const bool names_marker = logged.find("the marker of its transaction") != std::string::npos;
+  CHECK(names_marker != malformed);
 }
 
 TEST_CASE("pass: a full key map ends it within a batch, and the next ones continue") {

@@ -2,15 +2,9 @@
 
 #include <catch2/catch.hpp>
 
-#include <unistd.h>
-
-#include <cstdio>
-#include <functional>
-#include <memory>
-
-#include "runtime/log_writer.hpp"
 #include "storage/format/index_file.hpp"
 #include "tests/storage/bench_of_log.hpp"
+#include "tests/storage/logged_lines.hpp"
 #include "tests/storage/sim_disk.hpp"
 
 using namespace lance;
@@ -50,25 +44,6 @@ struct opened_world {
   sim_disk door{3};
   log_bench bench;
 };
-
-// The lines that the process logs during the call.
-std::string logged_while(const std::function<void()>& deed) {
-  constexpr std::chrono::seconds patience{30};
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> into{std::tmpfile(), &std::fclose};
-  REQUIRE(into);
-  runtime::flush_log(patience); // of earlier tests
-  const int saved = ::dup(2);
-  ::dup2(::fileno(into.get()), 2);
-  deed();
-  runtime::flush_log(patience);
-  ::dup2(saved, 2);
-  ::close(saved);
-  std::string lines;
-  std::rewind(into.get());
-  for (int c = std::fgetc(into.get()); c != EOF; c = std::fgetc(into.get()))
-    lines += static_cast<char>(c);
-  return lines;
-}
 
 } // namespace
 
