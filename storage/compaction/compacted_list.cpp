@@ -7,6 +7,7 @@
 #include "storage/disk/options.hpp"
 #include "storage/disk/paths.hpp"
 #include "storage/disk/small_files.hpp"
+#include "storage/format/layout.hpp"
 #include "wire/byte_layout.hpp"
 
 namespace lance::storage {
@@ -58,12 +59,7 @@ bool is_coherent_list(const compacted_list& list) noexcept {
 }
 
 std::string compacted_stem(const compacted_facts& facts) {
-  const auto padded = [](std::uint64_t number) {
-    constexpr std::size_t digits = 20;
-    const auto text = std::to_string(number);
-    return std::string(digits - text.size(), '0') + text;
-  };
-  return padded(facts.covers.first_record.value) + "_" + padded(facts.id);
+  return layout::number_text(facts.covers.first_record.value) + '_' + layout::number_text(facts.id);
 }
 
 // Returns the first file that ends behind the batch.

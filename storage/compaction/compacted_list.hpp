@@ -54,13 +54,6 @@ struct compacted_facts {
   }
 };
 
-[[nodiscard]] inline log_place begin_place(const segment_facts& facts) noexcept {
-  return {facts.id.first, facts.first_offset, facts.first_record};
-}
-[[nodiscard]] inline log_place end_place(const segment_facts& facts) noexcept {
-  return {facts.end_number(), facts.end_offset, facts.end_record};
-}
-
 /// A pass has moved the clean end to `end` at this time.
 struct clean_mark {
   record_number end{};

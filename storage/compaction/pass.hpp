@@ -1,4 +1,4 @@
-// One pass of compaction over one log. The pass maps the keys from the clean end to the limit, and
+// A pass compacts one log. The pass maps the keys from the clean end to the limit, and
 // then rewrites the compacted files and the mapped segments, oldest first, one output at a time.
 //
 // The pass shares nothing with its log: it has a copy of what it needs, and opens the files itself.

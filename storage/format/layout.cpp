@@ -17,12 +17,6 @@ constexpr std::string_view recycled_prefix = "recycled-";
 constexpr std::string_view spare_suffix = ".spare";
 constexpr std::string_view wal_suffix = ".wal";
 
-std::string number_text(std::uint64_t number) {
-  std::array<char, digits + 1> text{};
-  std::snprintf(text.data(), text.size(), "%020llu", static_cast<unsigned long long>(number));
-  return text.data();
-}
-
 std::string stem(segment_id segment) {
   return number_text(segment.first.value) + '_' + number_text(segment.first_ns);
 }
@@ -46,6 +40,12 @@ bool take(std::string_view& text, std::string_view prefix) noexcept {
 }
 
 } // namespace
+
+std::string number_text(std::uint64_t number) {
+  std::array<char, digits + 1> text{};
+  std::snprintf(text.data(), text.size(), "%020llu", static_cast<unsigned long long>(number));
+  return text.data();
+}
 
 std::string log_directory(std::string_view data_dir, std::string_view topic,
                           std::uint32_t partition) {

@@ -63,6 +63,8 @@ inline constexpr std::string_view deferred_name = "deferred";
 [[nodiscard]] std::string log_directory(std::string_view data_dir, std::string_view topic,
                                         std::uint32_t partition);
 
+/// Returns the twenty digits that a number has in the name of a file.
+[[nodiscard]] std::string number_text(std::uint64_t number);
 [[nodiscard]] std::string active_name(segment_id segment);
 [[nodiscard]] std::string closed_name(segment_id segment, std::uint64_t last_ns);
 [[nodiscard]] std::string index_name(segment_id segment);

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "runtime/types.hpp"
+#include "storage/format/segment_facts.hpp"
 
 namespace lance::storage {
 
@@ -18,6 +19,13 @@ struct log_place {
   }
   friend bool operator==(const log_place&, const log_place&) = default;
 };
+
+[[nodiscard]] inline log_place begin_place(const segment_facts& facts) noexcept {
+  return {facts.id.first, facts.first_offset, facts.first_record};
+}
+[[nodiscard]] inline log_place end_place(const segment_facts& facts) noexcept {
+  return {facts.end_number(), facts.end_offset, facts.end_record};
+}
 
 /// Batches that a log had, and that neither retention nor a truncation has removed: another program
 /// deleted their files. Readers pass over them as over what retention has removed.

@@ -89,7 +89,7 @@ result<> begin_behind_gap(opening_log& log) {
       return removed;
     auto& gap = log.made.report.missing.back();
     gap.records += facts.end_record.value - facts.first_record.value;
-    gap.from = begin_of(facts);
+    gap.from = begin_place(facts);
     log.made.segments.pop_back();
   }
   return {};
@@ -97,7 +97,7 @@ result<> begin_behind_gap(opening_log& log) {
 
 void find_missing_start(opening_log& log) {
   const auto from = former_start(log);
-  const auto begin = begin_of(log.made.segments.front()->facts());
+  const auto begin = begin_place(log.made.segments.front()->facts());
   auto& missing = log.made.report.missing;
   const bool reported = !missing.empty() && missing.front().to == begin; // begin_behind_gap()
   if (from && begin.number > from->number && !reported)
@@ -157,7 +157,7 @@ bool had_batches_behind(const opening_log& log, batch_number next) {
 
 result<> join_behind_gap(opening_log& log, const recovered_segment& found) {
   log.made.report.missing.push_back(
-      gap_between(end_of(log.made.segments.back()->facts()), begin_of(found.facts)));
+      gap_between(end_place(log.made.segments.back()->facts()), begin_place(found.facts)));
   return log.policy.unshared ? result<>{} : begin_behind_gap(log);
 }
 

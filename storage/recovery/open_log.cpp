@@ -150,7 +150,7 @@ result<> drop_empty_segments(opening_log& log) {
 result<> continue_numbers(opening_log& log) {
   auto& start = log.made.start;
   if (!log.made.segments.empty()) {
-    const auto end = end_of(log.made.segments.back()->facts());
+    const auto end = end_place(log.made.segments.back()->facts());
     start.next_number = end.number;
     start.next_offset = end.offset;
     if (!planted(plant::records_counted_anew))

@@ -18,13 +18,6 @@ template <class T>
   return !outcome && outcome.error().code == errc::exhausted;
 }
 
-[[nodiscard]] inline log_place begin_of(const segment_facts& facts) noexcept {
-  return {facts.id.first, facts.first_offset, facts.first_record};
-}
-[[nodiscard]] inline log_place end_of(const segment_facts& facts) noexcept {
-  return {facts.end_number(), facts.end_offset, facts.end_record};
-}
-
 struct opening_log {
   opening_log(const log_environment& environment, const log_policy& policy);
 

@@ -143,8 +143,8 @@ segment_link segment_opening::link_of(const recovered_segment& found) const noex
     return segment_link::no_batch;
   if (made_.segments.empty())
     return segment_link::follows;
-  const auto before = end_of(made_.segments.back()->facts());
-  const auto begin = begin_of(found.facts);
+  const auto before = end_place(made_.segments.back()->facts());
+  const auto begin = begin_place(found.facts);
   if (begin == before)
     return segment_link::follows;
   const bool behind = begin.number > before.number && begin.offset >= before.offset &&
