@@ -1,4 +1,4 @@
-// The settings by which the partitions of a topic are compacted, as shards get them.
+// Shards compact the partitions of a topic by these settings.
 //
 // The functions are pure, so any thread may call them.
 #pragma once

@@ -1,5 +1,5 @@
-// The state of compaction in one replica of a partition, as DescribeTopic and the health of a node
-// report it. The members are in wire/protocol.md.
+// DescribeTopic and the health of a node report the state of compaction in one replica of a
+// partition. The members are in wire/protocol.md.
 #pragma once
 
 #include <cstdint>

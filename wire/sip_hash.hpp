@@ -1,4 +1,4 @@
-// SipHash (Aumasson, Bernstein) with one round for each word and three at the end. The caller packs
+// SipHash (Aumasson, Bernstein) runs one round for each word and three at the end. The caller packs
 // the last word, whose highest byte is the length. A hash has one owner, on any thread.
 #pragma once
 

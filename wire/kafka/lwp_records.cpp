@@ -11,7 +11,7 @@ namespace lance::wire::kafka {
 
 namespace {
 
-/// Of records with a key: its length, the key, the value (wire/protocol.md, "Records").
+/// A record of this type has its key's length, its key and its value (wire/protocol.md, "Records").
 constexpr std::uint8_t keyed = 0x10;
 constexpr std::size_t key_length_bytes = 2;
 

@@ -1,4 +1,4 @@
-// Records of LWP's producers as Kafka's consumers read them. Pure; any thread.
+// The functions show the records of LWP's producers as Kafka's consumers read them. They are pure.
 #pragma once
 
 #include <optional>
@@ -24,7 +24,7 @@ struct key_and_value {
 /// one record, which takes all of the batch's numbers.
 void append_record_batch(std::vector<std::byte>& to, const batch_entry& entry, byte_view payload);
 
-/// How many records of such a payload end within its first so many bytes, at most `count`.
+/// Returns how many records of such a payload end within its first so many bytes, at most `count`.
 [[nodiscard]] std::uint64_t records_before(byte_view payload, std::uint64_t bytes,
                                            std::uint32_t count) noexcept;
 
