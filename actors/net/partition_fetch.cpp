@@ -124,6 +124,7 @@ std::optional<partition_fetch::step> partition_fetch::next(std::uint64_t now_ns)
     if (!all_heard(true) && now_ns < give_up_ns_)
       return std::nullopt;
     plan();
+    deadline_ = {};
     stage_ = stage::reading;
   }
   if (stage_ == stage::reading) {
@@ -134,7 +135,7 @@ std::optional<partition_fetch::step> partition_fetch::next(std::uint64_t now_ns)
       order_.pop_back();
       auto& its = states_[at];
       if (!sources_[at].node) {
-        if (taken_ > 0 && taken_ >= limits_.max_bytes)
+        if ((taken_ > 0 && taken_ >= limits_.max_bytes) || deadline_.has_passed(taken_, now_ns))
           continue;
         its.taken = reading_ = true;
         return step{deed::read, at};

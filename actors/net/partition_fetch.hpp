@@ -20,6 +20,7 @@
 
 #include "actors/messages/fetch_messages.hpp"
 #include "actors/messages/leader_map.hpp"
+#include "actors/messages/read_deadline.hpp"
 
 namespace lance::actors {
 
@@ -177,6 +178,7 @@ class partition_fetch {
   std::uint64_t here_wanted_ = 0; ///< with so many of them, nodes are to say what they have
   std::uint64_t taken_ = 0;       ///< bytes of the answer
   std::uint64_t give_up_ns_ = 0;
+  read_deadline deadline_;
   std::size_t wrong_ = 0;    ///< partitions whose error is known
   bool any_refused_ = false; ///< a partition has no source, perhaps only while it is over quota
   bool asks_nodes_ = false;

@@ -15,6 +15,7 @@
 
 #include "actors/messages/fetch_messages.hpp"
 #include "actors/messages/messages.hpp"
+#include "actors/messages/read_deadline.hpp"
 
 namespace lance::actors {
 
@@ -56,6 +57,7 @@ class log_watches {
     std::size_t next = 0;    ///< of the wanted logs
     std::uint64_t bytes = 0; ///< read so far
     std::uint64_t began_ns = 0;
+    read_deadline deadline;
     runtime::message_ref<read_reply> reply; ///< a fetcher has it meanwhile
     bool had_turn = false; ///< read_pace has given it one: its other logs wait for none
   };

@@ -121,7 +121,7 @@ void log_readers::read_on(log_watches::watch& fetch) {
   auto& now = fetch.now;
   const auto& wanted = now.wanted;
   const bool full = now.bytes > 0 && now.bytes + wanted.max_bytes / room_part >= wanted.max_bytes;
-  if (now.next == wanted.logs.size() || full)
+  if (now.next == wanted.logs.size() || full || now.deadline.has_passed(now.bytes, shard_.now_ns()))
     return send_parts(fetch);
   const auto& log = wanted.logs[now.next++];
   const auto& place = fetch.logs[log.at];

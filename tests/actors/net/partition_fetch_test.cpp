@@ -90,6 +90,21 @@ TEST_CASE("a first batch above the limit leaves nothing for the others") {
   CHECK(steps_of(fetch) == "forget 1, answer");
 }
 
+TEST_CASE("a fetch that has batches stops reading on a slow disk") {
+  const std::vector asked{wanted_log(4), wanted_log(5), wanted_log(6), wanted_log(7)};
+  partition_fetch fetch{asked, {1000, 1, fetch_until_ns}, asked.size()};
+  CHECK(steps_of(fetch) == "watch 0, watch 1, watch 2, watch 3");
+  for (std::size_t source = 0; source < asked.size(); ++source)
+    fetch.heard(source, std::vector<logs_changed::log>{{.at = 0, .bytes = 10}});
+  CHECK(steps_of(fetch) == "read 0");
+  fetch.read(0);
+  CHECK(steps_of(fetch, 1 * s_in_ns) == "read 1"); // The time runs only from the first batches.
+  fetch.read(10);
+  CHECK(steps_of(fetch, 2 * s_in_ns) == "read 2");
+  fetch.read(10);
+  CHECK(steps_of(fetch, 2 * s_in_ns + read_deadline::patience_ns) == "forget 3, answer");
+}
+
 TEST_CASE("min_bytes counts all partitions, each up to its own limit") {
   const std::vector asked{wanted_log(4, 50), wanted_log(6, 50), wanted_log(8, 50)};
   partition_fetch fetch{asked, {1000, 100, fetch_until_ns}, 1};
