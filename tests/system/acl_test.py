@@ -13,6 +13,7 @@ import auth_test
 import certificates
 import clusters
 import harness
+import keyed_topic
 import lwp
 import released_data_test
 
@@ -245,6 +246,41 @@ class Protocols(Node):
                 self.assertNotIn(b"NOT_AUTHORIZED", reply.payload)
                 self.assertEqual(reply.code == lwp.ERROR, refused)
         self.lnc("shop", "consume", "-t", "orders", code=REFUSED)
+
+
+class Compaction(Node):
+    EXTRA = keyed_topic.NO_GRACE
+
+    def status(self):
+        told = self.lnc("root", "--json", "topic", "describe", "users").json_lines()[0]
+        return told["partitions"][0].get("compaction", {})
+
+    def test_acls_guard_the_policy_and_the_compacted_part(self):
+        self.line("root").create_topics(["users"])
+        for city in ("London", "Paris"):
+            self.lnc("root", "produce", "-t", "users", "--key", "ada", "--data", city)
+        settings = keyed_topic.EAGER | {"cleanup.policy": "compact"}
+
+        def alter(key, operation):
+            configs = listed([text(name) + operation + text(str(value))
+                              for name, value in settings.items()])
+            body = listed([pack("b", TOPIC) + text("users") + configs]) + b"\0"
+            return after(self.line("shop").ask(key, 0, body), "ii")
+
+        whole, incremental = (33, b""), (44, b"\0")
+        self.grant(*(acl("shop", each, TOPIC, "users") for each in ("Write", "Alter", "Delete")))
+        self.assertEqual((alter(*whole), alter(*incremental), self.status()), (29, 29, {}))
+        self.grant(acl("shop", "AlterConfigs", TOPIC, "users"))
+        self.assertEqual(alter(*incremental), 0)
+        self.assertTrue(harness.wait_until(lambda: self.status().get("clean_end") == 2,
+                                           keyed_topic.SECONDS, 0.1))
+
+        self.assertEqual(after(self.line("shop").ask(*fetch("users")), "iisii"), 29)
+        self.lnc("shop", "consume", "-t", "users", code=REFUSED)
+        self.grant(acl("shop", "Read", TOPIC, "users"))
+        records = self.line("shop").ask(*fetch("users")).read()
+        self.assertIn(b"Paris", records)
+        self.assertNotIn(b"London", records)
 
 
 class Readers(Node):

@@ -107,6 +107,29 @@ TEST_CASE("kafka session: a batch reaches its log as it was sent, however it is 
   }
 }
 
+TEST_CASE("Produce: a transaction is retried at a node that may have missed the upgrade",
+          "[kafka][produce]") {
+  const runtime::formats_in_use older{3};
+  kafka_bench client{{.formats = &older}};
+  auto expected = error_code::unsupported_for_message_format;
+  SECTION("the tables are current") {}
+  SECTION("the tables are stale") {
+    client.it.tables = tables_status::behind;
+    expected = error_code::not_leader_or_follower;
+  }
+  kafka_bytes records;
+  batch_builder batch{
+      records, {.transactional = true, .producer = 99, .producer_epoch = 0, .first_sequence = 0}};
+  batch.add(1'600'000'000'000, std::nullopt, as_bytes("a value"));
+  REQUIRE(batch.finish(codec::none));
+  auto request = produce_of("orders", {{0, records}});
+  request.transactional_id = "shop";
+  client.send(request, 8);
+  const auto answer = client.hear<produce_response>(8);
+  CHECK(answer.responses.at(0).partition_responses.at(0).error_code == number_of(expected));
+  CHECK(client.it.batches.empty());
+}
+
 TEST_CASE("Produce: batches behind one that the client retries are retried, too",
           "[kafka][produce]") {
   kafka_bench client;
