@@ -27,7 +27,7 @@ task<topic_outcome<wire::topic_info>> change_topic(request_context& node, wire::
                                                    wire::topic_change_request request) {
   request.kafka_errors = has_topic_extensions(node);
   if (code == wire::command::create_topic_x && wire::is_compacted(request.policy.settings) &&
-      runtime::level_of(node.chosen().formats) >= runtime::compaction_level)
+      node.has_compaction())
     request.policy.compact = true;
   if (request.validate_only && !request.kafka_errors)
     co_return wire::topic_info{.name = request.name, .policy = request.policy};
