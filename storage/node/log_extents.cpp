@@ -38,10 +38,6 @@ struct extents_file {
 constexpr std::size_t extents_bytes_max =
     24 + extent_rows_max * wire::fixed_bytes<extent_row> + wire::checksum_bytes;
 
-// The periodic save and the last one run on different threads, and the last one must stay. The
-// mutex of the rows is not held during a write, because lanes take it.
-std::mutex saving_extents;
-
 } // namespace
 
 log_extents::log_extents(disk& door, const std::string& data_dir, std::uint64_t incarnation)
@@ -112,7 +108,7 @@ result<> log_extents::forget_all() {
 }
 
 result<> log_extents::save(std::uint64_t now_ns) {
-  const std::lock_guard saving{saving_extents};
+  const std::lock_guard saving{saving_};
   bool due = false;
   {
     const std::lock_guard lock{mutex_};
@@ -132,7 +128,7 @@ result<> log_extents::save(std::uint64_t now_ns) {
 }
 
 result<> log_extents::save_last() {
-  const std::lock_guard saving{saving_extents};
+  const std::lock_guard saving{saving_};
   {
     const std::lock_guard lock{mutex_};
     settle();

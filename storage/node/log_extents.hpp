@@ -75,6 +75,9 @@ class log_extents {
   disk& door_;
   const std::string path_;
   const std::uint64_t incarnation_;
+  // The periodic save and the last one run on different threads, and the last one must stay. The
+  // mutex of the rows is not held during a write, because lanes take it.
+  std::mutex saving_;
   mutable std::mutex mutex_;
   std::unordered_map<std::uint32_t, row> rows_;
   bool changed_ = false; // the file lacks something
