@@ -128,17 +128,22 @@ class CopyJob:
         from confluent_kafka import Producer
 
         producer = Producer(self.client | {"enable.idempotence": True, "message.timeout.ms": 0})
+        sent = 0
         while not self.closing.wait(PARTITIONS / RECORDS_PER_SECOND):
             with self.lock:
                 if self.feeding:
-                    for partition in range(PARTITIONS):
-                        producer.produce(self.input, str(self.fed), partition=partition)
                     self.fed += 1
                 for slot, each in enumerate(self.instances):
                     if each.ended():
                         each.kill()
                         self.instances[slot] = Instance(self, slot)
             producer.poll(0)
+            # The threads of an idempotent librdkafka spin while records wait behind five unanswered ones.
+            # They would take the CPUs from brokers that are slow already, so the input waits here.
+            if len(producer) == 0:
+                for number, partition in itertools.product(range(sent, self.fed), range(PARTITIONS)):
+                    producer.produce(self.input, str(number), partition=partition)
+                sent = self.fed
             self.reader.poll()
         self.reader.consumer.close()
 
