@@ -254,6 +254,7 @@ class raft {
   [[nodiscard]] bool has_backlog() const noexcept;
   void send_beats(raft_output& out);
   [[nodiscard]] std::uint64_t next_beat_ns() const noexcept;
+  [[nodiscard]] bool skips_beat() const;
   [[nodiscard]] bool has_sparse_heartbeats() const noexcept;
   void postpone_beat(std::uint64_t contact_ns) noexcept;
   void advance_committed(raft_output& out);
@@ -273,6 +274,7 @@ class raft {
   struct waiting_read {
     std::uint64_t token;
     std::uint64_t round;
+    std::uint64_t asked_ns;
   };
   struct handing_over {
     node_id to;
@@ -326,6 +328,7 @@ class raft {
   std::uint64_t stirred_round_ = 0; ///< the last round of beats that began before that event
   std::uint64_t roused_ns_ = 0;     ///< it was idle, or did not lead, until then
   std::uint64_t round_ = 0;
+  std::uint64_t round_ns_ = 0;      ///< The newest round began at this time.
   std::uint64_t awaited_round_ = 0; ///< 0: none
   std::uint64_t awaited_ns_ = 0;    ///< when that was begun
   std::uint64_t confirmed_ns_ = 0;

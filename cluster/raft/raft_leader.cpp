@@ -71,8 +71,20 @@ void raft::lead_tick(raft_output& out) {
     out.append = control_batch{};
   }
   replicator_.tick(log_, at_.now_ns, out);
-  if (at_.now_ns >= next_beat_ns())
+  if (at_.now_ns < next_beat_ns())
+    return;
+  if (skips_beat())
+    beat_ns_ = at_.now_ns;
+  else
     send_beats(out);
+}
+
+// A heartbeat without news waits for the answers to the last one. On a busy node late answers keep
+// a thousand groups from being idle, and their heartbeats would make the answers later still.
+bool raft::skips_beat() const {
+  return has_sparse_heartbeats() && !idle() && round_ > stirred_round_ &&
+         at_.now_ns - round_ns_ < chosen_.election_ns / 4 && !replicator_.all_answered(round_) &&
+         !may_be_idle(false);
 }
 
 // Heartbeats leave at the multiples of the interval, so that those of all groups travel together.
@@ -194,7 +206,7 @@ void raft::send_beats(raft_output& out) {
     roused_ns_ = at_.now_ns;
   }
   announced_idle_ = idle();
-  beat_ns_ = at_.now_ns;
+  beat_ns_ = round_ns_ = at_.now_ns;
   replicator_.begin_round(++round_);
   for (const auto& view : followers())
     say(view.node, out, beat{log_.committed_end, round_, idle() ? chosen_.idle_heartbeat_ns : 0});
@@ -344,7 +356,7 @@ result<> raft::read(moment at, std::uint64_t token, raft_output& out) {
   // ends of all logs.
   const auto answered_round = round_;
   const auto previous_beat_ns = idle() ? at_.now_ns : beat_ns_;
-  reads_.push_back({token, round_ + 1});
+  reads_.push_back({token, round_ + 1, at_.now_ns});
   send_beats(out);
   if (idle())
     outdated_round_ = answered_round;
@@ -368,7 +380,7 @@ bool raft::confirmed(std::uint64_t round) const {
 void raft::look_at_round() {
   if (awaited_round_ == 0 || !confirmed(awaited_round_))
     return;
-  confirmed_ns_ = awaited_ns_;
+  confirmed_ns_ = std::max(confirmed_ns_, awaited_ns_);
   awaited_round_ = 0;
 }
 
@@ -376,6 +388,7 @@ void raft::look_at_round() {
 void raft::answer_reads(raft_output& out) {
   while (!reads_.empty() && settled() && confirmed(reads_.front().round)) {
     out.reads.push_back({reads_.front().token, false, log_.committed_end});
+    confirmed_ns_ = std::max(confirmed_ns_, reads_.front().asked_ns);
     reads_.pop_front();
   }
 }

@@ -321,7 +321,11 @@ void replicator::tick(const replica_log& own, std::uint64_t now_ns, raft_output&
     if (view.how == feed::streaming && !view.window.empty())
       judge_late(view, timed_out ? late_limit() : late_limit(view, own), now_ns, out);
     if (timed_out && view.asked) {
-      probe_again(view, own, now_ns, out);
+      // A node that starts answers nothing until its logs are open, and probes would slow it down.
+      const bool silent =
+          chosen_.sparse_heartbeats && now_ns - view.heard_ns >= chosen_.election_ns;
+      if (!silent || now_ns - view.moved_ns >= chosen_.election_ns)
+        probe_again(view, own, now_ns, out);
     } else if (timed_out && !view.window.empty()) {
       if (view.window_bytes >= costly_window_bytes && view.timeouts < timeout_doublings_max)
         ++view.timeouts;

@@ -343,7 +343,7 @@ TEST_CASE("batches in a long queue are not sent again, and a late answer to a pr
   one.append_one(1000);
   std::vector<std::uint64_t> probes;
   for (int timeouts = 0; timeouts < 20; ++timeouts) {
-    one.now_ns += chosen.resend_ns;
+    one.now_ns += chosen.election_ns; // A silent follower is probed so often.
     one.tick();
     REQUIRE(one.appends() == 1);
     const auto& probe = std::get<append>(one.out.send[0].body);

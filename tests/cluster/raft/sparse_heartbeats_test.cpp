@@ -143,8 +143,51 @@ TEST_CASE("heartbeats: a read whose round was lost is answered while appends con
   REQUIRE(group.leader().read(group.at(1), 1, group.out));
   group.perform(1);
   group.loses = nullptr;
-  group.append_every(group.chosen.heartbeat_ns / 2, 4);
+  group.append_every(group.chosen.heartbeat_ns / 2, 8);
   CHECK(group.leader().confirmed_ns() >= asked_ns);
+}
+
+TEST_CASE("heartbeats: one round confirms a read that comes while an earlier round is open") {
+  idle_trio group;
+  group.lose<beat_reply>();
+  group.append();
+  group.pass(2 * group.chosen.heartbeat_ns + 1);
+  group.loses = nullptr;
+  REQUIRE(group.leader().read(group.at(1), 1, group.out));
+  group.perform(1);
+  CHECK(group.leader().confirmed_ns() == group.now_ns);
+}
+
+TEST_CASE("heartbeats: a follower that does not answer gets few of them, and few probes") {
+  idle_trio group;
+  std::size_t beats = 0;
+  std::size_t appends = 0;
+  group.loses = [&](const message& what) {
+    if (what.to == node_id{3})
+      ++(std::holds_alternative<beat>(what.body) ? beats : appends);
+    return what.from == node_id{3};
+  };
+  group.append();
+  group.pass(3 * group.chosen.election_ns);
+  CHECK(beats <= 11);
+  CHECK(appends <= 4);
+  CHECK(group.campaigns == 0);
+  group.loses = nullptr;
+  group.pass(3 * group.chosen.election_ns);
+  CHECK(group.leader().idle());
+}
+
+TEST_CASE("heartbeats: a replica that hears none and may not campaign is seldom due") {
+  raft_start start;
+  start.self = node_id{3};
+  start.first_members = {{}, {{node_id{1}, node_id{2}}, {node_id{3}}}};
+  const raft_options chosen;
+  raft learner{chosen, start, {}};
+  const auto deadline_ns = learner.due_ns();
+  raft_output out;
+  learner.tick({deadline_ns, 0}, out);
+  CHECK(out.send.empty());
+  CHECK(learner.due_ns() > deadline_ns + chosen.heartbeat_ns);
 }
 
 TEST_CASE("heartbeats: a read of an idle group costs one round") {
