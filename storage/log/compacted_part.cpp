@@ -87,6 +87,8 @@ compacted_part::find_newest_records(batch_number from, batch_number end, const m
   auto above = storage::find_newest_records(segments_, std::max(from, border), end, now);
   if (from >= border || (!above && !found_nothing(above)))
     return above;
+  if (lost_)
+    return fail(errc::corrupt);
   auto below = storage::find_newest_records(files_, from, end, now);
   if (found_nothing(below))
     return above;

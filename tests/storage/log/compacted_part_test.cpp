@@ -339,6 +339,7 @@ COMPACTED_TEST("missing files damage the log until the list is repaired") {
   CHECK(log().state() == log_state::damaged);
   const auto found = log().find_offset(log().first_offset());
   CHECK((!found && found.error().code == errc::corrupt));
+  CHECK_FALSE(log().find_newest_records(batch_number{1}, log().durable_next()));
   repair_list();
   CHECK(read_all() == left);
 }
