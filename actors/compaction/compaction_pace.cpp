@@ -26,7 +26,6 @@ void compaction_pace::add(const runtime::histogram_snapshot& commits,
   // A percentile needs some commits above it. The window of slow producers ends by time instead.
   constexpr std::uint64_t window_commits = 500;
   constexpr std::uint64_t window_ns = 2 * s_in_ns;
-  constexpr double percentile = 0.99;
   if (commits.count() == 0)
     return;
   last_commit_ns_ = now_ns;
@@ -37,11 +36,15 @@ void compaction_pace::add(const runtime::histogram_snapshot& commits,
   window_ += commits;
   if (window_.count() < window_commits && now_ns < window_began_ns_ + window_ns)
     return;
-  const auto usual_ns = undisturbed_.percentile_ns(percentile);
-  const auto found_ns = window_.percentile_ns(percentile);
+  const auto exceeds = [this](double percentile, double factor) {
+    return static_cast<double>(window_.percentile_ns(percentile)) >
+           factor * static_cast<double>(undisturbed_.percentile_ns(percentile));
+  };
+  // One stall of the disk during a probe raises the usual tail for a long time, but not the median.
+  const bool delays = exceeds(0.99, 1.25) || exceeds(0.5, 1.25);
   // A disk with a quota of bandwidth gives no warning before it stalls, so the floor sinks slowly.
-  floor_ = std::clamp(found_ns > 3 * usual_ns ? 2 * ratio_ : 0.98 * floor_, ratio_min, ratio_max);
-  ratio_ = std::clamp(ratio_ * (found_ns > usual_ns + usual_ns / 4 ? 2 : 0.8), floor_, ratio_max);
+  floor_ = std::clamp(exceeds(0.99, 3) ? 2 * ratio_ : 0.98 * floor_, ratio_min, ratio_max);
+  ratio_ = std::clamp(ratio_ * (delays ? 2 : 0.8), floor_, ratio_max);
   window_ = {};
 }
 

@@ -1,8 +1,8 @@
 // Decides how long compaction pauses between its steps, so that producers do not wait for it.
 //
-// The pace compares the 99th percentile of all commits with that of the commits late in a probe,
-// which is a long pause. While the former is clearly higher, the pauses grow, and fewer commits
-// meet a step. Without commits there are no pauses.
+// The pace compares the median and the 99th percentile of all commits with those of the commits
+// late in a probe, which is a long pause. While either is clearly higher, the pauses grow, and
+// fewer commits meet a step. Without commits there are no pauses.
 //
 // The class is pure: samples and steady time go in. The compaction thread owns it.
 #pragma once

@@ -71,4 +71,18 @@ TEST_CASE("compaction_pace: pauses stay long after the disk was saturated", "[co
   CHECK(pace.pause_ns(paced_step_ns, paced_bytes, now_ns) > saturating_ns);
 }
 
+TEST_CASE("compaction_pace: a stall during a probe hides no later delay", "[compaction]") {
+  compaction_pace pace;
+  const std::uint64_t now_ns = 1000 * s_in_ns;
+  runtime::histogram_snapshot probe;
+  probe.counts[runtime::bucket_of(ms_in_ns)] = 450;
+  probe.counts[runtime::bucket_of(50 * ms_in_ns)] = 50;
+  pace.add_undisturbed(probe);
+  runtime::histogram_snapshot delayed;
+  delayed.counts[runtime::bucket_of(2 * ms_in_ns)] = 500;
+  for (int window = 0; window < 5; ++window)
+    pace.add(delayed, now_ns);
+  CHECK(pace.pause_ns(paced_step_ns, paced_bytes, now_ns) == 32 * paced_step_ns);
+}
+
 } // namespace lance::actors
