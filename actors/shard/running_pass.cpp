@@ -14,7 +14,7 @@ running_pass::running_pass(shard_context& shard, shard_log& log, compaction_thre
                            storage::pass_input input)
     : shard_(shard), log_(log), thread_(thread), began_ns_(shard.now_ns()),
       start_(log.files->first_number()), directory_(log.directory),
-      disk_(storage::make_posix_disk({.allow_direct = shard.options.direct})),
+      disk_(storage::make_posix_disk({.allow_direct = shard.options.direct})), replaced_(input),
       pass_(std::in_place, *disk_, std::move(input)) {
   ++log_.reads;
   start_step();
@@ -54,14 +54,31 @@ void running_pass::cancel() {
   shard_.turn_again();
 }
 
+void running_pass::go_on() {
+  if (cancelled_ || (finished_ && replaced_.empty()))
+    clean_up();
+  else
+    start_step();
+}
+
 void running_pass::start_step() {
   stage_ = stage::stepping;
-  thread_.start([this](std::size_t bytes) { return run_step(bytes); }, shard_.disk_low);
+  const bool urgent = shard_.disk_low;
+  thread_.start([this, urgent](std::size_t bytes) { return run_step(bytes, urgent); }, urgent);
 }
 
 // The function runs on the compaction thread. An output is mostly far smaller than its inputs, so
 // the pass asks for no space in advance. It gives up when only the metadata log's reserve is left.
-std::uint64_t running_pass::run_step(std::size_t bytes) {
+std::uint64_t running_pass::run_step(std::size_t bytes, bool urgent) {
+  const bool paced = !urgent && bytes == compaction_pace::short_step_bytes;
+  if (!replaced_.empty()) {
+    if (paced)
+      replaced_.shrink();
+    else
+      replaced_.close();
+    stepped_ = std::nullopt;
+    return bytes;
+  }
   if (check_space_) {
     const auto space = disk_->space(directory_);
     if (!space || space->free_bytes < storage::watermark::least_free_bytes) {
@@ -70,6 +87,8 @@ std::uint64_t running_pass::run_step(std::size_t bytes) {
     }
   }
   stepped_ = pass_->step(bytes);
+  if (paced && stepped_ && stepped_->has_value())
+    replaced_.hold(**stepped_);
   const auto written = pass_->counts().written_bytes - counts_.written_bytes;
   check_space_ = written > 0;
   return written + pass_->counts().read_bytes - counts_.read_bytes;
@@ -85,10 +104,8 @@ void running_pass::finish_step() {
     fail_with(stepped_.error());
   else if (stepped_->has_value())
     stage_ = stage::offering_switch;
-  else if (cancelled_)
-    clean_up();
   else
-    start_step();
+    go_on();
 }
 
 void running_pass::offer_switch() {
@@ -111,10 +128,10 @@ void running_pass::finish_switch() {
   if (outcome && !*outcome)
     return fail_with(outcome->error());
   finished_ = outcome && pass_->done();
-  if (finished_ || cancelled_ || !outcome)
-    clean_up();
+  if (outcome)
+    go_on();
   else
-    start_step();
+    clean_up();
 }
 
 // A deletion by retention may have been under way when the pass began. The error is no failure
@@ -135,6 +152,7 @@ void running_pass::clean_up() {
   thread_.start(
       [this](std::size_t) {
         pass_.reset();
+        replaced_.close();
         return std::uint64_t{0};
       },
       true);

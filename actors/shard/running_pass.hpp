@@ -13,6 +13,7 @@
 #include <optional>
 
 #include "actors/compaction/compaction_thread.hpp"
+#include "actors/compaction/replaced_files.hpp"
 #include "storage/compaction/pass.hpp"
 
 namespace lance::actors {
@@ -44,8 +45,9 @@ class running_pass {
   enum class stage : std::uint8_t { stepping, offering_switch, switching, cleaning_up };
 
   [[nodiscard]] bool log_closes() const noexcept;
+  void go_on();
   void start_step();
-  [[nodiscard]] std::uint64_t run_step(std::size_t bytes);
+  [[nodiscard]] std::uint64_t run_step(std::size_t bytes, bool urgent);
   void finish_step();
   void offer_switch();
   void finish_switch();
@@ -65,6 +67,7 @@ class running_pass {
   // While a step is under way, only the compaction thread uses the following members.
   const std::string directory_;
   std::unique_ptr<storage::disk> disk_;
+  replaced_files replaced_;
   std::optional<storage::compaction_pass> pass_;
   result<std::optional<storage::compaction_switch>> stepped_;
   storage::pass_counts counts_; // The metrics have these counts.

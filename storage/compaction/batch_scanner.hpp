@@ -25,6 +25,8 @@ class batch_scanner {
   /// Both functions begin with another file. The error is io_failed.
   result<> open(const segment_facts& closed);
   result<> open(const compacted_facts& compacted);
+  /// Closes the file, whose space would otherwise outlast its deletion.
+  void close() noexcept { data_.reset(); }
 
   /// Reads about so many further bytes, which ends the views of earlier batches. The errors are
   /// io_failed, and corrupt if the file is too short.

@@ -206,6 +206,7 @@ void compaction_pass::progress::begin_output() {
 void compaction_pass::progress::end_input() {
   const auto& range = range_of(at_++);
   scanning_ = false;
+  scanner_.close();
   if (phase_ == phase::mapping)
     return;
   counts_.bytes_before += range.file_bytes;
