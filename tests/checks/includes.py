@@ -54,7 +54,7 @@ SHELLS = ["runtime/*",
           "actors/net/socket_ends.cpp", "actors/net/vanished.cpp", "actors/ops/http.cpp", "actors/peers/peer_socket.cpp",
           "actors/tees/tee_reach.cpp", "actors/node/system.cpp", "actors/node/dev_cluster.cpp",
           "actors/node/ready_file.cpp", "actors/main.cpp", "actors/doctor/probes.cpp",
-          "actors/doctor/interrupts.cpp",
+          "actors/doctor/interrupts.cpp", "actors/compaction/replaced_files.cpp",
           "client/net/connection.cpp", "client/net/address_race.*", "client/net/wakeup.cpp",
           "client/consumer/offset_store.cpp", "client/cli/*.cpp"]
 
