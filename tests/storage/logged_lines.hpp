@@ -15,14 +15,14 @@
 namespace lance::storage::testing {
 
 /// Returns the lines that the process logs during the call.
-inline std::string logged_while(const std::function<void()>& deed) {
+inline std::string logged_while(const std::function<void()>& work) {
   constexpr std::chrono::seconds patience{30};
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> into{std::tmpfile(), &std::fclose};
   REQUIRE(into);
   runtime::flush_log(patience); // Lines of earlier tests may still wait.
   const int saved = ::dup(2);
   ::dup2(::fileno(into.get()), 2);
-  deed();
+  work();
   runtime::flush_log(patience);
   ::dup2(saved, 2);
   ::close(saved);

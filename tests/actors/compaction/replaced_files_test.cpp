@@ -60,7 +60,7 @@ TEST_CASE("replaced_files: a deleted input is freed piece by piece", "[compactio
   CHECK(files.empty());
 }
 
-TEST_CASE("replaced_files: a file with a name or a reader stays whole", "[compaction]") {
+TEST_CASE("replaced_files: a file with a name or a reader is not truncated", "[compaction]") {
   const replaced_segment segment;
   replaced_files files{segment.input};
   files.hold(segment.change);

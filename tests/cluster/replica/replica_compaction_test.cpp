@@ -1,14 +1,12 @@
 // Two replicas of a compacted log exchange their messages by hand. The simulator of compaction
 // checks the records, and these tests check who waits for whom.
-#include <cstdio>
 #include <functional>
 
 #include <catch2/catch.hpp>
-#include <unistd.h>
 
-#include "runtime/log_writer.hpp"
 #include "storage/compaction/pass.hpp"
 #include "tests/cluster/replica/replica_bench.hpp"
+#include "tests/storage/logged_lines.hpp"
 
 namespace lance::cluster::replica_testing {
 
@@ -92,25 +90,6 @@ struct compacted_pair {
   batch_number wish;
   std::uint64_t passes = 0;
 };
-
-// The function returns the lines that the process logs during `work`.
-std::string logged_during(const std::function<void()>& work) {
-  auto* const file = std::tmpfile();
-  REQUIRE(file != nullptr);
-  runtime::flush_log(std::chrono::seconds{30});
-  const int original = ::dup(STDERR_FILENO);
-  ::dup2(::fileno(file), STDERR_FILENO);
-  CHECK_NOTHROW(work());
-  runtime::flush_log(std::chrono::seconds{30});
-  ::dup2(original, STDERR_FILENO);
-  ::close(original);
-  std::rewind(file);
-  std::string lines;
-  for (int each = std::fgetc(file); each != EOF; each = std::fgetc(file))
-    lines += static_cast<char>(each);
-  std::fclose(file);
-  return lines;
-}
 
 } // namespace
 
@@ -207,7 +186,7 @@ TEST_CASE("compaction switch: a failed list ends the pass, and keeps the segment
       nodes.leader.door.rates.flush_failed = 1'000'000;
   };
   result<> done;
-  const auto lines = logged_during([&] { done = nodes.compact(nodes.leader); });
+  const auto lines = storage::testing::logged_while([&] { done = nodes.compact(nodes.leader); });
   CHECK_FALSE(done);
   CHECK(lines.find("event=compacted_part_not_changed log=7") != std::string::npos);
   CHECK(nodes.leader.one->log()->start_number() == batch_number{1});
@@ -297,7 +276,7 @@ TEST_CASE("snapshot: a follower retries a copy that has failed") {
   SECTION("the copy would fill the disk") {
     nodes.follower.door.capacity = 30'000;
   }
-  const auto lines = logged_during([&] { nodes.run(3); });
+  const auto lines = storage::testing::logged_while([&] { nodes.run(3); });
   INFO(lines);
   CHECK((event.empty() || lines.find("event=" + event + " log=7") != std::string::npos));
   CHECK(nodes.follower.one->log()->compacted() == nullptr);
