@@ -1,6 +1,6 @@
 // A fetch reads its partitions one after the other, and each may wait for the disk. Small compacted
 // partitions never fill the answer, so a thousand of them on a busy disk would outlast the client's
-// timeout. The deadline ends the reading, and the next fetch gets the remaining partitions.
+// timeout. The deadline ends the reading, and later fetches get the remaining partitions.
 //
 // The class is a plain value. Times are steady.
 #pragma once

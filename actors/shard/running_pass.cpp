@@ -54,7 +54,7 @@ void running_pass::cancel() {
   shard_.turn_again();
 }
 
-void running_pass::go_on() {
+void running_pass::step_or_end() {
   if (cancelled_ || (finished_ && replaced_.empty()))
     clean_up();
   else
@@ -105,7 +105,7 @@ void running_pass::finish_step() {
   else if (stepped_->has_value())
     stage_ = stage::offering_switch;
   else
-    go_on();
+    step_or_end();
 }
 
 void running_pass::offer_switch() {
@@ -129,7 +129,7 @@ void running_pass::finish_switch() {
     return fail_with(outcome->error());
   finished_ = outcome && pass_->done();
   if (outcome)
-    go_on();
+    step_or_end();
   else
     clean_up();
 }

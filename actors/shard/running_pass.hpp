@@ -45,7 +45,7 @@ class running_pass {
   enum class stage : std::uint8_t { stepping, offering_switch, switching, cleaning_up };
 
   [[nodiscard]] bool log_closes() const noexcept;
-  void go_on();
+  void step_or_end();
   void start_step();
   [[nodiscard]] std::uint64_t run_step(std::size_t bytes, bool urgent);
   void finish_step();

@@ -35,8 +35,8 @@ struct raft_options {
   bool sparse_heartbeats = true;
   /// After so long without progress the leader asks a follower where it stands. Asking too early
   /// costs one probe, and no batch is sent twice. It is never less than three heartbeats, whose
-  /// answers tell what has arrived. With sparse heartbeats, a follower that answers none of them is
-  /// asked after an election timeout.
+  /// answers tell what has arrived. With sparse heartbeats, a follower that has been silent for an
+  /// election timeout is asked only once in each.
   std::uint64_t resend_ns = 300 * ms_in_ns;
 
   /// One append: large enough for the network's throughput, small enough to stay behind no longer

@@ -69,7 +69,7 @@ void raft::tick(moment at, raft_output& out) {
     deadline_ns_ = std::max(deadline_ns_, stalled_ns_ + chosen_.heartbeat_ns);
   else if (at_.now_ns >= deadline_ns_ && may_lead() && may_campaign())
     campaign(true, false, out);
-  else if (at_.now_ns >= deadline_ns_) // An empty node has thousands of replicas that only wait.
+  else if (at_.now_ns >= deadline_ns_) // A replica that cannot campaign must not stay due.
     deadline_ns_ = at_.now_ns + chosen_.election_ns / 4;
   end_input(out);
 }

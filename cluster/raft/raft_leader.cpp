@@ -79,7 +79,7 @@ void raft::lead_tick(raft_output& out) {
     send_beats(out);
 }
 
-// A heartbeat without news waits for the answers to the last one. On a busy node late answers keep
+// A heartbeat waits a while for the answers to the previous one. On a busy node late answers keep
 // a thousand groups from being idle, and their heartbeats would make the answers later still.
 bool raft::skips_beat() const {
   return has_sparse_heartbeats() && !idle() && round_ > stirred_round_ &&
