@@ -277,8 +277,11 @@ class Reader(Client):
         """Returns offset, key and value of each record that an application would get now."""
         found, end = [], self.end(topic, partition)
         while True:
-            fetched = self.fetch(topic, partition, offset, 20_000 if offset < end else 0)
-            assert fetched.error == 0, f"Fetch of {topic}/{partition}/{offset}: {fetched}"
+            for _ in range(4):  # An answer is empty if compaction has replaced the file during the read.
+                fetched = self.fetch(topic, partition, offset, 20_000 if offset < end else 0)
+                assert fetched.error == 0, f"Fetch of {topic}/{partition}/{offset}: {fetched}"
+                if fetched.batches or offset >= end:
+                    break
             if not fetched.batches:
                 assert offset >= end, f"{topic}/{partition} ends at {offset}, and not at {end}"
                 return found
