@@ -273,11 +273,11 @@ class Reader(Client):
         assert error == 0, f"ListOffsets of {topic}/{partition} failed with {error}"
         return answer.take("qq")[1]
 
-    def keyed_records(self, topic, partition=0, offset=0):
+    def keyed_records(self, topic, partition=0, offset=0, tries=1):
         """Returns offset, key and value of each record that an application would get now."""
         found, end = [], self.end(topic, partition)
         while True:
-            for _ in range(4):  # An answer is empty if compaction has replaced the file during the read.
+            for _ in range(tries):
                 fetched = self.fetch(topic, partition, offset, 20_000 if offset < end else 0)
                 assert fetched.error == 0, f"Fetch of {topic}/{partition}/{offset}: {fetched}"
                 if fetched.batches or offset >= end:

@@ -84,7 +84,8 @@ class KeyedTopic:
         """Returns offset, key and value of each record. `how` has options of raw_transactions.Reader."""
         reader = raw_transactions.Reader(self.servers, **how)
         try:
-            return reader.keyed_records(self.name, partition, offset)
+            # An answer is empty if a pass has replaced the file during the read.
+            return reader.keyed_records(self.name, partition, offset, tries=4)
         finally:
             reader.close()
 
