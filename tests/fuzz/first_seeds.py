@@ -217,14 +217,15 @@ def journals():
                      + text(b"10.0.0.%d:1993" % number) + text(b"10.0.0.%d:1992" % number) + text(rack))
 
     def placed(log, topic, partition, *nodes):
-        return entry(0x0A, struct.pack("<IIIQB", log, topic, partition, 1, len(nodes))
-                     + struct.pack(f"<{len(nodes)}H", *nodes))
+        replicas = created = struct.pack(f"<B{len(nodes)}H", len(nodes), *nodes)
+        return entry(0x0A, struct.pack("<IIIQ", log, topic, partition, 1) + replicas + created + b"\x00")
 
     upper = 0x80000000
     yield "places", (b"\x03" + node(1) + node(2, rack=b"") + node(3, 1) + placed(1, 1, 0, 1, 2)
                      + placed(upper, 1, 1, 2, 3) + entry(0x0B, struct.pack("<IQ", upper, 77))
                      + placed(1, 1, 0, 2, 3) + entry(0x09, struct.pack("<H", 1))
                      + entry(0x0C, struct.pack("<I", upper + 5)))
+    yield "places_without_nodes", b"\x01" + placed(1, 1, 0, 1) + placed(upper, 1, 1, 1)
     rules = b"# lance access 1\ntoken:shop produce,consume orders,audit-*\n"
     yield "callers", (b"\x01" + entry(0x10, struct.pack("<QQ", 1700000000, 0) + b"h" * 32 + b"shop")
                       + entry(0x10, struct.pack("<QQ", 1700000000, 1800000000) + b"i" * 32 + b"old")

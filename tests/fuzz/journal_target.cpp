@@ -68,6 +68,10 @@ void apply_snapshot(const tables& of, tables& to) {
     LANCE_CHECK(apply(to, entry, false), entry.size());
   for (const auto& entry : of.places.snapshot())
     LANCE_CHECK(apply(to, entry, false), entry.size());
+  // A node that runs alone places partition 0 of each topic without an entry in its journal.
+  for (const auto& [log, row] : of.places.logs())
+    if (of.places.is_implied(row))
+      LANCE_CHECK(apply(to, cluster::encode(cluster::log_placed{row}), false), log.value);
   for (const auto& entry : of.callers.snapshot())
     LANCE_CHECK(apply(to, entry, false), entry.size());
   for (const auto& entry : of.tees.snapshot())
