@@ -29,6 +29,8 @@ class compacted_part {
   }
   /// Returns whether a crash may leave another list. No segment may be removed meanwhile.
   [[nodiscard]] bool in_doubt() const noexcept { return in_doubt_; }
+  /// The list is in doubt until a job has written it again.
+  void doubt_list() noexcept { in_doubt_ = true; }
   /// Returns the file with this id, or null.
   [[nodiscard]] segment* file_with(std::uint64_t id) const noexcept;
   /// Returns the files with the ranges that they cover.

@@ -26,6 +26,8 @@ struct log::core {
       damage.note(each);
     if (opened.compacted)
       make_part(std::move(*opened.compacted), opened.compacted_lost);
+    if (opened.compacted_in_doubt)
+      part->doubt_list();
   }
 
   void make_part(compacted_list list, bool lost) {

@@ -124,10 +124,10 @@ result<> recover_compacted_part(opening_log& log) {
     check_listed_files(log, **list);
     log.made.compacted = std::move(*list);
   }
-  // The owner trims a fenced log too, so its list must be durable. An error is ignored, because the
-  // log has to stay readable on a disk that takes no writes.
+  // The owner trims a fenced log too, so its list must be durable. On a disk that takes no writes
+  // the log stays readable, and keeps its segments.
   if (log.fenced() && log.made.compacted && !log.made.damaged)
-    (void)log.disk.sync_directory(compacted_directory(directory));
+    log.made.compacted_in_doubt = !log.disk.sync_directory(compacted_directory(directory));
   // A new start that a fence has held up still needs its copied files.
   if (log.made.damaged || log.fenced() || !log.disk.exists(compacted_directory(directory)) ||
       log.disk.exists(log.path(layout::next_replica_name)))

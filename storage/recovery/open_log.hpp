@@ -47,7 +47,8 @@ struct opened_log {
   bool producers_saved = true;           ///< what the log says of producers is in a file
   std::vector<damaged_batch> unreadable; ///< See recovered_producers.
   std::optional<compacted_list> compacted;
-  bool compacted_lost = false; ///< The list is missing, and `compacted` has only a border.
+  bool compacted_lost = false;     ///< The list is missing, and `compacted` has only a border.
+  bool compacted_in_doubt = false; ///< The list could not be made durable.
   bool damaged = false;
   recovery_report report;
 };

@@ -251,6 +251,7 @@ TEST_CASE("compacted part: a crash at any step of a switch leaves the old or the
 }
 
 TEST_CASE("compacted part: a fenced log makes its list durable before a trim", "[compacted]") {
+  const bool sync_fails = GENERATE(false, true);
   const auto seed = GENERATE(1U, 2U, 3U, 4U);
   bool switched = false;
   for (std::uint64_t steps = 0; !switched; ++steps) {
@@ -263,7 +264,12 @@ TEST_CASE("compacted part: a fenced log makes its list durable before a trim", "
     scene.files.kill();
     const fence_note note{"flush_failed", EIO, 1, batch_number{13}, byte_offset{1200}};
     REQUIRE(write_fence_note(scene.files, directory, note));
+    if (sync_fails)
+      scene.files.faults.flush_in = 0;
     scene.reopen();
+    scene.files.faults.flush_in.reset();
+    if (scene.log().compacted() != nullptr)
+      CHECK(scene.log().has_compacted_job({}) == sync_fails);
     REQUIRE(scene.trim());
     const auto before = scene.read_all();
     scene.files.crash();
