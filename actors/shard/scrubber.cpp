@@ -177,7 +177,9 @@ bool scrubber::choose(std::uint64_t now_ns) {
     at_first_ = batch_number{};
     pass_bytes_ = pass_segments_ = pass_errors_ = 0;
   }
-  pace_.expect(host_.closed_bytes());
+  constexpr unsigned segments_per_sum = 64; // Each sum visits all logs of the shard.
+  if (pass_segments_ % segments_per_sum == 0)
+    pace_.expect(host_.closed_bytes());
   if (auto target = host_.closed_after(at_log_, at_first_)) {
     at_log_ = target->log;
     at_first_ = target->facts.id.first;
@@ -238,8 +240,11 @@ void scrubber::conclude() {
   const auto errors = verdict.damaged_count + (verdict.index_wrong ? 1 : 0);
   pass_errors_ += errors;
   metrics_.add(counter::scrub_errors, errors);
-  log->damage().settle(target.facts.id.first, target.facts.end_number(), verdict.damaged);
-  host_.damage_changed(*log);
+  auto& damage = log->damage();
+  const bool was_damaged = damage.size() > 0;
+  damage.settle(target.facts.id.first, target.facts.end_number(), verdict.damaged);
+  if (was_damaged || damage.size() > 0 || damage.has_news()) // The host looks at all of its logs.
+    host_.damage_changed(*log);
   if (!verdict.index_wrong || verdict.lost_way)
     return end_segment();
   job_->judge.reset();
