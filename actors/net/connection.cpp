@@ -282,6 +282,7 @@ void connection::drain() {
   if (draining_)
     return;
   draining_ = true;
+  parting_ns_ = host_.now_ns();
   if (receiving_ && handle_ != nullptr) {
     receiving_ = false;
     handle_->pause_receive();
@@ -362,7 +363,12 @@ bool connection::sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarci
                     now_ns - last_receive_ns_ > idle_limit_ns;
   const bool hoards = wanted.memory && sending_ && now_ns - send_began_ns_ > contended_reader_ns &&
                       held_bytes() > pending_bytes_min;
-  if (!stuck_out && !stuck_in && !idle && !hoards)
+  // A client may have sent hundreds of fetches in advance, which a node that stops cannot all
+  // serve.
+  constexpr std::uint64_t queued_reads_ns = 3 * s_in_ns;
+  const bool delays_stop = draining_ && replies_.awaits_body() && !inputs_.empty() &&
+                           now_ns > parting_ns_ + queued_reads_ns;
+  if (!stuck_out && !stuck_in && !idle && !hoards && !delays_stop)
     return false;
   close();
   return true;

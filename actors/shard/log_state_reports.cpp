@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "actors/messages/internal_logs.hpp"
 #include "actors/shard/log_readers.hpp"
@@ -51,6 +52,10 @@ std::uint64_t stored_records(const storage::log& files, record_number start, rec
 }
 
 namespace {
+
+bool is_read_only(log_state state) noexcept {
+  return state == log_state::fenced || state == log_state::damaged;
+}
 
 // The writes of the write-ahead log are reported by shard_wal, once for all logs.
 void report_direct_groups(shard_context& shard, const storage::log_progress& progress,
@@ -103,10 +108,11 @@ void report_progress(shard_context& shard, shard_log& log, const storage::log_pr
   if (severity == log_level::error)
     shard.metrics.add(counter::errors_io);
   report_space(shard, *log.files, log.reported_state);
-  log.reported_state = progress.state;
+  const auto before = std::exchange(log.reported_state, progress.state);
   report_journal(shard, *log.files);
   report_condition(shard, *log.files);
-  count_read_only(shard);
+  if (is_read_only(before) || is_read_only(progress.state))
+    count_read_only(shard);
 }
 
 void report_condition(shard_context& shard, storage::log& files) {
@@ -161,8 +167,7 @@ void count_missing(shard_context& shard) {
 void count_read_only(shard_context& shard) {
   double count = 0;
   for (const auto& [id, log] : shard.logs)
-    count += log.files != nullptr &&
-             (log.files->state() == log_state::fenced || log.files->state() == log_state::damaged);
+    count += log.files != nullptr && is_read_only(log.files->state());
   shard.metrics.set(gauge::fenced_logs, count);
 }
 

@@ -423,9 +423,14 @@ std::uint64_t storage_actor::next_due_ns(const shard_log& log, std::uint64_t now
   return due_ns;
 }
 
-// The interval of a log that waits for something.
+// A log that waits for something is ticked at this interval. All logs wait while the node stops,
+// and frequent ticks would take the CPU from the thread that closes their files.
 std::uint64_t storage_actor::step_ns() const noexcept {
-  return shard_.options.groups.raft.heartbeat_ns / 10;
+  constexpr std::uint64_t closing_ns_per_log = ms_in_ns / 10;
+  const auto usual_ns = shard_.options.groups.raft.heartbeat_ns / 10;
+  if (shard_.closing) [[unlikely]]
+    return std::max(usual_ns, shard_.logs.size() * closing_ns_per_log);
+  return usual_ns;
 }
 
 void storage_actor::expired(std::uint64_t now_ns) {

@@ -121,10 +121,16 @@ void segment_closer::write_owed() {
 bool segment_closer::save_producers(batch_number end, const segment& active) {
   if (std::exchange(saved_, true))
     return !producers_job_.busy();
+  // The files only save the next start some reading. Thousands of logs wait for one helper thread,
+  // so the last ones do without their files, and the node stops in time.
+  constexpr std::uint64_t wait_ns_max = 4 * s_in_ns;
+  const auto until_ns = shared_.environment.clock->steady_ns() + wait_ns_max;
   producers_job_.start(
       shared_.environment.helper,
-      [this, known = producers_, end, facts = active.facts(),
+      [this, known = producers_, end, facts = active.facts(), until_ns,
        outcomes = encode_outcomes(shared_.policy.log, active)] {
+        if (shared_.environment.clock->steady_ns() > until_ns)
+          return;
         save_outcomes(shared_, facts, outcomes);
         (void)note(shared_, known, end);
       },

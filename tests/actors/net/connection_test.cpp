@@ -630,6 +630,25 @@ TEST_CASE("a peer that is gone leaves nothing behind", "[connection]") {
   CHECK(it.budget.left() == 8);
 }
 
+TEST_CASE("a drain gives up queued fetches after a while, but no batch", "[connection]") {
+  connection_bench it;
+  bytes in;
+  add_ingest(in, 1, "a");
+  for (int i = 0; i < 5; ++i)
+    add_control(in, wire::command::fetch, "anything");
+  it.feed(in);
+  it.client.drain();
+  it.run();
+  CHECK_FALSE(it.client.sweep(it.now + 4 * s_in_ns, 0, {}));
+  it.complete(it.batches.at(0).batch.from);
+  it.run();
+  CHECK(it.heard() == words{"ack 1"});
+  CHECK_FALSE(it.client.sweep(it.now + 3 * s_in_ns, 0, {}));
+  CHECK(it.client.sweep(it.now + 4 * s_in_ns, 0, {}));
+  it.run();
+  CHECK(it.ends == 1);
+}
+
 TEST_CASE("draining answers what was received and takes no more", "[connection]") {
   connection_bench it;
   bytes in;

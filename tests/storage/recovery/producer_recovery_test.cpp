@@ -429,3 +429,26 @@ TEST_CASE("an unreadable block costs the producers of the batches in it, not the
     CHECK(here.judged(producer, 2) == (lost ? producer_verdict::unknown : producer_verdict::fresh));
   }
 }
+
+TEST_CASE("a replica that waits long at a stop leaves its producers to the next start",
+          "[producers]") {
+  const bool late = GENERATE(false, true);
+  setup how;
+  how.policy.replicated = true;
+  sim_disk files;
+  patient_helper helper;
+  log_bench bench{files, how, [&] { return files.step() || helper.run_next(); }};
+  bench.environment().helper = &helper;
+  REQUIRE(bench.open());
+  bench.stamp = {5, 0, 1};
+  bench.append_durably(1, 100);
+  bench.tick();
+  bench.settle();
+  bench.log().close();
+  bench.clock.advance_ns(late ? 5 * s_in_ns : s_in_ns);
+  bench.close();
+  CHECK(files.exists(file_name) == !late);
+  files.crash();
+  REQUIRE(bench.open());
+  CHECK(bench.front().judge({5, 0, 1}, 0).verdict == producer_verdict::duplicate);
+}
