@@ -66,7 +66,7 @@ bool in_sync_replicas::update(const group_facts& group, std::uint64_t now_ns) {
 // nothing until the new process has opened its replica and has answered.
 bool in_sync_replicas::keeps_up(const cluster::follower_view& follower, const group_facts& group,
                                 std::uint64_t linked_ns, std::uint64_t now_ns) const {
-  const bool answers = follower.round > 0 && follower.heard_ns >= linked_ns &&
+  const bool answers = follower.round > 0 && !follower.silent && follower.heard_ns >= linked_ns &&
                        (group.idle || now_ns < follower.heard_ns + recent_look_ns);
   return answers && follower.durable_end >= required_end_;
 }

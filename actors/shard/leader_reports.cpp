@@ -12,8 +12,9 @@ namespace {
 // Nothing but heartbeats happens, and all replicas are healthy.
 bool is_idle(const shard_log& log) {
   return log.replica.idle() && !log.is_damaged() &&
-         std::ranges::none_of(log.replica.core().followers(),
-                              [](const auto& each) { return each.away || each.waits_for_link; });
+         std::ranges::none_of(log.replica.core().followers(), [](const auto& each) {
+           return each.absent() || each.waits_for_link;
+         });
 }
 
 bool knows_modes(const shard_context& shard) {

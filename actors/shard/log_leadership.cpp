@@ -1,6 +1,7 @@
 // What a replica does while it leads, beside taking batches: hands over the leadership, and brings
 // its Raft group to where the placement of the log has it.
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "actors/messages/group_logs.hpp"
@@ -16,6 +17,8 @@ namespace {
 
 /// Interval of checks while replicas or votes are not as wanted.
 constexpr std::uint64_t placement_check_ns = 100 * ms_in_ns;
+/// A log checks at this interval whether a busy node has room for its new replica.
+constexpr std::uint64_t turn_check_ns = 400 * ms_in_ns;
 /// While only another node should lead, or a replica may have been away for too long.
 constexpr std::uint64_t leader_check_ns = 1 * s_in_ns;
 
@@ -86,15 +89,27 @@ bool log_replica::leave() {
 
 std::vector<candidate> log_replica::candidates() const {
   std::vector<candidate> found;
+  std::vector<candidate> silent;
   for (const auto& each : core().followers())
     if (core().members().votes(each.node) && shard_.peers.contains(each.node))
-      found.push_back({each.node, each.durable_end});
+      (each.silent ? silent : found).push_back({each.node, each.durable_end});
+  if (found.empty())
+    found = std::move(silent);
   // most_complete() chooses the first of equally complete followers. In the order of the placement
-  // that is the preferred leader, which saves a second handover.
+  // that is the preferred leader, which saves a second handover. Without it the followers share the
+  // logs.
   const auto& wanted = log_.config.group.wanted;
   std::ranges::stable_sort(found, {}, [&](const candidate& each) {
     return std::ranges::find(wanted, each.node) - wanted.begin();
   });
+  const auto stays = [&](const candidate& each) {
+    return std::ranges::count(wanted, each.node) > 0;
+  };
+  const std::span staying{found.begin(), std::ranges::find_if_not(found, stays)};
+  if (!staying.empty() && staying.front().node != wanted.front()) {
+    const auto shift = cluster::successor_shift(log_.id, staying.size());
+    std::rotate(staying.begin(), staying.subspan(shift).begin(), staying.end());
+  }
   return found;
 }
 
@@ -125,8 +140,15 @@ std::optional<std::uint64_t> log_replica::check_interval() const {
   if (!leads_)
     return std::nullopt;
   const auto& placed = log_.config.group;
+  // Thousands of logs may wait for their turn on a node that has lost its disk.
+  const auto awaits_turn = [&](node_id node) {
+    return !core().members().has(node) && shard_.pace.is_busy(node, shard_.recent_ns());
+  };
   if (!placed_as_wanted(core().members(), placed.wanted, placed.mute))
-    return placement_check_ns;
+    return log_.id != meta_log && !is_group_log(log_.id) &&
+                   std::ranges::any_of(placed.wanted, awaits_turn)
+               ? turn_check_ns
+               : placement_check_ns;
   const bool well_led = placed.wanted.front() == shard_.options.groups.self &&
                         std::ranges::none_of(core().followers(),
                                              [](const auto& each) { return each.speed.evicted(); });

@@ -75,7 +75,7 @@ std::optional<node_id> next_leader(const placement_facts& facts) {
     return !names(facts.mute, node) && facts.members.votes(node) && facts.connected(node) &&
            facts.takes_lead(node) && std::ranges::any_of(facts.followers, [&](const auto& each) {
              return each.node == node && each.how == cluster::feed::streaming &&
-                    !each.speed.evicted();
+                    !each.speed.evicted() && !each.silent;
            });
   };
   const auto end =

@@ -48,4 +48,12 @@ class pace {
   bool evicted_ = false;
 };
 
+/// Returns by how many places a log rotates the order of `count` equally good successors of its
+/// leader. The ids of one node's logs have a regular distance, so the id is hashed.
+[[nodiscard]] constexpr std::size_t successor_shift(log_id log, std::size_t count) noexcept {
+  constexpr std::uint32_t golden_ratio = 0x9E37'79B9;
+  const std::uint32_t hash = log.value * golden_ratio;
+  return std::uint64_t{hash} * count >> 32U;
+}
+
 } // namespace lance::cluster

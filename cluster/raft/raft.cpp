@@ -262,7 +262,7 @@ void raft::unlinked(moment at, node_id node) {
   replicator_.set_away(node, true);
   if (role_ == role::leader) {
     at_.now_ns = std::max(at.now_ns, at_.now_ns);
-    return stir();
+    return link_changed(node);
   }
   if (role_ != role::follower || leader_ != node)
     return;
@@ -270,8 +270,11 @@ void raft::unlinked(moment at, node_id node) {
   // One after the other: two that ask for votes at once may both get too few, and then wait long.
   const auto before = std::ranges::count_if(
       members().voters, [&](node_id each) { return each != node && each < self_; });
+  // The order depends on the log, so that the remaining nodes share the logs of the lost one.
+  const auto left = std::max<std::size_t>(members().voters.size(), 2) - 1;
+  const auto rank = (static_cast<std::size_t>(before) + successor_shift(id_, left)) % left;
   const auto beat = chosen_.heartbeat_ns;
-  const auto patience = 2 * beat * (1 + static_cast<std::uint64_t>(before));
+  const auto patience = 2 * beat * (1 + rank);
   deadline_ns_ = std::min(deadline_ns_, now_ns + patience + at.random % (beat / 2 + 1));
   // Whoever else has lost it gets this member's vote.
   heard_ns_ = std::min(heard_ns_, now_ns - std::min(now_ns, chosen_.election_ns));
@@ -282,7 +285,7 @@ void raft::linked(moment at, node_id node) {
   replicator_.set_away(node, false);
   at_ = {std::max(at.now_ns, at_.now_ns), at.random};
   if (role_ == role::leader && replicator_.find(node) != nullptr)
-    stir();
+    link_changed(node);
   if (role_ == role::follower && leader_ == node)
     wait_for_leader(); // it may be another process, which does not lead
 }

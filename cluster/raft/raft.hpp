@@ -266,6 +266,10 @@ class raft {
   [[nodiscard]] bool is_irreplaceable() const noexcept;
   [[nodiscard]] bool may_be_idle(bool was_idle) const;
   [[nodiscard]] bool has_own_term() const noexcept;
+  void link_changed(node_id follower);
+  void find_silent_followers() noexcept;
+  void send_beats_to_silent(raft_output& out);
+  [[nodiscard]] bool majority_is_present() const;
   void stir() noexcept;
   void log_advanced() noexcept;
   void leave_idle() noexcept;

@@ -73,18 +73,51 @@ void raft::lead_tick(raft_output& out) {
   replicator_.tick(log_, at_.now_ns, out);
   if (at_.now_ns < next_beat_ns())
     return;
-  if (skips_beat())
+  find_silent_followers();
+  if (idle() && at_.now_ns < idle_beat_ns_ && replicator_.all_answered(outdated_round_ + 1))
+    send_beats_to_silent(out);
+  else if (skips_beat())
     beat_ns_ = at_.now_ns;
   else
     send_beats(out);
 }
 
+// A node with thousands of logs takes seconds to open or close them. If all their groups sent every
+// heartbeat meanwhile, the healthy nodes would answer each other late, and lose their leaders.
+void raft::find_silent_followers() noexcept {
+  if (idle() || !has_sparse_heartbeats())
+    return;
+  for (const auto& view : followers())
+    if (at_.now_ns - std::max(view.heard_ns, roused_ns_) >= chosen_.election_ns)
+      replicator_.set_silent(view.node);
+}
+
+// The newest round is repeated, so the other followers owe no answer.
+void raft::send_beats_to_silent(raft_output& out) {
+  beat_ns_ = at_.now_ns;
+  for (const auto& view : followers())
+    if (view.silent)
+      say(view.node, out, beat{log_.committed_end, round_, chosen_.idle_heartbeat_ns});
+}
+
+// An idle group stays idle until the follower answers, unless the majority depends on it.
+void raft::link_changed(node_id follower) {
+  if (!has_sparse_heartbeats())
+    return stir();
+  replicator_.set_silent(follower);
+  if (idle() && majority_is_present())
+    stirred_ns_ = at_.now_ns;
+  else
+    stir();
+}
+
 // A heartbeat waits a while for the answers to the previous one. On a busy node late answers keep
 // a thousand groups from being idle, and their heartbeats would make the answers later still.
 bool raft::skips_beat() const {
+  const auto owes_answer = [this](const auto& view) { return !view.away && view.round < round_; };
   return has_sparse_heartbeats() && !idle() && round_ > stirred_round_ &&
-         at_.now_ns - round_ns_ < chosen_.election_ns / 4 && !replicator_.all_answered(round_) &&
-         !may_be_idle(false);
+         at_.now_ns - round_ns_ < chosen_.election_ns / 4 &&
+         std::ranges::any_of(followers(), owes_answer) && !may_be_idle(false);
 }
 
 // Heartbeats leave at the multiples of the interval, so that those of all groups travel together.
@@ -96,9 +129,14 @@ std::uint64_t raft::next_beat_ns() const noexcept {
   };
   if (!idle())
     return multiple_after(beat_ns_);
-  if (replicator_.all_answered(outdated_round_ + 1))
+  if (!replicator_.all_answered(outdated_round_ + 1))
+    return std::min(idle_beat_ns_, multiple_after(beat_ns_ + chosen_.election_ns / 4));
+  if (std::ranges::none_of(followers(), &follower_view::silent))
     return idle_beat_ns_;
-  return std::min(idle_beat_ns_, multiple_after(beat_ns_ + chosen_.election_ns / 4));
+  // The pause for a silent follower doubles, but stays below its election timeout.
+  const auto pause_ns = std::min(beat_ns_ - std::min(beat_ns_, stirred_ns_),
+                                 chosen_.election_ns - 3 * chosen_.heartbeat_ns);
+  return std::min(idle_beat_ns_, multiple_after(std::max(beat_ns_, stirred_ns_) + pause_ns));
 }
 
 // Sparse heartbeats leave gaps of two intervals, which must be well below the election timeout.
@@ -149,27 +187,33 @@ bool raft::cut_off() const {
   return is_irreplaceable() && !heard_majority() && !has_backlog();
 }
 
-// A group may be idle when its log is committed, and every connected follower has the log or waits
+bool raft::majority_is_present() const {
+  const auto present = std::ranges::count_if(
+      followers(), [&](const auto& view) { return members().votes(view.node) && !view.absent(); });
+  return static_cast<std::size_t>(present) + (members().votes(self_) ? 1 : 0) >=
+         members().majority();
+}
+
+// A group may be idle when its log is committed, and every present follower has the log or waits
 // for the link. On a congested link answers lag behind the beats, so any recent round since the
 // last stir() counts. Otherwise the beats of many groups would keep up the congestion that keeps
 // them from being idle.
 bool raft::may_be_idle(bool was_idle) const {
   const auto recent = round_ - std::min(round_, chosen_.election_ns / chosen_.heartbeat_ns);
   const auto round = was_idle ? round_ : std::min(round_, std::max(stirred_round_ + 1, recent));
-  const auto present = std::ranges::count_if(
-      followers(), [&](const auto& view) { return members().votes(view.node) && !view.away; });
-  if (static_cast<std::size_t>(present) + (members().votes(self_) ? 1 : 0) < members().majority())
+  if (!majority_is_present())
     return false;
   const bool read_waits = !reads_.empty() && !(was_idle && reads_.front().round > round_);
   return may_idle_ && chosen_.idle_heartbeat_ns != 0 && !transfer_ && !appending_ && !read_waits &&
          log_.committed_end == log_.terms.end() && settled() &&
          (at_.now_ns - stirred_ns_ >= chosen_.election_ns ||
+          (has_sparse_heartbeats() && round_ > stirred_round_) ||
           log_.terms.start() == log_.terms.end()) &&
          replicator_.all_confirmed(log_, round);
 }
 
 // After an election, a changed connection or a new membership the followers get every heartbeat
-// for an election timeout.
+// for an election timeout. With sparse heartbeats, one round that they all answer is enough.
 void raft::stir() noexcept {
   stirred_ns_ = at_.now_ns;
   stirred_round_ = round_;
@@ -234,6 +278,8 @@ void raft::on(const message& what, const append_reply& body, raft_output& out) {
 void raft::on(const message& what, const beat_reply& body, raft_output& out) {
   if (role_ != role::leader)
     return;
+  if (const auto* view = replicator_.find(what.from); view != nullptr && view->silent)
+    stir(); // The follower may lack batches, or may have restarted.
   replicator_.received(what.from, body, log_, at_.now_ns, out);
   advance_committed(out);
   if (role_ == role::leader) {

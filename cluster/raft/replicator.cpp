@@ -149,7 +149,7 @@ void replicator::received(node_id from, const append_reply& reply, const replica
   if (view == nullptr)
     return;
   view->heard_ns = now_ns;
-  if (view->away)
+  if (view->absent())
     set_away(from, false);
   if (reply.flush_ns != 0)
     view->flush_ns = reply.flush_ns;
@@ -174,7 +174,7 @@ void replicator::received(node_id from, const beat_reply& reply, const replica_l
   if (view == nullptr)
     return;
   view->heard_ns = now_ns;
-  if (view->away)
+  if (view->absent())
     set_away(from, false);
   view->round = std::max(view->round, reply.round);
   // It knew more when this round had not begun yet: it was started again, and does not know that
@@ -339,21 +339,21 @@ void replicator::tick(const replica_log& own, std::uint64_t now_ns, raft_output&
 bool replicator::idle(const replica_log& own) const noexcept {
   return std::ranges::all_of(views_, [&](const auto& view) {
     const bool has_nothing_to_get = view.next == own.terms.end() || view.waits_for_link;
-    return view.away || (!view.asked && view.window.empty() && has_nothing_to_get &&
-                         (view.how == feed::streaming || view.how == feed::catching_up));
+    return view.absent() || (!view.asked && view.window.empty() && has_nothing_to_get &&
+                             (view.how == feed::streaming || view.how == feed::catching_up));
   });
 }
 
 bool replicator::all_confirmed(const replica_log& own, std::uint64_t round) const noexcept {
   return idle(own) && std::ranges::all_of(views_, [&](const auto& view) {
            const bool complete = view.durable_end == own.terms.end() && !view.speed.evicted();
-           return view.away || (view.round >= round && (complete || view.waits_for_link));
+           return view.absent() || (view.round >= round && (complete || view.waits_for_link));
          });
 }
 
 bool replicator::all_answered(std::uint64_t round) const noexcept {
-  return std::ranges::all_of(views_,
-                             [&](const auto& view) { return view.away || view.round >= round; });
+  return std::ranges::all_of(
+      views_, [&](const auto& view) { return view.absent() || view.round >= round; });
 }
 
 bool replicator::has_unsent(const replica_log& own) const noexcept {
@@ -380,9 +380,15 @@ void replicator::set_away(node_id node, bool away) {
     away_.push_back(node);
   if (auto* view = mutable_view(node); view != nullptr) {
     view->away = away;
+    view->silent = false;
     view->timeouts = 0;
     view->recovering = view->recovering || away;
   }
+}
+
+void replicator::set_silent(node_id node) noexcept {
+  if (auto* view = mutable_view(node); view != nullptr)
+    view->silent = !view->away;
 }
 
 // -- what they get -------------------------------------------------------------------------------

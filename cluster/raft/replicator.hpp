@@ -57,6 +57,8 @@ struct follower_view {
   bool fetching = false;        ///< a fetch_request is open
   bool away = false;            ///< its connections broke, and nothing came since
   bool waits_for_link = false;  ///< the open fetch_request waits while other logs use the link
+  /// The follower is connected but does not answer, as while its node starts or stops.
+  bool silent = false;
   /// The follower was away or is new, and has not reached the fast path since. Its backlog is read
   /// from segments, because those reads take turns with the other logs on the link.
   bool recovering = false;
@@ -67,6 +69,9 @@ struct follower_view {
   pace speed;
   std::deque<in_flight> window;
   std::uint64_t window_bytes = 0;
+
+  /// An absent follower does not keep its group from being idle.
+  [[nodiscard]] bool absent() const noexcept { return away || silent; }
 };
 
 class replicator {
@@ -97,11 +102,13 @@ class replicator {
   /// What is late, and what was lost.
   void tick(const replica_log& own, std::uint64_t now_ns, raft_output& out);
   void set_away(node_id node, bool away);
-  /// Each follower has everything, is away, or waits for the link: tick() has nothing to do.
+  /// The follower counts as silent until it answers or is away.
+  void set_silent(node_id node) noexcept;
+  /// Each follower has everything, is absent, or waits for the link: tick() has nothing to do.
   [[nodiscard]] bool idle(const replica_log& own) const noexcept;
-  /// Those that are not away have also answered this round of beats, or a later one.
+  /// Followers that are not absent have also answered this round of beats, or a later one.
   [[nodiscard]] bool all_confirmed(const replica_log& own, std::uint64_t round) const noexcept;
-  /// Returns whether all followers that are not away have answered this round or a later one.
+  /// Returns whether all followers that are not absent have answered this round or a later one.
   [[nodiscard]] bool all_answered(std::uint64_t round) const noexcept;
   /// Returns whether tick() would send a probe or request a read now, without any timeout.
   [[nodiscard]] bool has_unsent(const replica_log& own) const noexcept;

@@ -41,6 +41,11 @@ void cluster_history::break_link(cluster_node& here, const cluster_node& to) {
   for (auto& one : here.logs)
     if (one.member->alive())
       one.member->unlinked(now(here), to.id);
+  if (harm_.below(2) == 0) // Half of the connections come back before any message.
+    return;
+  for (auto& one : here.logs)
+    if (one.member->alive())
+      one.member->linked(now(here), to.id);
 }
 
 void cluster_history::harm_lines() {

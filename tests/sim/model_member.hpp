@@ -31,6 +31,7 @@ class model_member final : public sim_member {
   result<> read(cluster::moment at, std::uint64_t token) override;
   void set_fit(cluster::moment at, bool fit) override;
   void unlinked(cluster::moment at, node_id node) override { core_->unlinked(at, node); }
+  void linked(cluster::moment at, node_id node) override { core_->linked(at, node); }
   bool trim(cluster::moment at, batch_number start) override;
   void set_losses(cluster::group_losses what) { core_->set_losses(std::move(what)); }
 

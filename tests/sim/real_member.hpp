@@ -115,6 +115,7 @@ class real_member final : public sim_member, private cluster::replica_owner {
   /// Its own disk says; an operator may tell it to lead no more.
   void set_fit(cluster::moment at, bool fit) override;
   void unlinked(cluster::moment at, node_id node) override { replica_->unlinked(at, node); }
+  void linked(cluster::moment at, node_id node) override { replica_->linked(at, node); }
   bool trim(cluster::moment at, batch_number start) override;
   bool end(cluster::moment at) override;
 

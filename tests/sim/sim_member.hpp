@@ -102,6 +102,7 @@ class sim_member {
   virtual result<> read(cluster::moment at, std::uint64_t token) = 0;
   virtual void set_fit(cluster::moment at, bool fit) = 0;
   virtual void unlinked(cluster::moment at, node_id node) = 0;
+  virtual void linked(cluster::moment at, node_id node) = 0;
   /// Batches below may go; whether some do.
   virtual bool trim(cluster::moment at, batch_number start) = 0;
   /// An orderly end; whether it has come. Asked for until it has.

@@ -32,8 +32,10 @@ TEST_CASE("what followers have to know ends an idle time") {
     group.perform(1);
     CHECK(group.member(2).now() == role::leader);
   }
-  SECTION("a follower whose connections broke") {
+  SECTION("a majority whose connections broke") {
     group.leader().unlinked(group.at(1), node_id{2});
+    CHECK(group.leader().idle());
+    group.leader().unlinked(group.at(1), node_id{3});
   }
   SECTION("a follower that does not hear its leader") {
     group.member(2).unlinked(group.at(2), node_id{1});

@@ -1,6 +1,7 @@
 // A batch costs its Raft group at most one round of heartbeats and no timer of its own, and the
 // followers still learn of every commit and of a leader that is gone.
 #include <catch2/catch.hpp>
+#include <map>
 
 #include "tests/cluster/raft/trio.hpp"
 
@@ -175,6 +176,66 @@ TEST_CASE("heartbeats: a follower that does not answer gets few of them, and few
   group.loses = nullptr;
   group.pass(3 * group.chosen.election_ns);
   CHECK(group.leader().idle());
+}
+
+TEST_CASE("heartbeats: a node that starts or stops costs the healthy follower none") {
+  idle_trio group;
+  std::map<node_id, std::size_t> messages;
+  group.loses = [&](const message& what) {
+    ++messages[what.to];
+    return what.to == node_id{3};
+  };
+  SECTION("it is connected, and has not opened the log") {
+    group.leader().unlinked(group.at(1), node_id{3});
+    group.leader().linked(group.at(1), node_id{3});
+  }
+  SECTION("it has closed the log, and misses a batch") {
+    group.append();
+    group.pass(2 * group.chosen.election_ns);
+    messages.clear();
+  }
+  group.pass(8 * group.chosen.election_ns);
+  CHECK(group.leader().idle());
+  CHECK(group.leader().followers().back().silent);
+  CHECK(messages[node_id{2}] == 0);
+  CHECK(messages[node_id{3}] <= 16);
+  group.loses = nullptr;
+  group.pass(2 * group.chosen.election_ns);
+  CHECK_FALSE(group.leader().followers().back().silent);
+  CHECK(group.all_know_the_commit());
+  CHECK(group.leader().idle());
+  CHECK(group.campaigns == 0);
+}
+
+TEST_CASE("heartbeats: an idle leader steps down if its only connected follower is silent") {
+  idle_trio group;
+  group.cut_off = node_id{1};
+  group.leader().linked(group.at(1), node_id{3});
+  group.leader().unlinked(group.at(1), node_id{2});
+  group.pass(2 * group.chosen.election_ns);
+  CHECK(group.leader().now() != role::leader);
+}
+
+TEST_CASE("heartbeats: two nodes campaign in turn, and share the logs of a lost leader") {
+  const raft_options chosen;
+  const auto campaign_ns = [&](std::uint32_t log, node_id self) {
+    raft_start start;
+    start.log = log_id{log};
+    start.self = self;
+    start.first_members = {{}, {{node_id{1}, node_id{2}, node_id{3}}, {}}};
+    raft member{chosen, start, {}};
+    raft_output out;
+    member.receive({}, {start.log, node_id{1}, self, term{1}, beat{batch_number{1}, 1, 0}}, out);
+    member.unlinked({}, node_id{1});
+    return member.due_ns();
+  };
+  const auto distance = GENERATE(1U, 2U, 3U, 6U);
+  unsigned won = 0;
+  for (std::uint32_t log = distance; log <= 100 * distance; log += distance) {
+    REQUIRE(campaign_ns(log, node_id{2}) != campaign_ns(log, node_id{3}));
+    won += campaign_ns(log, node_id{2}) < campaign_ns(log, node_id{3}) ? 1 : 0;
+  }
+  CHECK((won >= 45 && won <= 55));
 }
 
 TEST_CASE("heartbeats: a replica that hears none and may not campaign is seldom due") {
