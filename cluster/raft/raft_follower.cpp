@@ -81,8 +81,12 @@ void raft::on(const message& what, const beat& body, raft_output& out) {
 }
 
 bool raft::needs_start(const rebase& body) const noexcept {
+  // Below durability::fsync a majority may have lost what this follower knows as committed.
+  const bool may_differ =
+      log_.committed_end < body.start ||
+      (may_lose_ && log_.terms.start() < body.start && follower_.matched_end() < body.start);
   return follower_.begins_anew(body) || log_.terms.end() < body.start ||
-         (log_.committed_end < body.start && log_.terms.before(body.start) != body.base_term);
+         (may_differ && log_.terms.before(body.start) != body.base_term);
 }
 
 void raft::on(const message& what, const rebase& body, raft_output& out) {

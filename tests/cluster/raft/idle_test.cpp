@@ -39,13 +39,27 @@ TEST_CASE("what followers have to know ends an idle time") {
   }
   SECTION("a follower that does not hear its leader") {
     group.member(2).unlinked(group.at(2), node_id{1});
-    group.pass(4 * group.chosen.heartbeat_ns);
+    group.campaigns = 0;
+    for (int steps = 0; steps < 40 && group.campaigns == 0; ++steps)
+      group.pass(group.chosen.heartbeat_ns / 10);
     CHECK(group.campaigns > 0);
   }
   CHECK_FALSE(group.leader().idle());
   group.pass(2 * group.chosen.election_ns);
   CHECK(group.member(1).idle() != group.member(2).idle());
   CHECK(group.member(3).leader() == group.member(2).leader());
+}
+
+TEST_CASE("a follower takes a start that contradicts its commits only if commits may be lost") {
+  const bool may_lose = GENERATE(false, true);
+  trio group;
+  group.append();
+  group.pass(group.chosen.election_ns);
+  auto& follower = group.member(3);
+  follower.set_may_lose(may_lose);
+  const rebase start{1, follower.log().committed_end, term{5}, follower.log().members.latest()};
+  follower.receive(group.at(3), {log_id{7}, node_id{2}, node_id{3}, term{6}, start}, group.out);
+  CHECK(group.out.begin_at.has_value() == may_lose);
 }
 
 TEST_CASE("a leader that is cut off while idle is replaced when its connections break") {
