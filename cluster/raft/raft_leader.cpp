@@ -74,7 +74,8 @@ void raft::lead_tick(raft_output& out) {
   if (at_.now_ns < next_beat_ns())
     return;
   find_silent_followers();
-  if (idle() && at_.now_ns < idle_beat_ns_ && replicator_.all_answered(outdated_round_ + 1))
+  if (idle() && at_.now_ns < idle_beat_ns_ && majority_is_present() &&
+      replicator_.all_answered(outdated_round_ + 1))
     send_beats_to_silent(out);
   else if (skips_beat())
     beat_ns_ = at_.now_ns;
@@ -127,7 +128,7 @@ std::uint64_t raft::next_beat_ns() const noexcept {
   const auto multiple_after = [this](std::uint64_t ns) {
     return (ns / chosen_.heartbeat_ns + 1) * chosen_.heartbeat_ns;
   };
-  if (!idle())
+  if (!idle() || (!losses_.lost.empty() && !majority_is_present()))
     return multiple_after(beat_ns_);
   if (!replicator_.all_answered(outdated_round_ + 1))
     return std::min(idle_beat_ns_, multiple_after(beat_ns_ + chosen_.election_ns / 4));
@@ -169,9 +170,12 @@ std::uint64_t raft::due_ns() const noexcept {
 bool raft::heard_majority() const {
   const auto patience = chosen_.election_ns + (idle() ? chosen_.idle_heartbeat_ns : 0);
   std::size_t heard = members().votes(self_) ? 1 : 0;
-  for (const auto& view : followers())
-    if (members().votes(view.node) && at_.now_ns - std::max(view.heard_ns, roused_ns_) < patience)
+  for (const auto& view : followers()) {
+    // An absent follower was missed while the group was idle, so a batch gives it no more time.
+    const auto asked_ns = view.absent() ? std::min(roused_ns_, stirred_ns_) : roused_ns_;
+    if (members().votes(view.node) && at_.now_ns - std::max(view.heard_ns, asked_ns) < patience)
       ++heard;
+  }
   return heard >= members().majority();
 }
 
@@ -188,8 +192,10 @@ bool raft::cut_off() const {
 }
 
 bool raft::majority_is_present() const {
-  const auto present = std::ranges::count_if(
-      followers(), [&](const auto& view) { return members().votes(view.node) && !view.absent(); });
+  const auto present = std::ranges::count_if(followers(), [&](const auto& view) {
+    return members().votes(view.node) && !view.absent() &&
+           std::ranges::count(losses_.lost, view.node) == 0;
+  });
   return static_cast<std::size_t>(present) + (members().votes(self_) ? 1 : 0) >=
          members().majority();
 }
