@@ -35,13 +35,30 @@ fetch_address fetch_of(const read_request& request) noexcept {
   return {request.from.network, request.from.ticket};
 }
 
+// The shards answer a lookup one after the other, but all of them confirm their leaderships at
+// once. The client then waits for one round of heartbeats, and not for one round in each shard.
+void prepare_lookup(shard_context& shard, log_watches::entry& one) {
+  auto* const log = shard.find(one.log);
+  if (log == nullptr || !log->is<shard_log::serving>() || log->replica.core().alone())
+    return;
+  read_request asked;
+  asked.received_ns = one.of->since_ns;
+  if (!log->replica.may_read(asked, true, shard.now_ns()))
+    return;
+  one.acknowledged = asked.acknowledged;
+  one.looked_in = one.of->fetches;
+  (void)log->replica.led_at(asked.received_ns);
+}
+
 } // namespace
 
 void log_readers::watch(const watch_logs& what) {
   auto& fetch = watches_.begin(what);
-  if (fetch.waits)
-    for (auto& each : fetch.logs)
+  for (auto& each : fetch.logs)
+    if (fetch.waits)
       watch(each);
+    else
+      prepare_lookup(shard_, each);
 }
 
 void log_readers::watch(const watch_on& what) {
