@@ -171,8 +171,10 @@ bool raft::heard_majority() const {
   const auto patience = chosen_.election_ns + (idle() ? chosen_.idle_heartbeat_ns : 0);
   std::size_t heard = members().votes(self_) ? 1 : 0;
   for (const auto& view : followers()) {
-    // An absent follower was missed while the group was idle, so a batch gives it no more time.
-    const auto asked_ns = view.absent() ? std::min(roused_ns_, stirred_ns_) : roused_ns_;
+    // The idle time excuses an absent follower only until it has missed an idle heartbeat.
+    const auto asked_ns = view.absent()
+                              ? std::min(roused_ns_, view.heard_ns + chosen_.idle_heartbeat_ns)
+                              : roused_ns_;
     if (members().votes(view.node) && at_.now_ns - std::max(view.heard_ns, asked_ns) < patience)
       ++heard;
   }
