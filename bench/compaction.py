@@ -15,7 +15,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from broker import Broker, program
@@ -26,6 +26,7 @@ Figures = dict[str, float]
 
 PARTS = ("alone", "beside")
 TOPIC = "keyed-0"
+BESIDE_MIB, BESIDE_KEYS = 320, 31_250  # Each pass beside the producer has a topic of this size.
 BATCH_RECORDS = 128
 KEY_MAP_BYTES_PER_KEY = 32
 PASS_SECONDS_MAX = 1_800
@@ -65,15 +66,17 @@ def ingest(node: Broker, seconds: float, *words: object) -> dict[str, Any]:
 
 
 @contextlib.contextmanager
-def filled_node(chosen: argparse.Namespace, mib: int, keys: int) -> Iterator[Broker]:
+def filled_node(chosen: argparse.Namespace, mib: int, keys: int,
+                topics: Sequence[str] = (TOPIC,)) -> Iterator[Broker]:
     """The node has restarted since the load, so all segments are closed and its caches are empty."""
     settings = {"RETENTION_GRACE_S": "0",
                 "COMPACTION_KEY_MAP_BYTES": str(keys * KEY_MAP_BYTES_PER_KEY)} | dict(chosen.set)
     with tempfile.TemporaryDirectory(prefix="bench-", dir=chosen.dir) as directory:
         node = Broker(chosen.bindir, directory, settings)
         try:
-            ingest(node, 0, "--kafka", "--name", TOPIC.removesuffix("-0"), "--keep", "--keys", keys,
-                   "--frames", mib * 1024 // BATCH_RECORDS)
+            for topic in topics:
+                ingest(node, 0, "--kafka", "--name", topic.removesuffix("-0"), "--keep", "--keys", keys,
+                       "--frames", mib * 1024 // BATCH_RECORDS)
             node.stop()
             os.sync()
             node = Broker(chosen.bindir, directory, settings)
@@ -85,15 +88,17 @@ def filled_node(chosen: argparse.Namespace, mib: int, keys: int) -> Iterator[Bro
 class Pass:
     """The constructor switches compaction on."""
 
-    def __init__(self, node: Broker) -> None:
-        self.node = node
-        self.bytes = sum(map(os.path.getsize, node.segments(TOPIC)))
+    def __init__(self, node: Broker, topic: str = TOPIC) -> None:
+        self.node, self.topic = node, topic
+        self.bytes = sum(map(os.path.getsize, node.segments(topic)))
+        self.log_start = os.path.getsize(node.log_path)
         self.began = time.monotonic()
-        node.lnc("topic", "set", TOPIC, "--compact")
+        node.lnc("topic", "set", topic, "--compact")
 
     def running(self) -> bool:
         """Reads the node's log, because a request would add to the node's CPU time."""
         with open(self.node.log_path, encoding="utf-8", errors="replace") as file:
+            file.seek(self.log_start)
             text = file.read()
         if ("compaction_failed" in text or self.node.process.poll() is not None
                 or time.monotonic() > self.began + PASS_SECONDS_MAX):
@@ -103,7 +108,7 @@ class Pass:
     def seconds(self) -> float:
         """Returns the time since the start, and checks that one pass has compacted all segments."""
         seconds = time.monotonic() - self.began
-        status = self.node.lnc("topic", "describe", TOPIC)["partitions"][0]["compaction"]
+        status = self.node.lnc("topic", "describe", self.topic)["partitions"][0]["compaction"]
         last = status["last_pass"]
         if status["dirty_bytes"] or last["bytes_before"] != self.bytes or not last["removed_records"]:
             sys.exit(f"the pass has not compacted the topic's {self.bytes} bytes: {status}")
@@ -142,29 +147,38 @@ def alone(chosen: argparse.Namespace) -> Figures:
 
 
 def beside(chosen: argparse.Namespace) -> Figures:
-    """The producer runs alone before and after the pass, so that a drift favours neither figure."""
-    seconds = 1 if chosen.quick else 4
-    with filled_node(chosen, chosen.mib // 4, chosen.keys // 4) as node:
+    """Passes and runs without one alternate, because the p99 of a virtual disk drifts within a minute."""
+    topics = [f"keyed{number}-0" for number in range(2 if chosen.quick else 8)]
+    with filled_node(chosen, BESIDE_MIB, BESIDE_KEYS, topics) as node:
         # Retention keeps the producer's topic small, so no deletion of a topic lies between two runs.
-        log = ingest(node, seconds, "--keep", "--max-bytes", 512 << 20)["topics"][0]
-        rate = ingest(node, seconds, "--log", log)["mb_per_s"] / 2
+        log = ingest(node, 4, "--keep", "--max-bytes", 512 << 20)["topics"][0]
+        # A disk with a quota allows a higher rate for the first seconds.
+        rate = ingest(node, 20, "--log", log)["mb_per_s"] / 2
 
         def p99_ms() -> float:
-            acks = ingest(node, seconds, "--log", log, "--window", 64, "--rate", rate, "--warm-up", 0.1)
+            acks = ingest(node, 1, "--log", log, "--window", 64, "--rate", rate, "--warm-up", 0.1)
             return float(acks["ack"]["p99_us"]) / 1000
 
-        undisturbed = [p99_ms() for _ in range(3)]
-        compaction, disturbed = Pass(node), []
-        while compaction.running():
-            disturbed.append(p99_ms())
-        pass_seconds = compaction.seconds()
-        undisturbed += [p99_ms() for _ in range(3)]
-    if len(disturbed) < 2:
-        sys.exit("the pass has ended before the producer's first run: measure without --quick")
-    # The pass has ended during the last run, so that run does not count.
-    return {"beside_p99_ms": statistics.median(disturbed[:-1]), "beside_worst_p99_ms": max(disturbed),
-            "alone_p99_ms": statistics.median(undisturbed), "alone_worst_p99_ms": max(undisturbed),
-            "producer_mb_s": rate, "beside_pass_s": pass_seconds}
+        def runs_alone() -> list[float]:
+            """The first runs do not count: the disk may still work for what came before."""
+            return [p99_ms() for _ in range(7)][2:]
+
+        undisturbed, disturbed, pass_seconds = [runs_alone()], [], 0.0
+        for topic in topics:
+            compaction, runs = Pass(node, topic), []
+            while compaction.running():
+                runs.append(p99_ms())
+            pass_seconds += compaction.seconds()
+            if len(runs) < 2:
+                sys.exit("a pass has ended within the producer's first second: choose a slower --dir")
+            disturbed.append(runs[:-1])  # The pass has ended during the last run.
+            undisturbed.append(runs_alone())
+    figures = {"producer_mb_s": rate, "beside_pass_s": pass_seconds}
+    for name, turns in (("beside", disturbed), ("alone", undisturbed)):
+        # Each pass counts once. A pass lasts longer while the disk is slow, and so has more runs then.
+        figures[f"{name}_p99_ms"] = statistics.median(statistics.median(runs) for runs in turns)
+        figures[f"{name}_worst_p99_ms"] = max(max(runs) for runs in turns)
+    return figures
 
 
 def measure(chosen: argparse.Namespace) -> Figures:
