@@ -48,7 +48,9 @@ class Installation:
             keyed_topic.NO_GRACE))
         env = {"LANCE_NODE_MEMORY_BYTES": str(MEMORY_BYTES)}
         if cores:
-            env |= {"LD_PRELOAD": harness.program("many_cpus.so"), "PRETENDED_CPUS": str(cores)}
+            library = harness.program("many_cpus.so")
+            assert os.path.exists(library), f"--cores needs {library}"  # The loader would only warn.
+            env |= {"LD_PRELOAD": library, "PRETENDED_CPUS": str(cores)}
         self.cluster = clusters.Cluster(3, more=config, each=lambda number: {"env": env})
         self.peak_bytes = dict.fromkeys(self.cluster.nodes, 0)
         self.as_root = with_librdkafka.settings(self.cluster.servers, self.ca, "root",

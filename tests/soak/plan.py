@@ -39,7 +39,7 @@ COPY_USER = "copier"
 COPY_JOBS = {library: f"{COPY_USER}.{library}" for library in copy_job.PROGRAMS}
 TRANSACTION_SECONDS = 15  # The broker aborts a transaction after this time.
 TRANSACTION_OPEN_MS = 300
-TABLES = 5  # Each of these compacted topics has a partition for each application.
+TABLES = 5  # By default each of these compacted topics has a partition for each application.
 TABLE_BATCHES_PER_SECOND = 25  # The batches go to all compacted partitions in turn.
 TABLE_BATCHES_PER_PASS = 4  # A partition gets so many batches within max.compaction.lag.ms.
 
@@ -90,10 +90,12 @@ def divide_rate(total, count):
 
 
 class Plan:
-    def __init__(self, scale, rate=None):
+    def __init__(self, scale, rate=None, compacted=None):
         count = max(len(CONSUMERS), round(APPLICATIONS * scale))
         rates = divide_rate(rate or RECORDS_PER_SECOND * count / APPLICATIONS, count)
-        self.tables = {f"table{number}": count for number in range(TABLES)}
+        table_partitions = count if compacted is None else max(1, compacted // TABLES)
+        self.tables = {f"table{number}": table_partitions for number in range(TABLES)}
+        self.table_batches_per_second = TABLE_BATCHES_PER_SECOND * table_partitions / count
         lag_ms = 1000 * TABLE_BATCHES_PER_PASS * TABLES * count // TABLE_BATCHES_PER_SECOND
         self.table_settings = {"cleanup.policy": "compact", "max.compaction.lag.ms": str(lag_ms),
                                "delete.retention.ms": "30000"}

@@ -13,6 +13,8 @@ def main():
     parser.add_argument("--scale", type=float, default=1.0,
                         help="1 is 2,000 partitions and 300 clients; 0.1 is the least (1)")
     parser.add_argument("--rate", type=float, help="records a second (5,000 at scale 1)")
+    parser.add_argument("--compacted", type=int,
+                        help="compacted partitions beside the others; 5 is the least (500 at scale 1)")
     parser.add_argument("--cores", type=int, help="each node is told that it has so many")
     parser.add_argument("--progress-seconds", type=float, default=15.0,
                         help="after a fault each client succeeds within this time (15)")

@@ -26,6 +26,7 @@ TIMES = {"start": plan.START_SECONDS, "session": plan.SESSION_SECONDS, "life": p
          "fetch_wait": plan.FETCH_WAIT_MS / 1000}
 PATIENCE = 300  # These seconds end a wait that has no promise of its own.
 NOTICE_SECONDS = 30  # Within them health and Metadata show a node that is down.
+SMALL_WORKER_CLIENTS = 100
 
 
 class Broken(AssertionError):
@@ -44,9 +45,11 @@ class Worker:
             words = [sys.executable, "-B", os.path.join(HERE, "worker.py")]
             environment = {"PYTHONPATH": os.pathsep.join((tools.HERE, tools.python_packages()))}
         # Clients have machines of their own in an installation. Here their hundreds of threads would
-        # leave the few of the nodes little CPU time.
+        # leave the few of the nodes little CPU time. A small worker would starve behind the nodes, and
+        # miss its own deadlines. Its session gives it a share (sched(7), "The autogroup feature").
         self.process = subprocess.Popen(["nice", "-n", "5", *words], text=True, stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, env=os.environ | environment)
+                                        stdout=subprocess.PIPE, env=os.environ | environment,
+                                        start_new_session=len(clients) <= SMALL_WORKER_CLIENTS)
         self.say({"servers": site.cluster.servers, "ca": site.ca, "tokens": site.tokens,
                   "times": TIMES, "record_bytes": plan.RECORD_BYTES,
                   "partitions": sum(site.plan.all_topics.values()),
@@ -89,7 +92,9 @@ class Soak:
         print(f"{time.monotonic() - self.began:7.1f} s  {text}", flush=True)
 
     def wait(self, condition, seconds, complaint):
-        if not harness.wait_up_to(lambda: self.supervise() or condition(), seconds, 0.5):
+        """A condition looks at all partitions, so long waits pause longer where there are many."""
+        pause = max(0.5, sum(self.plan.all_topics.values()) / 1000) if seconds == PATIENCE else 0.5
+        if not harness.wait_up_to(lambda: self.supervise() or condition(), seconds, pause):
             raise Broken(f"after {seconds} s: {complaint()}")
 
     def start_clients(self):

@@ -20,7 +20,7 @@ import ledger  # noqa: E402
 import plan  # noqa: E402
 import tools  # noqa: E402
 
-SHORT = {"scale": 0.1, "minutes": 2, "progress_seconds": 120, "cores": None, "rate": None}
+SHORT = {"scale": 0.1, "minutes": 2, "progress_seconds": 120, "cores": None, "rate": None, "compacted": None}
 
 
 class Judgement(harness.Test):
@@ -56,6 +56,12 @@ class Judgement(harness.Test):
         self.assertEqual(len(whole.clients + whole.vanishing), 300)
         self.assertEqual(sum(each.rate for each in whole.clients), 5000)
 
+    def test_fewer_compacted_partitions_get_the_same_load_each(self):
+        whole, fewer = plan.Plan(1.0), plan.Plan(1.0, compacted=20)
+        self.assertEqual(sum(fewer.tables.values()), 20)
+        self.assertEqual((whole.table_batches_per_second, fewer.table_batches_per_second), (25, 1))
+        self.assertEqual((fewer.topics, fewer.table_settings), (whole.topics, whole.table_settings))
+
 
 class Installation(harness.Test):
     def test_it_keeps_its_promises(self):
@@ -67,7 +73,7 @@ class Installation(harness.Test):
         import soak
 
         size = SHORT | json.loads(os.environ.get("LANCE_SOAK", "{}"))
-        soak.Soak(plan.Plan(size["scale"], size["rate"]), random.Random(harness.seed()),
+        soak.Soak(plan.Plan(size["scale"], size["rate"], size["compacted"]), random.Random(harness.seed()),
                   size["progress_seconds"], size["cores"]).run(60 * size["minutes"])
 
 

@@ -39,7 +39,7 @@ class Tables:
             "enable.idempotence": True, "compression.type": "snappy", "delivery.report.only.error": True,
             "on_delivery": lambda error, _: self.failures.append(f"a keyed record has failed: {error}")})
         for number, (topic, partition) in enumerate(itertools.cycle(self.expected)):
-            if self.ending.wait(1 / plan.TABLE_BATCHES_PER_SECOND):
+            if self.ending.wait(1 / self.site.plan.table_batches_per_second):
                 break
             table = self.expected[topic, partition]
             for key, value in self.batch(number // len(self.expected)):
