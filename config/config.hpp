@@ -54,6 +54,17 @@ struct http_section {
   bool names_need_token = false;
 };
 
+struct console_section {
+  bool enabled = true;
+  bool read_only = false;
+  bool hide_payloads = false;
+  bool allow_remote = false;
+  std::string hosts;
+  std::string trusted_proxies;
+  std::string path_prefix;
+  std::uint64_t session_s = 3600;
+};
+
 struct metrics_section {
   std::string bind = "127.0.0.1:9090";
   bool stages = true;
@@ -127,6 +138,7 @@ struct tls_section {
   tls_version min_version = tls_version::tls_1_2;
   std::string ciphers;
   std::string ciphersuites;
+  bool allow_plaintext = false;
 };
 
 struct auth_section {
@@ -147,6 +159,7 @@ struct cluster_section {
   std::uint64_t evict_after = 3;
   std::uint64_t rejoin_after = 10;
   std::uint64_t quorum_timeout_ms = 5000;
+  bool allow_plaintext = false;
 };
 
 struct groups_section {
@@ -183,6 +196,7 @@ struct config {
   network_section network;
   kafka_section kafka;
   http_section http;
+  console_section console;
   metrics_section metrics;
   io_section io;
   numa_section numa;

@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <set>
 
 #include "config/keys.hpp"
 #include "config/peers.hpp"
 #include "config/values.hpp"
 #include "runtime/check.hpp"
+#include "runtime/comma_list.hpp"
+#include "runtime/ip_address.hpp"
 #include "runtime/placement.hpp"
 #include "storage/disk/options.hpp"
 
@@ -28,6 +31,7 @@ class judgement {
     lanes();
     listeners();
     encryption();
+    console();
     timeouts();
     replication();
   }
@@ -112,6 +116,9 @@ class judgement {
 
   void encryption() {
     const auto& tls = values_.tls;
+    if (tls.allow_plaintext && tls.require_client_cert)
+      wrong("tls.allow_plaintext", "admits clients without the certificate that "
+                                   "tls.require_client_cert demands: remove one of the two");
     if (!tls.cert.empty() || !tls.key.empty())
       return;
     const std::string sentence = "is set without tls.cert and tls.key: set these two, or ";
@@ -121,6 +128,34 @@ class judgement {
                                       : "remove this setting"));
     else if (tls.require_client_cert)
       wrong("tls.require_client_cert", sentence + "remove this setting");
+  }
+
+  void console() {
+    const auto& set = values_.console;
+    const auto consists_of = [](std::string_view text, std::string_view marks) {
+      return std::ranges::all_of(text, [marks](char c) {
+        return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+               marks.find(c) != std::string_view::npos;
+      });
+    };
+    for (const auto& proxy : runtime::comma_list(set.trusted_proxies))
+      if (!runtime::address_matches(proxy, proxy.substr(0, proxy.find('/'))))
+        wrong("console.trusted_proxies",
+              "has '" + proxy +
+                  "', which is neither a numeric address nor a network such as 10.0.0.0/8");
+    for (const auto& host : runtime::comma_list(set.hosts))
+      if (!consists_of(host.substr(host.starts_with("*.") ? 2 : 0), "-._"))
+        wrong("console.hosts", "has '" + host +
+                                   "': write a DNS name without scheme and port, such as "
+                                   "lance.example.com or *.example.com");
+    const auto& prefix = set.path_prefix;
+    if (!prefix.empty() &&
+        (!prefix.starts_with('/') || !consists_of(prefix, "/-._~") ||
+         prefix.find("//") != std::string::npos || prefix.find("/.") != std::string::npos))
+      wrong("console.path_prefix", "must be a path such as /lance, of letters, digits and - . _ ~");
+    if (set.enabled && set.allow_remote && !values_.auth.enabled)
+      note("console.allow_remote", "gives the console's records and changes to every client that "
+                                   "reaches http.bind: set auth.enabled to ask for a login");
   }
 
   void timeouts() {
@@ -190,11 +225,13 @@ bool on_loopback(std::string_view address) noexcept {
 std::vector<exposed_port> exposed_ports(const config& values) {
   const bool tokens = values.auth.enabled;
   const bool cluster = !values.replication.peers.empty(); // alone that port stays closed
-  const bool mutual = values.cluster.tls && !values.cluster.insecure;
+  const bool mutual =
+      values.cluster.tls && !values.cluster.insecure && !values.cluster.allow_plaintext;
+  const bool encrypted = !values.tls.cert.empty() && !values.tls.allow_plaintext;
   const std::array all{
-      exposed_port{"network.bind", values.network.bind, !values.tls.cert.empty(),
+      exposed_port{"network.bind", values.network.bind, encrypted,
                    tokens || values.tls.require_client_cert},
-      exposed_port{"kafka.bind", values.kafka.bind, !values.tls.cert.empty(),
+      exposed_port{"kafka.bind", values.kafka.bind, encrypted,
                    tokens || values.tls.require_client_cert},
       exposed_port{"network.peer_bind", cluster ? plan_peers(values).bind : "", mutual, mutual},
       exposed_port{"http.bind", values.http.bind, false, tokens},

@@ -4,19 +4,28 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 
 #include <caf/allowed_unsafe_message_type.hpp>
 
+#include "actors/messages/caller.hpp"
 #include "runtime/descriptor.hpp"
 #include "runtime/result.hpp"
 
 namespace lance::actors {
 
-/// To a network actor: serve this as the node's own connection, without TLS; it may do everything.
-/// Closed when the actor does not serve.
+/// The console opens connections in the name of an HTTP client that it has authenticated.
+struct delegated_caller {
+  caller who;                      ///< A client without a login has an address and no identity.
+  std::uint64_t login_edition = 0; ///< The identity was valid in this edition of the access book.
+};
+
+/// A network actor serves the socket without TLS, or closes it if the actor does not serve.
 struct inner_connection {
   std::shared_ptr<runtime::descriptor> socket;
+  /// The connection has the rights of this caller. Without one it may do everything.
+  std::shared_ptr<const delegated_caller> on_behalf_of = nullptr;
 };
 
 struct inner_line {

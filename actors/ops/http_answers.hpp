@@ -30,6 +30,7 @@
 #include <vector>
 
 #include "actors/ops/health.hpp"
+#include "actors/ops/http_answer.hpp"
 
 namespace lance::actors {
 
@@ -82,12 +83,6 @@ struct http_request {
   std::string_view machine = {};    ///< this one's name
   bool on_this_machine = false;     ///< it comes from there, and through no proxy
   std::string_view address = {};    ///< This is the numeric address of the client, or of its proxy.
-};
-
-struct http_answer {
-  int status = 200;
-  std::string_view content_type = "application/json";
-  std::string body;
 };
 
 inline constexpr std::string_view prometheus_content_type =

@@ -28,6 +28,9 @@ OURS = {
 # Single files that may see more than their folder.
 MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, and of its own node
         "actors/net/own_node.*": ["client/"],
+        "actors/history/*": ["client/"],
+        "actors/console/*": ["client/net/", "client/admin/", "client/consumer/",
+                             "client/producer/", "client/records/"],
         "actors/groups/lag_*": ["client/"],  # asks its own node as a client, too
         "client/cli/*inspect*": ["storage/"],
         "client/cli/commands/access_files.*": ["cluster/", "storage/"],
@@ -43,15 +46,17 @@ ROOMS = {
                 "health"],
     "client": ["records", "net", "admin", "producer", "consumer"],
     "client/cli": ["input", "output", "servers", "commands", "backup"],
-    "actors": ["messages", "auth", "net", "kafka", "ops", "peers", "compaction", "shard", "tees",
-               "journal", "metadata", "transactions", "groups", "node", "doctor"],
+    "actors": ["messages", "auth", "clients", "net", "kafka", "ops", "peers", "compaction", "shard",
+               "tees", "journal", "metadata", "transactions", "groups", "history", "console",
+               "node", "doctor"],
 }
 
 # The files that talk to the kernel; what stands beside them decides and can be tested without it.
 SHELLS = ["runtime/*",
           "storage/disk/posix_*", "storage/disk/uring_file.*", "storage/segments/segment.*",
           "actors/net/network_actor.cpp", "actors/net/listener.cpp", "actors/net/inner_line.cpp",
-          "actors/net/socket_ends.cpp", "actors/net/vanished.cpp", "actors/ops/http.cpp", "actors/peers/peer_socket.cpp",
+          "actors/net/socket_ends.cpp", "actors/net/vanished.cpp", "actors/ops/http_loop.cpp",
+          "actors/ops/http_socket.cpp", "actors/peers/peer_socket.cpp",
           "actors/tees/tee_reach.cpp", "actors/node/system.cpp", "actors/node/dev_cluster.cpp",
           "actors/node/ready_file.cpp", "actors/main.cpp", "actors/doctor/probes.cpp",
           "actors/doctor/interrupts.cpp", "actors/compaction/replaced_files.cpp",
@@ -73,6 +78,7 @@ FOREIGN = {
     "zstd*.h": ["wire/compress.cpp", "wire/kafka/expander.cpp"],
     "isa-l*": ["wire/checksum.cpp", "wire/kafka/expander.cpp"],
     "nlohmann/*": ["wire/json_layout.hpp", "client/cli/*.cpp", "actors/ops/http*.cpp",
+                   "actors/console/*",
                    "actors/node/ready_file.cpp", "actors/node/new_cluster_report.cpp",
                    "actors/doctor/report.cpp", "client/consumer/group_view.cpp"],
     "re2/*": ["actors/groups/topic_pattern.cpp", "actors/kafka/transaction_reports.cpp"],

@@ -1,0 +1,19 @@
+// An HTTP answer as a handler returns it. The port adds the status line and the framing.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace lance::actors {
+
+struct http_answer {
+  int status = 200;
+  std::string_view content_type = "application/json"; ///< The text is a literal.
+  std::string body;
+  /// The port writes a blank for each control character of a value.
+  std::vector<std::pair<std::string_view, std::string>> headers = {};
+};
+
+} // namespace lance::actors
