@@ -680,7 +680,7 @@ std::size_t tls_session::read(byte_view& cipher, byte_span plain) {
     m.first_byte_seen = true;
     // A record of the handshake, and nothing else, can come first. Said here, because the library
     // would wait for more of what a client without TLS sends.
-    if (m.server && cipher.front() != std::byte{22}) {
+    if (m.server && cipher.front() != tls_handshake_record) {
       m.words = "the first byte is not that of a TLS handshake";
       m.fall(tls_fault::plaintext);
     }

@@ -19,6 +19,9 @@
 
 namespace lance::runtime {
 
+/// A client of TLS begins with this byte (RFC 8446, 5.1), and none of our other protocols does.
+inline constexpr std::byte tls_handshake_record{22};
+
 enum class tls_version : std::uint8_t { v1_2, v1_3 };
 
 /// Why a stream ended otherwise than by its peer's good-bye. Counted by reason.

@@ -30,9 +30,18 @@ secure_stream::begin(runtime::reactor& io, int socket,
   wanted_ = receiving_ = more_inside_ = peer_ended_ = end_told_ = noted_ = false;
   peer_error_ = 0;
   owes_sent_ = sending_ = end_wanted_ = end_said_ = closing_ = parting_ = false;
+  undecided_ = allows_plaintext;
+  plaintext_ = false;
   unsent_ = {};
   socket_ = &io.add(socket, *this);
   return static_cast<runtime::socket_handle*>(this);
+}
+
+void secure_stream::become_plaintext() {
+  plaintext_ = true;
+  tls_.reset();
+  if (!wanted_)
+    socket_->pause_receive();
 }
 
 // Everything that can continue does: in as far as the connection takes it, out as far as the socket
@@ -209,18 +218,24 @@ void secure_stream::time_out() {
 
 // The connection may be within its own loop: what has been decrypted comes with the next turn.
 void secure_stream::resume_receive() {
+  if (plaintext_)
+    return socket_->resume_receive();
   wanted_ = true;
   if (!closing_)
     host_.again(*this);
 }
 
 void secure_stream::pause_receive() {
+  if (plaintext_)
+    return socket_->pause_receive();
   wanted_ = false;
   if (!closing_ && !pumping_)
     steer_receive();
 }
 
 void secure_stream::send(byte_view data) {
+  if (plaintext_)
+    return socket_->send(data);
   LANCE_CHECK(unsent_.empty() && !data.empty() && !closing_, unsent_.size(), data.size());
   unsent_ = data;
   owes_sent_ = true;
@@ -229,12 +244,16 @@ void secure_stream::send(byte_view data) {
 }
 
 void secure_stream::end_sending() {
+  if (plaintext_)
+    return socket_->end_sending();
   end_wanted_ = true;
   if (!closing_)
     host_.again(*this);
 }
 
 void secure_stream::close() {
+  if (plaintext_)
+    return socket_->close();
   if (closing_)
     return;
   closing_ = true;
@@ -268,6 +287,11 @@ void secure_stream::received(runtime::buffer_ref buffer, std::uint32_t size) {
   if (closing_)
     return;
   const byte_view bytes{buffer.data(), size};
+  if (std::exchange(undecided_, false) && shaking_hands() && !owes_sent_ && !end_wanted_ &&
+      bytes.front() != runtime::tls_handshake_record)
+    become_plaintext();
+  if (plaintext_)
+    return owner_->received(std::move(buffer), size);
   inputs_.push_back({std::move(buffer), bytes});
   if (shaking_hands()) // A handshake takes milliseconds of CPU time, so the host schedules it.
     return host_.again(*this);
@@ -275,6 +299,8 @@ void secure_stream::received(runtime::buffer_ref buffer, std::uint32_t size) {
 }
 
 void secure_stream::receive_ended(std::int32_t error) {
+  if (plaintext_)
+    return owner_->receive_ended(error);
   if (closing_)
     return;
   peer_ended_ = true;
@@ -284,6 +310,8 @@ void secure_stream::receive_ended(std::int32_t error) {
 }
 
 void secure_stream::sent(std::int32_t error) {
+  if (plaintext_)
+    return owner_->sent(error);
   sending_ = false;
   out_.reset();
   own_out_.reset();

@@ -71,8 +71,12 @@ class secure_stream final : public runtime::stream, public runtime::socket_handl
   /// Moves those in receive buffers to the stream's own memory.
   void copy_out();
 
-  bool waits = false;  ///< the host's: it is in the list of those who want a buffer
-  bool listed = false; ///< the host's: it is in the list of those to be resumed
+  /// The client began without TLS. All calls pass through unchanged, and there is no tls().
+  [[nodiscard]] bool plaintext() const noexcept { return plaintext_; }
+
+  bool allows_plaintext = false; ///< The host sets this before begin().
+  bool waits = false;            ///< the host's: it is in the list of those who want a buffer
+  bool listed = false;           ///< the host's: it is in the list of those to be resumed
 
   // -- runtime::socket_handle, for the connection
   void resume_receive() override;
@@ -95,6 +99,7 @@ class secure_stream final : public runtime::stream, public runtime::socket_handl
     std::vector<std::byte> copy{}; ///< has the bytes if there is no buffer
   };
 
+  void become_plaintext();
   void pump();
   bool decrypt();
   bool encrypt();
@@ -109,6 +114,8 @@ class secure_stream final : public runtime::stream, public runtime::socket_handl
   runtime::socket_handle* socket_ = nullptr;
   std::optional<runtime::tls_session> tls_;
   std::uint64_t began_ns_ = 0;
+  bool undecided_ = false; // The first byte will tell whether the client uses TLS.
+  bool plaintext_ = false;
 
   // in
   std::deque<input> inputs_;    // received and not decrypted
