@@ -157,6 +157,9 @@ void peer_broker::add_socket(peer_socket& socket) {
 
 void peer_broker::take(byte_view bytes) {
   heard_ns_ = clock_.steady_ns();
+  if (!bytes.empty() && std::exchange(call_.allows_plaintext, false) &&
+      bytes.front() != runtime::tls_handshake_record)
+    stream_ = peer_stream{};
   if (stage_ == stage::judged) // read before reading was halted
     early_.insert(early_.end(), bytes.begin(), bytes.end());
   take_frames(bytes);

@@ -60,12 +60,14 @@ struct peer_call {
   /// A shard's broker gets these two instead of `socket` and `tls`.
   std::shared_ptr<peer_handover> handover{};
   untaken_bytes untaken{};
+  bool allows_plaintext = false; ///< An accepted connection may begin without TLS.
 };
 
 /// Broker to directory: it was greeted. Answered by peer_verdict; it reads no further before.
 struct peer_heard {
   std::uint64_t number = 0;
   peer_greeting greeting;
+  std::string from{}; ///< The other side has this IP address.
 };
 /// Directory to broker: the answer; later only with a refusal, when the table has changed.
 struct peer_verdict {
@@ -84,6 +86,7 @@ struct peer_ended {
   std::optional<node_id> claimed;            ///< who it said it is
   std::string from;                          ///< the other side's IP address
   std::shared_ptr<peer_handover> handover;   ///< The connection lives on, unless this is null.
+  bool lacks_tls = false; ///< The other side answered a TLS handshake in plaintext.
 };
 /// A broker's or the directory's own: time to look.
 struct peer_look {

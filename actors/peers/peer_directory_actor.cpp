@@ -29,6 +29,8 @@ constexpr std::size_t reads_per_turn = 4;
 /// Between two looks for nodes that should have dialled this one. Whoever is missed twice is asked.
 constexpr auto inquire_every = std::chrono::milliseconds{1500};
 constexpr auto inquiry_round = ~std::uint64_t{0};
+/// Nodes that start together may take this long to appear, and to get their names into DNS.
+constexpr std::uint64_t joint_start_ns = 60 * s_in_ns;
 
 counter counter_of(wire::refusal_reason why) noexcept {
   return static_cast<counter>(static_cast<std::size_t>(counter::peer_refusals_version) +
@@ -161,8 +163,10 @@ void peer_directory_actor::dial() {
   const auto now = clock_.steady_ns();
   for (const auto line : redial_.take_due(now)) {
     const auto number = next_number_++;
-    connections_[number].dialled = line;
-    dialler_->dial(number, book_.address_of(line.peer));
+    auto& one = connections_[number];
+    one.dialled = line;
+    one.address = hints_.address_of(line.peer, book_.address_of(line.peer), now);
+    dialler_->dial(number, one.address);
   }
   if (const auto next = redial_.next_due_ns())
     caf::delayed_anon_send(caf::actor_cast<caf::actor>(this),
@@ -216,11 +220,16 @@ void peer_directory_actor::take(peer_arrived& arrived) {
   if (arrived.socket != nullptr)
     return begin(arrived.number, std::move(arrived.socket));
   const bool inquired = found->second.inquires;
+  hints_.failed(line.peer, found->second.address);
+  without_tls_.erase(line.peer);
   connections_.erase(found);
   if (inquired)
     return; // it does not run
   metrics_.add(counter::peer_dials_failed);
-  note("peer_not_reached", line.peer, book_.address_of(line.peer), arrived.failure);
+  const bool expected =
+      !met_.contains(line.peer) && clock_.steady_ns() - started_ns_ < joint_start_ns;
+  note("peer_not_reached", line.peer, book_.address_of(line.peer), arrived.failure,
+       expected ? log_level::info : log_level::warning);
   redial_.broke(line, clock_.steady_ns(), random_());
   dial();
 }
@@ -261,8 +270,10 @@ void peer_directory_actor::begin(std::uint64_t number, peer_socket_ptr socket) {
   if (one.dialled)
     call.host = host_of(book_.address_of(one.dialled->peer));
   const auto* certificates = one.dialled ? options_.tls_client : options_.tls_server;
-  if (certificates != nullptr)
+  if (certificates != nullptr && !(one.dialled && without_tls_.contains(one.dialled->peer)))
     call.tls = certificates->current();
+  one.encrypted = one.dialled && call.tls != nullptr;
+  call.allows_plaintext = options_.allow_plaintext && !one.dialled;
   caf::actor_config config{&system().middleman().backend()};
   one.broker =
       system().spawn_class<peer_broker, caf::no_spawn_options>(config, std::move(call), metrics_);
@@ -281,6 +292,9 @@ void peer_directory_actor::take(const peer_heard& heard) {
     send(routes_->metadata,
          peer_seen{std::move(*judged.seen), hello.cluster, judged.refusal.has_value()});
   if (judged.refusal) {
+    if (judged.refusal->reason == wire::refusal_reason::duplicate &&
+        heard.greeting.certificate != peer_certificate::wrong)
+      hints_.heard(hello.node, book_.address_of(hello.node), heard.from, clock_.steady_ns());
     send(found->second.broker, peer_verdict{std::move(judged.refusal)});
     return;
   }
@@ -340,6 +354,7 @@ void peer_directory_actor::link(std::uint64_t number, const wire::peer_hello& he
   if (one.dialled)
     redial_.held(line, clock_.steady_ns());
   told_.erase(hello.node);
+  met_.insert(hello.node);
   const auto pairs = book_.shard_pairs(hello);
   tell({hello.node, hello.lane, one.broker, number, one.version, hello.client_address,
         wire::formats_read(hello.features), (hello.features & wire::takes_condition) != 0,
@@ -365,7 +380,7 @@ void peer_directory_actor::take(const peer_ended& ended) {
     metrics_.add(counter_of(ended.refusal->reason));
     if (ended.refused_us)
       note("refused_by_peer", node, ended.from, ended.refusal->sentence);
-    else
+    else if (ended.refusal->reason != wire::refusal_reason::duplicate) // An inquiry is no fault.
       note("peer_refused", node, ended.from, ended.refusal->sentence);
   }
   if (gone.greeted) {
@@ -387,9 +402,22 @@ void peer_directory_actor::take(const peer_ended& ended) {
   if (ending_ && connections_.empty())
     return quit();
   if (gone.dialled) {
+    learn_from(gone, ended);
     redial_.broke(*gone.dialled, clock_.steady_ns(), random_());
     dial();
   }
+}
+
+// Only a node that answers in plaintext is dialled so: a bad certificate stays an error. TLS is
+// tried again after each such connection, because the node may have restarted with it.
+void peer_directory_actor::learn_from(const connection& gone, const peer_ended& ended) {
+  const auto node = gone.dialled->peer;
+  if (!gone.encrypted)
+    without_tls_.erase(node);
+  if (options_.allow_plaintext && ended.lacks_tls)
+    without_tls_.insert(node);
+  else if (ended.claimed != node || (ended.refusal && !gone.greeted))
+    hints_.failed(node, gone.address);
 }
 
 void peer_directory_actor::lose(peer_redial::line line, std::string_view why, bool silent) {
@@ -441,11 +469,12 @@ void peer_directory_actor::tell(const peer_link& what, std::string_view why) {
 
 // A node that is away is dialled for ever: the log says why, and again when that changes.
 void peer_directory_actor::note(runtime::log_name event, std::optional<node_id> node,
-                                std::string_view address, std::string_view why) {
-  if (node && book_.hosts()->contains(*node) && std::exchange(told_[*node], why) == why)
+                                std::string_view address, std::string_view why, log_level level) {
+  const std::pair line{std::string{why}, level};
+  if (node && book_.hosts()->contains(*node) && std::exchange(told_[*node], line) == line)
     return;
   if (const auto told = lines_.take(clock_.steady_ns()))
-    runtime::log(log_level::warning, event,
+    runtime::log(level, event,
                  {{"node", node ? std::to_string(node->value) : "unknown"},
                   {"address", address},
                   {"reason", why},

@@ -15,6 +15,7 @@
 
 #include "actors/auth/tls_source.hpp"
 #include "actors/messages/event_limit.hpp"
+#include "actors/peers/address_hints.hpp"
 #include "actors/peers/peer_broker.hpp"
 #include "runtime/log.hpp"
 
@@ -45,6 +46,7 @@ struct peer_options {
   std::size_t strangers_max = 2 * cluster::nodes_max;
   /// Either one for each shard, or none: the node then offers only the main pair.
   std::vector<peer_shard> shards{};
+  bool allow_plaintext = false; ///< Nodes without TLS are accepted and dialled, too.
 };
 
 /// Loads the middleman into the actor system that is made from `config`, with settings under which
@@ -97,6 +99,8 @@ class peer_directory_actor final : public caf::io::broker {
     std::uint8_t version = 0;
     bool made_room = false; ///< ends because there are too many strangers
     bool inquires = false;  ///< see inquire()
+    bool encrypted = false; ///< This node has dialled with TLS.
+    std::string address;    ///< This node has dialled this host and port.
   };
 
   void take(const peer_table& table);
@@ -110,13 +114,14 @@ class peer_directory_actor final : public caf::io::broker {
   void make_room();
   void dial();
   void inquire();
+  void learn_from(const connection& gone, const peer_ended& ended);
   void link(std::uint64_t number, const wire::peer_hello& hello);
   void lose(peer_redial::line line, std::string_view why, bool silent = false);
   void lose_all(node_id node, std::string_view why, bool silent = false);
   void tell(const peer_link& what, std::string_view why);
   void end();
   void note(runtime::log_name event, std::optional<node_id> node, std::string_view address,
-            std::string_view why);
+            std::string_view why, runtime::log_level level = runtime::log_level::warning);
 
   const peer_options options_;
   runtime::metric_set& metrics_;
@@ -125,6 +130,10 @@ class peer_directory_actor final : public caf::io::broker {
   std::mt19937_64 random_{std::random_device{}()};
   peer_book book_;
   peer_redial redial_;
+  address_hints hints_;
+  std::set<node_id> without_tls_; // These nodes are dialled in plaintext.
+  const std::uint64_t started_ns_ = clock_.steady_ns();
+  std::set<node_id> met_; // These nodes have been linked since the start.
   std::optional<peer_acceptor> acceptor_;
   std::optional<peer_dialler> dialler_;
   std::shared_ptr<const peer_routes> routes_;
@@ -136,8 +145,9 @@ class peer_directory_actor final : public caf::io::broker {
   std::set<node_id> missed_; // that should have dialled this node
   bool inquiring_ = false;
   bool ending_ = false;
-  std::map<node_id, std::string> told_; // what the log said of each that is not linked
-  event_limit lines_;                   // about those that are not linked
+  // The log has last said this of each node that is not linked.
+  std::map<node_id, std::pair<std::string, runtime::log_level>> told_;
+  event_limit lines_; // about those that are not linked
   event_limit linked_lines_;
 };
 

@@ -42,7 +42,7 @@ void peer_broker::take_greeting(const peer_frame& frame) {
   }
   lane_ = heard.hello.lane;
   stage_ = stage::judged;
-  send(call_.directory, peer_heard{call_.number, std::move(heard)});
+  send(call_.directory, peer_heard{call_.number, std::move(heard), last_word_.from});
 }
 
 void peer_broker::take(const peer_verdict& verdict) {
@@ -116,6 +116,7 @@ void peer_broker::insecure() {
   if (tls.state() == runtime::tls_state::ended)
     return end("closed by the other node");
   metrics_.add(counter_of(tls.fault()));
+  last_word_.lacks_tls = tls.fault() == runtime::tls_fault::plaintext;
   flush();
   graceful_ = true;
   end("TLS failed: " + tls.describe_fault());

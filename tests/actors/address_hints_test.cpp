@@ -1,0 +1,33 @@
+#include "actors/peers/address_hints.hpp"
+
+#include <catch2/catch.hpp>
+
+TEST_CASE("a node with a host name is dialled where it has called from") {
+  using lance::actors::address_hints;
+  address_hints hints;
+  const lance::node_id node{2};
+  const std::string name = "lance-2.lance:1993";
+  CHECK(hints.address_of(node, name, 0) == name);
+  hints.heard(node, name, "192.0.2.7", 0);
+  CHECK(hints.address_of(node, name, 1) == "192.0.2.7:1993");
+  CHECK(hints.address_of(node, name, address_hints::lifetime_ns) == name);
+
+  SECTION("a wrong hint leaves the name its turn, however often it is repeated") {
+    hints.failed(node, "192.0.2.7:1993");
+    hints.failed(node, "192.0.2.7:1993");
+    hints.heard(node, name, "192.0.2.7", 1);
+    CHECK(hints.address_of(node, name, 2) == name);
+    hints.failed(node, name);
+    CHECK(hints.address_of(node, name, 3) == "192.0.2.7:1993");
+  }
+  SECTION("a new hint is tried at once") {
+    hints.failed(node, "192.0.2.7:1993");
+    hints.heard(node, name, "2001:db8::7", 1);
+    CHECK(hints.address_of(node, name, 2) == "[2001:db8::7]:1993");
+  }
+  SECTION("a configured IP address takes no hint") {
+    const lance::node_id other{3};
+    hints.heard(other, "[2001:db8::3]:1993", "192.0.2.7", 0);
+    CHECK(hints.address_of(other, "[2001:db8::3]:1993", 1) == "[2001:db8::3]:1993");
+  }
+}
