@@ -35,6 +35,8 @@
 
 namespace lance::actors {
 
+class tables_observer;
+
 struct member_options {
   /// No other node can join while this process runs: it has no port for others.
   bool alone = false;
@@ -99,6 +101,7 @@ struct metadata_options {
   std::function<void(bool writable)> journal_writable = [](bool) {};
   member_options member{};
   tee_rules tees{};
+  tables_observer* observer = nullptr; ///< The observer outlives the actor, and may be null.
 };
 
 /// The journal, `__meta`, as if it were a topic.

@@ -9,6 +9,7 @@
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/metadata/metadata_tees.hpp"
+#include "actors/metadata/tables_observer.hpp"
 #include "runtime/log.hpp"
 
 namespace lance::actors {
@@ -200,6 +201,8 @@ void metadata_actor::cluster_part::complete_tables() {
   actor_.place_groups();
   replicas_.place_all();
   actor_.tees_->look();
+  if (auto* observer = actor_.options_.observer)
+    observer->completed(actor_.contents_);
   runtime::log(log_level::info, "journal_read",
                {{"entries", actor_.contents_.entries}, {"logs_here", replicas_.count()}});
 }
@@ -207,6 +210,8 @@ void metadata_actor::cluster_part::complete_tables() {
 void metadata_actor::cluster_part::applied(const applied_entry& what) {
   if (!journal_.complete())
     return; // complete_tables() looks at everything
+  if (auto* observer = actor_.options_.observer)
+    observer->applied(actor_.contents_, what, leads() || tables() == tables_status::current);
   if (what.rights)
     actor_.tell_rights();
   if (what.removed_node)
@@ -286,6 +291,13 @@ void metadata_actor::cluster_part::tick() {
   serve_waiting();
   admin_.answer_changes();
   health_.tick();
+  if (auto* observer = actor_.options_.observer; observer != nullptr && journal_.complete()) {
+    std::vector<tables_observer::peer> peers;
+    for (const auto& [id, row] : actor_.contents_.places.nodes())
+      if (id != options_.self.id)
+        peers.push_back({id, nodes_.connected(id), nodes_.condition_of(id)});
+    observer->tick(actor_.leaders_, peers);
+  }
 }
 
 void metadata_actor::cluster_part::reported(const leader_report& what) {
