@@ -27,6 +27,8 @@
 //                          write-ahead logs, and the file `deferred` of a log
 //                          transactions: their batches, markers, entries, commands and reads
 //                          compaction: compacted parts of logs, sparse batches, their messages
+//                          GetNodeReports, which nodes send to those that read this level
+//                          the file `history`
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -39,6 +41,7 @@ inline constexpr std::uint32_t oldest_formats = 1;
 inline constexpr std::uint32_t newest_formats = 4;
 inline constexpr std::uint32_t idle_groups_level = 2;
 inline constexpr std::uint32_t leader_states_level = 4; ///< frames of the kind `leaders`
+inline constexpr std::uint32_t node_reports_level = 4;
 inline constexpr std::uint32_t group_extensions_level = 4;
 inline constexpr std::uint32_t acknowledging_level = 2; ///< reports say how leaders acknowledge
 inline constexpr std::uint32_t kafka_level =
@@ -50,7 +53,8 @@ inline constexpr std::uint32_t topic_settings_level = 4; ///< Topics take all se
 inline constexpr std::uint32_t acl_level = 4;
 inline constexpr std::uint32_t transactions_level = 4;
 inline constexpr std::uint32_t compaction_level = 4;
-inline constexpr std::uint32_t wal_level = 4; ///< Shards have write-ahead logs.
+inline constexpr std::uint32_t history_level = 4; ///< Nodes save and copy their history.
+inline constexpr std::uint32_t wal_level = 4;     ///< Shards have write-ahead logs.
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9.
 inline constexpr unsigned directory_uuid_version = 10;

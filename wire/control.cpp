@@ -110,6 +110,8 @@ std::string_view name_of(command code) noexcept {
       {finish_upgrade, "finish_upgrade"},
       {change_access, "change_access"},
       {describe_storage, "describe_storage"},
+      {get_node_reports, "get_node_reports"},
+      {node_reports, "node_reports"},
       {delete_group_positions, "delete_group_positions"},
       {describe_producers, "describe_producers"},
       {transaction_request, "transaction_request"},

@@ -83,6 +83,8 @@ enum class command : std::uint8_t {
   change_access = 0x59,
   finish_upgrade = 0x5a,   ///< no payload; answered as get_cluster_status
   describe_storage = 0x5b, ///< see wire/storage_commands.hpp
+  get_node_reports = 0x5c, ///< wire/node_reports.hpp has its payload, and that of its reply.
+  node_reports = 0x5d,
   create_tee = 0x60,
   list_tees = 0x61,
   change_tee = 0x62,

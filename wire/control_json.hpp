@@ -293,8 +293,10 @@ struct hello_request {
   std::string client{}; ///< name and version, for logs
   std::vector<std::string> features{};
   std::vector<log_id> logs{}; ///< whose leaders it wants to know; at most hello_logs_max
+  std::string client_id{};    ///< The application names itself for the list of clients.
   static void layout(auto& self, auto& io) {
     io("client", self.client, {.bytes_max = hello_name_bytes_max});
+    io("client_id", self.client_id, {.sparse = true, .bytes_max = hello_name_bytes_max});
     io("features", self.features,
        {.bytes_max = hello_name_bytes_max, .count_max = hello_features_max});
     io("logs", self.logs, {.sparse = true, .count_max = hello_logs_max});

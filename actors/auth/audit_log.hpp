@@ -14,7 +14,7 @@ namespace lance::actors {
 
 struct audit_event {
   std::string_view identity{};
-  std::string_view client_id{}; ///< LWP has none.
+  std::string_view client_id{};
   std::string_view address{};
   std::string_view command{};
   const cluster::needed_right* right = nullptr; ///< A login needs none.

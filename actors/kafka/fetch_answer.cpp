@@ -275,8 +275,10 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
   left_ -= more ? more->bytes : 0;
   if (bytes > 0)
     taken_.push_back({*to.log, bytes});
-  if (from.error != error_code::none)
+  if (from.error != error_code::none) {
     errors_.push_back(from.error);
+    last_failed_ = {to.topic, to.log};
+  }
   io(to.index);
   io(static_cast<std::int16_t>(from.error));
   const bool failed = from.error != error_code::none; // Kafka has no offsets beside an error.

@@ -71,6 +71,13 @@ class fetch_answer {
   [[nodiscard]] const std::vector<wire::kafka::error_code>& errors() const noexcept {
     return errors_;
   }
+  struct failed_partition {
+    std::uint32_t topic = 0; ///< The number is an index of fetch_session::topics().
+    std::optional<log_id> log;
+  };
+  [[nodiscard]] const std::optional<failed_partition>& last_failed() const noexcept {
+    return last_failed_;
+  }
   /// How long the client is to pause; before the answer leaves.
   void set_throttle(std::int32_t ms) noexcept {
     wire::kafka::store_be(made_.data() + throttle_at_, ms);
@@ -134,6 +141,7 @@ class fetch_answer {
   std::vector<std::byte> copied_; ///< the pieces after return_buffers()
   std::vector<taken_bytes> taken_;
   std::vector<wire::kafka::error_code> errors_;
+  std::optional<failed_partition> last_failed_;
 };
 
 } // namespace lance::actors::kafka

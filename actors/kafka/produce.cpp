@@ -299,7 +299,9 @@ bool session::route_batch() {
   } else {
     taken = ingest();
   }
-  if (!taken)
+  if (taken)
+    connection_.client.activity.writes.add(out_.header.record_count, out_.header.payload_length);
+  else
     host_.wants_memory(connection_);
   return taken;
 }
@@ -376,8 +378,11 @@ void session::complete_partition(std::uint64_t number, error_code error, std::in
   auto& partition = produce_calls::at(call, number);
   if (partition.producer > 0 && (error != error_code::none || !order_.empty()))
     error = judge_outcome(call, partition, error);
-  if (error != error_code::none)
+  if (error != error_code::none) {
     tools_->metrics->failed(wire::kafka::produce_request::api.key, number_of(error));
+    note_error_of(wire::kafka::produce_request::api.key, error,
+                  {.name = call.topics[partition.topic], .message = why});
+  }
   partition.error = error;
   partition.first_record = first_record;
   partition.why = why;

@@ -52,6 +52,13 @@ void normalize(request_context& node, const request_head& head, metadata_request
     request.allow_auto_topic_creation = false;
 }
 
+std::string_view group_named_in(const auto& request) noexcept {
+  if constexpr (requires { std::string_view{request.group_id}; })
+    return request.group_id;
+  else
+    return {};
+}
+
 // Other connections may run between the steps of a long request.
 template <class Request, auto Handler>
 task<encoded_response> decode_and_handle(request_context& node, request_guard& guard,
@@ -84,6 +91,8 @@ task<encoded_response> decode_and_handle(request_context& node, request_guard& g
   if (body.size() >= clock_check_bytes)
     co_await node.share_lane(clock_check_bytes);
   finder(response);
+  if (!errors.empty())
+    node.note_error(errors.back(), finder.failed_topic, group_named_in(request));
   const bool is_long = finder.elements >= long_response_elements;
   for (const auto code : errors) {
     node.count_error(code);
@@ -112,7 +121,11 @@ task<encoded_response> decode_and_handle(request_context& node, request_guard& g
 
 // ApiVersions is answered in versions that are not served, too: the client then asks again.
 task<encoded_response> handle_api_versions(request_context& node, request_guard& /*guard*/,
-                                           const request_head& head, byte_view /*body*/) {
+                                           const request_head& head, byte_view body) {
+  if (head.served && body.size() < clock_check_bytes)
+    if (const auto request = read_message<api_versions_request>(head, body);
+        request && !request->client_software_name.empty())
+      node.note_library(request->client_software_name, request->client_software_version);
   co_await node.wait_for_formats();
   if (!head.served)
     node.count_error(number_of(error_code::unsupported_version));
@@ -144,6 +157,8 @@ task<encoded_response> handle_at_coordinator(request_context& node, request_guar
     response = co_await read_in_turns<Response>(node, head, message);
   if (response)
     error_finder{head.version, [&errors](std::int16_t code) { errors.push_back(code); }}(*response);
+  if (!errors.empty())
+    node.note_error(errors.back(), {}, group);
   for (const auto code : errors) {
     node.count_error(code);
     if (errors.size() >= long_response_elements)

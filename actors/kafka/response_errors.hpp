@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 namespace lance::actors::kafka {
@@ -21,6 +22,8 @@ class error_finder {
         error_code_ = &value.error_code;
       else if constexpr (requires { value.partition_error_code; })
         error_code_ = &value.partition_error_code;
+      if constexpr (requires { value.name, value.partitions; })
+        topic_ = std::optional<std::string_view>{value.name}.value_or("");
       T::layout(value, *this);
       error_code_ = outer;
     } else if constexpr (requires { value.size(); }) {
@@ -32,8 +35,10 @@ class error_finder {
   /// A code counts only if the layout names it: some versions lack the field.
   void operator()(const std::int16_t& field) {
     bytes += sizeof field;
-    if (&field == error_code_ && field != 0)
+    if (&field == error_code_ && field != 0) {
       found_(field);
+      failed_topic = topic_;
+    }
   }
   template <class T>
   void operator()(const std::vector<T>& list) {
@@ -53,13 +58,15 @@ class error_finder {
   void end(const auto&... /*tagged*/) noexcept { ++bytes; }
 
   std::int16_t version;
-  std::size_t elements = 0; ///< The lists that were searched have so many elements.
+  std::string_view failed_topic; ///< The last error belongs to this topic, if to any.
+  std::size_t elements = 0;      ///< The lists that were searched have so many elements.
   std::size_t bytes = 0; ///< Without tagged fields, the response takes about so many bytes at most.
 
  private:
   static constexpr std::size_t length_bytes_max = 4;
 
   Found found_;
+  std::string_view topic_;
   const std::int16_t* error_code_ = nullptr; ///< This is the field of the current structure.
 };
 

@@ -69,6 +69,7 @@ session::session(connection& on, protocol_host& host, assembly_budget& budget,
     : connection_(on), host_(host), tools_(std::move(tools)), input_(budget), running_(run()),
       fetch_session_(tools_->chosen.fetch_sessions) {
   connection_.client.wide_fetches = true;
+  connection_.client.activity.protocol = wire::spoken_protocol::kafka;
 }
 
 // -- in --------------------------------------------------------------------------------------
@@ -121,6 +122,7 @@ std::string_view session::refusal() {
 }
 
 input::pause session::end(std::string_view why) {
+  note_closing(why);
   if (const auto told = tools_->refusals.take(connection_.now_ns()))
     runtime::log(runtime::log_level::warning, "kafka_client_refused",
                  {{"client", client_},
@@ -190,6 +192,7 @@ task<> session::read_head() {
     client_ = as_text(client);
     connection_.client.id = client_.substr(0, wire::group_name_bytes_max);
     connection_.client.quota_client = cluster::client_word(client_);
+    connection_.client.activity.renamed = true;
   }
   if (head_.version >= api_->flexible)
     co_await read_tags();
@@ -478,10 +481,12 @@ task<> session::fetch() {
       co_await fetch_from_node(*std::move(wanted));
     }
   }
-  if (is_wide)
+  if (is_wide) {
     co_await write_wide_answer();
-  else
+  } else {
+    note_fetch_error();
     fetch_session_.answered();
+  }
   last_fetch_ns_ = connection_.now_ns();
   co_await send_fetched();
 }
@@ -493,6 +498,7 @@ task<> session::write_wide_answer() {
     co_await share_lane(clock_check_bytes);
   }
   charge_fetched();
+  note_fetch_error();
   co_await fetch_session_.answered_in_turns(*this);
   co_await next_turn();
 }

@@ -86,6 +86,10 @@ class session final : public client_protocol, private request_context, private c
   std::string_view client_id() const noexcept override { return client_; }
   std::string client_host() const override;
   void count_error(std::int16_t code) override { tools_->metrics->failed(head_.key, code); }
+  void note_error(std::int16_t code, std::string_view topic, std::string_view group) override;
+  void note_library(std::string_view name, std::string_view version) override {
+    connection_.client.activity.introduce(name, version);
+  }
   std::uint64_t random() override { return tools_->random(); }
   task<> wait_for_formats() override;
   task<wire::kafka::sasl_handshake_response>
@@ -126,6 +130,12 @@ class session final : public client_protocol, private request_context, private c
   [[nodiscard]] std::int32_t throttle_ms(bool batches) {
     return static_cast<std::int32_t>(host_.quota_debt_ns(connection_, batches) / ms_in_ns);
   }
+
+  // client_errors.cpp
+  void note_error_of(std::int16_t key, error_code code, error_event details);
+  /// The fetch session must still have the topics of `fetched_`.
+  void note_fetch_error();
+  void note_closing(std::string_view why);
 
   // produce.cpp
   struct outgoing_batch {

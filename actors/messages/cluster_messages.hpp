@@ -39,8 +39,9 @@ struct peer_link {
   std::uint32_t formats = runtime::oldest_formats; ///< the newest that it reads
   bool takes_condition = false;                    ///< and frames of that kind
   std::uint8_t pair = wire::main_pair;
-  std::uint8_t shard_pairs = 0; ///< The two nodes have so many pairs beside the main one.
-  bool silent = false;          ///< The link is lost because the node has sent nothing.
+  std::uint8_t shard_pairs = 0;     ///< The two nodes have so many pairs beside the main one.
+  bool silent = false;              ///< The link is lost because the node has sent nothing.
+  std::uint64_t stale_until_ns = 0; ///< Clients may resolve its name to an old address until then.
 };
 
 /// A peer's broker tells the metadata and storage actors what the other node says of itself.

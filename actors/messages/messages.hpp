@@ -620,6 +620,7 @@ struct network_routes {
   caf::actor metadata;
   caf::actor forwarder{}; ///< of a node in a cluster; none: everything is served here
   caf::actor groups{};
+  caf::actor reports{}; ///< The forwarder gathers reports, also on a node that runs alone.
 };
 
 /// Metadata to network, before the client that created or deleted a topic gets its answer: the name

@@ -33,7 +33,7 @@ enum class served_by : std::uint8_t {
 };
 
 /// Which actor of that node does.
-enum class served_at : std::uint8_t { network, storage, metadata, groups, ingestion };
+enum class served_at : std::uint8_t { network, storage, metadata, groups, ingestion, forwarder };
 
 struct operation_row {
   wire::command code{};

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/auth/audit_log.hpp"
+#include "actors/clients/client_activity.hpp"
 #include "actors/messages/caller.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/net/long_reply.hpp"
@@ -62,8 +63,8 @@ struct client_notes {
   caller stranger; ///< This is the client before it has authenticated: it has only its address.
   std::shared_ptr<const caller> anonymous; ///< Other actors get this in place of a stranger.
   std::uint64_t login_edition = 0;         ///< The token was shown under this edition of the book.
-  std::string id;                          ///< This is the `client.id` of a Kafka client.
-  std::string claimed_user;                ///< SASL PLAIN sends this name beside the token.
+  std::string id;           ///< The client names itself in Kafka's headers, or in Hello.
+  std::string claimed_user; ///< SASL PLAIN sends this name beside the token.
   audit_budget audited;
   /// Kafka's guard has checked the request in hand, so the gate passes the commands of its handler.
   bool authorized = false;
@@ -101,6 +102,7 @@ struct client_notes {
   bool listed = false;           ///< in the list of active connections
   bool waits_for_send = false;   ///< for a send buffer
   bool waits_for_memory = false; ///< for anything else
+  client_activity activity;      ///< The protocol adds to the activity too.
 };
 
 class connection final : public runtime::stream {
@@ -205,6 +207,7 @@ class connection final : public runtime::stream {
   void begin_request(std::uint64_t now_ns) noexcept {
     request_ns_ = now_ns;
     client.over_quota_noted = false;
+    ++client.activity.requests;
   }
   /// The request with a long reply has made progress, and may now wait for so long without a stall.
   void expect_wait(std::uint64_t wait_ns) { expected_until_ns_ = now_ns() + wait_ns; }

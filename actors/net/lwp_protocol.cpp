@@ -18,6 +18,19 @@ namespace lance::actors {
 using wire::frame_header_bytes;
 using wire::frame_kind;
 
+namespace {
+
+/// Returns the text of a frame that is an error reply.
+std::optional<std::string_view> error_in(byte_view frame, wire::checksum_kind kind) noexcept {
+  const auto judged = wire::judge_header(frame, kind, wire::error_text_bytes_max);
+  if (judged.outcome != wire::verdict::ok || wire::classify(judged.header) != frame_kind::control ||
+      wire::command_of(judged.header) != wire::command::error_response)
+    return std::nullopt;
+  return as_text(frame.subspan(frame_header_bytes));
+}
+
+} // namespace
+
 std::unique_ptr<client_protocol> begin_lwp(std::byte first, connection& on, protocol_host& host,
                                            assembly_budget& budget) {
   return begin_lwp_with_formats(first, on, host, budget, nullptr);
@@ -272,7 +285,9 @@ bool lwp_protocol::dispatch_ingest(received_bytes& from) {
   } else {
     taken = ingest(batch, from);
   }
-  if (!taken) {
+  if (taken) {
+    line_.client.activity.writes.add(batch.record_count, header.payload_length);
+  } else {
     replies.retract();
     host_.wants_memory(line_);
   }
@@ -354,7 +369,13 @@ void lwp_protocol::send(std::vector<std::byte> frame) {
   line_.send_body();
 }
 
+void lwp_protocol::note_error(std::string_view text, std::optional<log_id> log) {
+  line_.client.activity.note_error_reply(wire::name_of(line_.client.asked), text, log);
+}
+
 void lwp_protocol::answer(const control_reply& reply) {
+  if (reply.code == wire::command::error_response)
+    note_error(as_text(reply.payload));
   send(frame_of(reply, assembler_.kind()));
 }
 
@@ -363,6 +384,8 @@ void lwp_protocol::answer_older(runtime::message_ref<read_reply> reply) {
   const auto kind = assembler_.kind();
   host_.count_fetched(line_, reply->log,
                       std::accumulate(reply->sizes.begin(), reply->sizes.end(), std::uint64_t{0}));
+  if (!reply->done)
+    note_error(refusal_text(*reply), reply->log);
   if (!reply->done || reply->buffers.empty())
     return send(frame_of(*reply, kind));
   // The first buffer has room in front: header, head and data leave in one send.
@@ -385,10 +408,15 @@ void lwp_protocol::answer(fetched_partitions what) {
     return answer_older(std::move(what.older));
   const auto asked = what.asked;
   const auto reply = std::make_shared<const partitions_body>(std::move(what), assembler_.kind());
+  const wire::partition_entry* refused = nullptr;
   for (const auto& entry : reply->entries())
     if (entry.outcome == wire::partition_outcome::batches &&
         entry.length > wire::partition_front_bytes(true))
       host_.count_fetched(line_, asked[entry.partition].log, entry.length);
+    else if (entry.outcome == wire::partition_outcome::refused)
+      refused = &entry;
+  if (refused != nullptr)
+    note_error(reply->refusal(*refused), asked[refused->partition].log);
   if (const auto bytes = reply->relayed_bytes();
       bytes > send_buffer_bytes && !line_.keep_answer(bytes))
     return line_.refuse(errc::throttled, "too many replies wait for slow clients on this node: "
@@ -410,6 +438,8 @@ bool lwp_protocol::relay(std::uint64_t ticket, std::vector<std::byte> frame) {
                                     "to the leader, or try again");
       return false;
     }
+    if (const auto text = error_in(frame, assembler_.kind()))
+      note_error(*text);
     send(std::move(frame));
     return true;
   }
@@ -418,11 +448,14 @@ bool lwp_protocol::relay(std::uint64_t ticket, std::vector<std::byte> frame) {
   const auto judged = wire::judge_header(frame, kind, batch_reply_bytes_max);
   LANCE_CHECK(judged.outcome == wire::verdict::ok && frame.size() <= batch_reply_bytes_max, ticket,
               frame.size());
-  if (wire::classify(judged.header) == frame_kind::ack) // the slot makes the same bytes
+  if (wire::classify(judged.header) == frame_kind::ack) { // the slot makes the same bytes
     replies.complete(ticket, false, errc{}, wire::place_told(judged.header));
-  else
+  } else {
+    if (const auto text = error_in(frame, kind))
+      line_.client.activity.note_error_reply("ingest", *text, log_id{slot.topic});
     replies.complete(ticket,
                      published_ ? published_frame(kind, std::move(frame)) : std::move(frame));
+  }
   line_.activate();
   return true;
 }
@@ -463,6 +496,7 @@ bool lwp_protocol::encode(const reply_slot& slot) {
     auto* at = line_.room(frame_header_bytes + text.size());
     if (at == nullptr)
       return false;
+    line_.client.activity.note_error_reply("ingest", text, log_id{slot.topic});
     wire::encode_frame(wire::control_header(wire::command::error_response), kind, as_bytes(text),
                        {at, frame_header_bytes + text.size()});
     return true;

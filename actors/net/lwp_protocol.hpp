@@ -48,6 +48,8 @@ class lwp_protocol final : public client_protocol {
     return {assembler_.header(), assembler_.kind(), assembler_.pieces(), line_.client.producer};
   }
   bool encode(const reply_slot& slot);
+  /// Notes an error reply to the request in hand for the list of clients.
+  void note_error(std::string_view text, std::optional<log_id> log = {});
   void send(std::vector<std::byte> frame);
   void answer_older(runtime::message_ref<read_reply> reply);
 

@@ -6,7 +6,6 @@
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/net/network_actor.hpp"
-#include "actors/net/socket_ends.hpp"
 #include "runtime/log.hpp"
 #include "wire/compress.hpp"
 
@@ -95,6 +94,11 @@ std::uint64_t network_actor::quota_wait(connection& from, const client_frame& fr
 }
 
 void network_actor::count_fetched(connection& by, log_id log, std::uint64_t bytes) {
+  if (bytes > 0 || by.client.asked == wire::command::fetch ||
+      by.client.asked == wire::command::fetch_batches) {
+    by.client.activity.reads.select(log, names_);
+    by.client.activity.reads.add(0, bytes);
+  }
   if (counts(by) && options_.quotas->limits(quota_book::way::fetch))
     options_.quotas->take(quota_book::way::fetch, quota_name(by), names_.topic_of(log.value), bytes,
                           now_ns_, line_of(by), by.client.quota_client);
@@ -110,8 +114,11 @@ std::uint64_t network_actor::quota_debt_ns(connection& of, bool batches) {
   const auto way = batches ? quota_book::way::ingest : quota_book::way::fetch;
   if (!counts(of) || !options_.quotas->limits(way))
     return 0;
-  return std::min(options_.quotas->debt_ns(way, quota_name(of), of.client.quota_client, now_ns_),
-                  quota_hold_ns);
+  const auto debt_ns =
+      options_.quotas->debt_ns(way, quota_name(of), of.client.quota_client, now_ns_);
+  if (debt_ns >= ms_in_ns && !of.client.over_quota_noted)
+    ++of.client.activity.throttled;
+  return std::min(debt_ns, quota_hold_ns);
 }
 
 // A connection that waits keeps receive buffers unless it is parked, and there are fewer of them
@@ -136,6 +143,7 @@ void network_actor::hold(connection& which, std::uint64_t wait_ns) {
 void network_actor::note_over_quota(connection& which, std::uint64_t wait_ns, bool held) {
   if (std::exchange(which.client.over_quota_noted, true) && held)
     return;
+  ++which.client.activity.throttled;
   metrics_.add(held ? counter::quota_held : counter::quota_refused);
   if (const auto told = quota_lines_.take(now_ns_))
     runtime::log(runtime::log_level::info, "over_quota",
@@ -223,10 +231,20 @@ authorizer network_actor::rights_of(connection& which) {
   return {current, caller_of(which)};
 }
 
-// The address is read at once: after a reset the socket no longer tells it.
-void network_actor::note_address(connection& of) {
-  if (options_.access != nullptr && book().enabled)
-    of.client.stranger.address = peer_end(of.client.descriptor).host;
+// The caller's token may have ended since the console checked it.
+void network_actor::act_for(connection& inner, const delegated_caller& delegated) {
+  auto who = delegated.who;
+  if (options_.access != nullptr) {
+    const auto& current = book();
+    const auto now_s = home_lane().time().wall_ns() / s_in_ns;
+    std::erase_if(who.identities, [&](const auto& each) {
+      return !current.counts(each, now_s, delegated.login_edition);
+    });
+    inner.client.login_edition = current.edition;
+  }
+  inner.client.id = "console";
+  inner.client.stranger.address = who.address;
+  inner.client.who = who.known() ? std::make_shared<const caller>(std::move(who)) : nullptr;
 }
 
 const access_book& network_actor::book() {
@@ -392,6 +410,7 @@ void network_actor::note_refusal(connection& from, std::string_view command,
                   right, name,
                   why == permission::not_authenticated ? "not authenticated" : "not authorized"},
                  from.client.audited, now_ns_);
+  report_denial(from, command, right, name, why);
 }
 
 // -- logins ----------------------------------------------------------------------------------
@@ -402,6 +421,7 @@ void network_actor::note_failed_login(connection& from, std::string_view user,
   ++from.client.failed_logins;
   if (user.empty())
     user = from.client.claimed_user;
+  report_failed_login(from, user, why);
   audit_.refused({.identity = user.empty() ? caller{}.name() : "token:" + std::string{user},
                   .client_id = from.client.id,
                   .address = from.client.stranger.address,
@@ -484,7 +504,7 @@ std::optional<std::string_view> network_actor::log_in(connection& which,
     break;
   case cluster::token_verdict::expired:
     metrics_.add(counter::auth_expired_token);
-    why = "Token expired";
+    why = expired_token_text;
     break;
   case cluster::token_verdict::known: {
     const auto before = which.client.who;
@@ -498,7 +518,7 @@ std::optional<std::string_view> network_actor::log_in(connection& which,
       which.client.login_edition = book_->edition;
       return std::nullopt;
     }
-    why = "THROTTLED: this identity has reached its maximum number of connections";
+    why = too_many_connections_text;
     which.client.who = before;
     which.client.payload_limit = payload_limit_of(which);
     break;
@@ -519,6 +539,11 @@ result<cluster::token_row> network_actor::token(std::string_view name) {
   return *known;
 }
 
+connection& network_actor::connection_of(const secure_stream& stream) {
+  const auto found = std::ranges::find(secure_, &stream, &std::unique_ptr<secure_stream>::get);
+  return *connections_[static_cast<std::size_t>(found - secure_.begin())];
+}
+
 // A certificate that was checked says who somebody is.
 void network_actor::identify(secure_stream& by) {
   const auto names = by.tls().peer_identities();
@@ -527,16 +552,14 @@ void network_actor::identify(secure_stream& by) {
   caller who;
   for (const auto& each : names)
     who.identities.push_back("cert:" + each);
-  for (std::size_t i = 0; i < secure_.size(); ++i)
-    if (secure_[i].get() == &by) {
-      auto& on = *connections_[i];
-      who.address = on.client.stranger.address;
-      on.client.who = std::make_shared<const caller>(std::move(who));
-      on.client.payload_limit = payload_limit_of(on);
-      if (!count_connection(on))
-        on.close();
-      return;
-    }
+  auto& on = connection_of(by);
+  who.address = on.client.stranger.address;
+  on.client.who = std::make_shared<const caller>(std::move(who));
+  on.client.payload_limit = payload_limit_of(on);
+  if (!count_connection(on)) {
+    report_failed_login(on, on.client.who->name(), too_many_connections_text);
+    on.close();
+  }
 }
 
 } // namespace lance::actors

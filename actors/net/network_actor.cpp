@@ -16,6 +16,7 @@
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/messages/state_messages.hpp"
+#include "actors/net/socket_ends.hpp"
 #include "actors/net/vanished.hpp"
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
@@ -270,10 +271,12 @@ void network_actor::accepted(entrance& at, std::int32_t socket_or_error) {
     return;
   }
   if (draining_ || !options_.places->try_take(1)) {
+    if (!draining_) {
+      report_node_full(socket_or_error);
+      press(true);
+    }
     ::close(socket_or_error);
     metrics_.add(counter::errors_backpressure);
-    if (!draining_)
-      press(true);
     return;
   }
   ask_when_silent(socket_or_error, pressed_ ? asking::pressed : asking::usual);
@@ -333,20 +336,25 @@ void network_actor::serve_node(const inner_connection& what) {
   fresh.client.who = node;
   fresh.client.payload_limit = options_.max_frame_bytes;
   fresh.client.inner = true; // no client: it takes none of their places
+  if (what.on_behalf_of != nullptr)
+    act_for(fresh, *what.on_behalf_of);
   free_.pop_back();
   ++inner_count_;
 }
 
 bool network_actor::begin(connection& fresh, int socket, bool by_second) {
   bool begun = true;
-  if (options_.tls == nullptr)
+  if (options_.tls == nullptr) {
     fresh.begin(home_lane().io(), socket);
-  else
-    begun = fresh.begin(home_lane().io(), socket, *secure_[fresh.number()], options_.tls->current())
-                .has_value();
+  } else {
+    auto& secure = *secure_[fresh.number()];
+    secure.allows_plaintext = options_.allow_plaintext;
+    begun = fresh.begin(home_lane().io(), socket, secure, options_.tls->current()).has_value();
+  }
   if (begun) {
     fresh.client.descriptor = socket;
-    note_address(fresh);
+    // The address is read at once: after a reset the socket no longer tells it.
+    fresh.client.stranger.address = peer_end(socket).host;
     fresh.client.by_second = by_second;
     fresh.client.encrypted = options_.tls != nullptr;
     fresh.client.payload_limit = payload_limit_of(fresh);
@@ -366,6 +374,7 @@ void network_actor::ended(connection& which) {
   fetches_.drop(std::exchange(which.client.older_fetch, 0));
   for (const auto fetch : std::exchange(which.client.part_fetches, {}))
     fetches_.drop(fetch);
+  report_end(which);
   uncount_connection(which);
   count_memory(which);
   if (!which.client.inner)
@@ -408,8 +417,11 @@ void network_actor::expired(std::uint64_t now_ns) {
     if (each->sweep(now_ns, options_.idle_timeout_ns, wanted))
       metrics_.add(counter::errors_timeout);
   report_stalls();
-  for (auto& each : connections_)
+  for (auto& each : connections_) {
     count_memory(*each);
+    if (each->open())
+      report_activity(*each);
+  }
   requests_.report();
   record_batches_.release_memory();
   if (const auto most = options_.places->limit(); options_.places->used() < most - most / 8)
@@ -496,6 +508,8 @@ void network_actor::insecure(secure_stream& which, runtime::tls_fault why) {
   if (why == runtime::tls_fault::truncated) // so many clients end that it says nothing of security
     return;
   metrics_.add(counter::errors_auth);
+  report_refusal(connection_of(which), "tls_" + std::string{runtime::name_of(why)},
+                 which.tls().describe_fault());
   if (const auto told = tls_lines_.take(now_ns_))
     runtime::log(runtime::log_level::info, "tls_refused",
                  {{"reason", runtime::name_of(why)},
@@ -506,9 +520,13 @@ void network_actor::insecure(secure_stream& which, runtime::tls_fault why) {
 // -- what connections and their protocols ask ------------------------------------------------
 
 std::unique_ptr<client_protocol> network_actor::begin_protocol(connection& which, std::byte first) {
+  if (const auto* secure = secure_of(which); secure != nullptr && secure->plaintext())
+    which.client.encrypted = false;
   auto begun = options_.speak(first, which, *this, budget_);
-  if (begun == nullptr)
+  if (begun == nullptr) {
     protocol_fault(wire::verdict::bad_magic);
+    report_unknown_protocol(which, first);
+  }
   return begun;
 }
 
@@ -595,10 +613,13 @@ std::string network_actor::too_large(connection& which, std::uint32_t payload_by
          {"limit", limit},
          {"setting", stranger ? "none: not authenticated" : "network.max_frame_bytes"},
          {"suppressed", told->held_back}});
-  return stranger ? wire::error_text(errc::not_authenticated,
+  auto text = stranger
+                  ? wire::error_text(errc::not_authenticated,
                                      "Authentication required before a frame with a payload of " +
                                          std::to_string(payload_bytes) + " bytes")
                   : too_large_text(payload_bytes, limit);
+  which.client.activity.note_error_reply({}, text);
+  return text;
 }
 
 wire::kafka::judged<record_batch_judge::judged_batch>
@@ -619,6 +640,7 @@ batch_route network_actor::route(connection& from, log_id log) {
     route.refusal = judge_ingest(from, log.value);
   if (route.refusal)
     return route;
+  from.client.activity.writes.select(log, names_);
   route.way = routes_.forwarder ? way_to(log) : whereabouts{place::here, {}};
   if (route.way.at == place::leaderless)
     route.refusal = errc::forward_failed;
@@ -646,6 +668,8 @@ bool network_actor::request(connection& from, const client_frame& frame) {
     const bool stranger = !knows(from);
     return (stranger && !admit(from, frame, payload)) || fetch_partitions(from, payload);
   }
+  if (code == wire::command::hello)
+    note_hello(from, payload);
   if (options_.access != nullptr && !admit(from, frame, payload))
     return true;
   const auto* what = find_operation(code);
@@ -668,6 +692,9 @@ bool network_actor::request(connection& from, const client_frame& frame) {
     return true;
   case served_at::ingestion:
     describe_producers(from, payload);
+    return true;
+  case served_at::forwarder:
+    ask_for_reports(from, payload);
     return true;
   case served_at::network:
     break;

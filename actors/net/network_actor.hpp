@@ -33,6 +33,8 @@
 
 namespace lance::actors {
 
+class client_table;
+
 struct network_options {
   std::uint16_t number = 0; ///< of this actor; in reply addresses
   node_id node;
@@ -54,7 +56,9 @@ struct network_options {
   protocol_factory speak = begin_lwp;    ///< what clients may speak
   /// Bounds the fetched records that wait for clients outside of pools; null: there is no bound.
   runtime::memory_share* kept_answers = nullptr;
-  stall_report* stalls = nullptr; ///< outlives the actor; null: nothing is reported
+  stall_report* stalls = nullptr;  ///< outlives the actor; null: nothing is reported
+  client_table* clients = nullptr; ///< The table outlives the actor. Without it nothing is listed.
+  bool allow_plaintext = false;    ///< A port with TLS also serves clients without it.
 };
 
 /// Memory of one network actor; made before the actor system and destroyed after it.
@@ -233,7 +237,25 @@ class network_actor final : public runtime::resident_actor<>,
   static void note_request(connection& from, wire::command code);
   void report_stalls();
 
+  // network_clients.cpp
+  void report_activity(connection& of);
+  void report_end(connection& of);
+  void report_refusal(const connection& of, std::string reason, std::string_view message,
+                      std::string_view user = {});
+  void report_node_full(int socket);
+  void report_unknown_protocol(const connection& of, std::byte first);
+  void report_failed_login(const connection& of, std::string_view user, std::string_view why);
+  void report_denial(connection& of, std::string_view request, const cluster::needed_right* right,
+                     std::string_view name, permission why);
+  static void note_hello(connection& from, byte_view payload);
+  void ask_for_reports(connection& from, byte_view payload);
+
   // network_access.cpp
+  static constexpr std::string_view expired_token_text = "Token expired";
+  static constexpr std::string_view too_many_connections_text =
+      "THROTTLED: this identity has reached its maximum number of connections";
+  void act_for(connection& inner, const delegated_caller& delegated);
+  [[nodiscard]] connection& connection_of(const secure_stream& stream);
   [[nodiscard]] std::optional<errc> judge_ingest(connection& from, std::uint32_t topic);
   void authenticate(connection& from, byte_view token);
   static void answer_login(connection& from, bool good, std::string_view told);
@@ -241,7 +263,6 @@ class network_actor final : public runtime::resident_actor<>,
   void end_login_delays(std::uint64_t now_ns);
   /// Checks the right to read a partition, or only to look up its offsets.
   [[nodiscard]] permission judge_fetch(connection& from, log_id log, bool reads);
-  void note_address(connection& of);
   [[nodiscard]] bool admit(connection& from, const client_frame& frame, byte_view payload);
   [[nodiscard]] bool keep_unjudged(connection& from, const client_frame& frame, byte_view payload);
   void judge_kept();

@@ -35,6 +35,7 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
     return true;
   }
   from.expect_wait(request->max_wait_ms * ms_in_ns);
+  from.client.activity.fetches = request->max_bytes > 0;
   fetch_limits limits{.max_bytes = std::min(request->max_bytes, fetched_bytes_max),
                       .min_bytes = request->min_bytes,
                       .until_ns = now_ns_ + request->max_wait_ms * ms_in_ns,
@@ -155,9 +156,12 @@ std::string network_actor::refusal_to_fetch(connection& from, log_id log, std::u
                           log.value);
     }
   }
-  if (const auto wait_ns = reads ? fetch_wait_ns(from, topic) : 0; wait_ns > 0)
+  if (const auto wait_ns = reads ? fetch_wait_ns(from, topic) : 0; wait_ns > 0) {
+    if (!from.client.over_quota_noted)
+      ++from.client.activity.throttled;
     return wire::error_text(errc::throttled,
                             quota_sentence(std::max<std::uint64_t>(wait_ns / ms_in_ns, 1)));
+  }
   return {};
 }
 

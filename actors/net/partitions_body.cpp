@@ -177,6 +177,18 @@ std::vector<std::byte> partitions_body::whole() const {
   return all;
 }
 
+std::string partitions_body::refusal(const wire::partition_entry& entry) const {
+  auto skip = wire::frame_header_bytes + wire::partitions_head_bytes +
+              entries_.size() * wire::partition_entry_bytes + entry.begin;
+  std::string text;
+  for (const auto piece : pieces_) {
+    const auto skipped = std::min(skip, piece.size());
+    skip -= skipped;
+    text += as_text(piece).substr(skipped, entry.length - text.size());
+  }
+  return text;
+}
+
 bool partitions_body::lends() const noexcept {
   return std::ranges::any_of(replies_, [](const auto& each) { return !each->buffers.empty(); });
 }

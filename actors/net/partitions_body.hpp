@@ -31,6 +31,8 @@ class partitions_body {
   [[nodiscard]] const std::vector<wire::partition_entry>& entries() const noexcept {
     return entries_;
   }
+  /// Returns the text, `CODE: sentence`, of an entry that was refused.
+  [[nodiscard]] std::string refusal(const wire::partition_entry& entry) const;
 
  private:
   void add_shard(const fetched_partitions::shard_answer& from, const fetched_partitions& all);

@@ -110,6 +110,9 @@ caf::behavior forward_actor::make_behavior() {
       [this](const log_placed& what) { leaders_.placed(what.log, what.replicas); },
       [this](const leaders_reported& what) { leaders_.take(what); },
       [this](const metadata_charge& what) { leaders_.knows_all(what.here); },
+      [this](const report_routes& routes) { reports_.service = routes.service; },
+      [this](nodes_seen& what) { reports_.members = std::move(what); },
+      [this](const control_request& request) { gather_reports(request); },
       [this](const groups_placed& what) {
         group_logs_ = static_cast<std::uint32_t>(what.starts.size());
       },
@@ -122,6 +125,7 @@ void forward_actor::on_exit() {
   callers_.clear();
   home_lane().forget(*this);
   home_lane().forget(fetch_timer_);
+  home_lane().forget(report_timer_);
 }
 
 void forward_actor::feed(void* self) {
@@ -233,9 +237,12 @@ void forward_actor::take_asked(peer_forward& frame) {
                    too_large_text(what.frame.size() - frame_header_bytes, options_.max_frame_bytes,
                                   "the leader, node " + std::to_string(options_.node.value))));
   }
-  if (wire::classify(*header) == wire::frame_kind::control &&
-      wire::command_of(*header) == wire::command::end_fetch)
-    return end_fetch(frame.link, payload_of(what.frame));
+  if (wire::classify(*header) == wire::frame_kind::control) {
+    if (wire::command_of(*header) == wire::command::end_fetch)
+      return end_fetch(frame.link, payload_of(what.frame));
+    if (wire::command_of(*header) == wire::command::get_node_reports)
+      return serve_report(what);
+  }
   route(what);
 }
 
@@ -379,6 +386,7 @@ void forward_actor::take(peer_link& what) {
     lose(peer);
   peer.broker = std::move(what.broker);
   peer.link = what.link;
+  peer.formats = what.formats;
   auto early = std::exchange(peer.early, {});
   for (auto& each : early)
     if (each.link >= peer.link)
@@ -517,15 +525,18 @@ bool forward_actor::serve(arrival& what) {
     refuse(what.what, errc::too_large);
     return true;
   }
-  auto who = what.head.judged
-                 ? std::make_shared<const caller>(caller{std::move(what.head.identities), false,
-                                                         what.head.address.value_or("")})
-                 : nullptr;
   const auto code = wire::command_of(*header);
   send(about_groups(code) ? routes_.groups : routes_.metadata,
        control_request{
-           own_address(what.what), code, {payload.begin(), payload.end()}, std::move(who)});
+           own_address(what.what), code, {payload.begin(), payload.end()}, take_caller(what.head)});
   return true;
+}
+
+std::shared_ptr<const caller> forward_actor::take_caller(wire::forward_head& head) {
+  if (!head.judged)
+    return nullptr;
+  return std::make_shared<const caller>(
+      caller{std::move(head.identities), false, head.address.value_or("")});
 }
 
 bool forward_actor::serve_batch(arrival& what, const wire::frame_header& header) {
@@ -658,8 +669,11 @@ void forward_actor::answer(const asked_frame& what, std::vector<std::byte> frame
 void forward_actor::answer_client(const asked_frame& what, std::vector<std::byte> frame) {
   if (what.by.to.network == reply_address::nobody)
     return; // a node's own word
-  if (const auto& to = what.by.to; to.network == reply_address::actor)
+  if (const auto& to = what.by.to; to.network == reply_address::actor) {
+    if (to.session == report_session)
+      return take_report(what, frame);
     return callers_[to.session].second.list.push_back(node_answer_of(to.ticket, frame));
+  }
   forward_reply reply;
   reply.to = what.by.to;
   reply.towards = what.by.towards;

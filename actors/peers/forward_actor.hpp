@@ -13,12 +13,15 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <tuple>
 #include <unordered_map>
 #include <vector>
 
 #include <caf/actor.hpp>
 
+#include "actors/clients/report_gatherer.hpp"
+#include "actors/clients/report_routes.hpp"
 #include "actors/messages/cluster_messages.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "actors/messages/group_messages.hpp"
@@ -81,6 +84,7 @@ class forward_actor final : public runtime::resident_actor<>,
   struct peer_state {
     caf::actor broker;
     std::uint64_t link = 0;
+    std::uint32_t formats = runtime::oldest_formats; ///< The peer reads formats up to this level.
     std::uint64_t unsent = 0; ///< bytes that the broker has and the kernel has not
     std::vector<std::byte> gathered;
     std::deque<outgoing> waiting;
@@ -129,6 +133,32 @@ class forward_actor final : public runtime::resident_actor<>,
     forward_actor& owner;
   };
 
+  // forward_reports.cpp
+  /// Among the calls of actors, this session marks the forwarder's own requests for reports.
+  static constexpr std::uint32_t report_session = ~std::uint32_t{0};
+  struct report_state {
+    report_service* service = nullptr;
+    report_gatherer gatherer;
+    nodes_seen members;
+    std::unordered_map<std::uint16_t, std::uint32_t> unanswered; ///< The key is a node's id.
+  };
+  struct report_timer final : runtime::lane_timer {
+    explicit report_timer(forward_actor& of) : owner(of) {}
+    void expired(std::uint64_t now_ns) override { owner.expire_reports(now_ns); }
+    forward_actor& owner;
+  };
+  [[nodiscard]] std::set<node_id> all_nodes() const;
+  void gather_reports(const control_request& from_client);
+  void ask_for_report(std::uint64_t number, node_id node, const control_request& from_client);
+  void serve_report(arrival& what);
+  void take_report(const asked_frame& what, byte_view frame);
+  void add_report(std::uint64_t number, wire::node_report report);
+  void expire_reports(std::uint64_t now_ns);
+  void arm_report_timer();
+  void send_reports(control_reply reply);
+
+  /// Returns null if the answer does not depend on the caller's rights.
+  [[nodiscard]] static std::shared_ptr<const caller> take_caller(wire::forward_head& head);
   [[nodiscard]] reply_address own_address(const asked_frame& what);
   [[nodiscard]] std::optional<asked_frame> served(std::uint64_t ticket);
   void refuse(const asked_frame& what, errc why);
@@ -180,6 +210,8 @@ class forward_actor final : public runtime::resident_actor<>,
   /// By the link over which they came, and their ticket there.
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> fetches_of_peers_;
   std::vector<forward_reply> own_answers_;
+  report_state reports_;
+  report_timer report_timer_{*this};
   event_limit lines_;
   std::atomic<bool> fed_{false};
   std::uint64_t turn_ = 0;            // of the lane

@@ -1,6 +1,7 @@
 #include "client/net/connector.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "client/net/known_cluster.hpp"
@@ -191,6 +192,11 @@ std::unique_ptr<channel> connector::go_on(greeted from, log_id log, deadline unt
 outcome<std::optional<wire::hello_reply>> connector::greet(std::optional<log_id> log, channel& line,
                                                            deadline until) const {
   wire::hello_request request{"lance-client/" + std::string{library_version()}, {"cluster"}, {}};
+  // A byte that is not UTF-8 takes three in JSON, and servers accept 255.
+  constexpr std::size_t client_id_bytes_max = 80;
+  request.client_id =
+      options_.client_id.empty() ? program_invocation_short_name : options_.client_id;
+  request.client_id.resize(std::min(request.client_id.size(), client_id_bytes_max));
   if (log)
     request.logs.push_back(*log);
   const auto asked = wire::encode(request);

@@ -66,6 +66,9 @@ struct connection_options {
   /// Nothing that is asked with these options takes longer than until then, however many questions
   /// and connections it needs. For who has to answer by then; the time-outs above still hold.
   deadline until = deadline::never();
+  /// Servers show this name in their list of clients, cut to 80 bytes. If it is empty, they show
+  /// the name of the program.
+  std::string client_id = {};
 };
 
 /// The options with a cluster to stay with, where they name none.

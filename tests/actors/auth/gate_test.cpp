@@ -145,6 +145,7 @@ const std::map<command, needs> table{
     {command::commit_classic_group, needs::group},
     {command::delete_group_positions, needs::admin},
     {command::describe_storage, needs::knowing},
+    {command::get_node_reports, needs::knowing},
     {command::transaction_request, needs::group},
     {command::join_transaction, needs::being_a_node},
     {command::commit_in_transaction, needs::group},
@@ -169,6 +170,7 @@ const std::array replies{command::authenticate_response,
                          command::error_response,
                          command::group_status,
                          command::group_reply,
+                         command::node_reports,
                          command::transaction_reply};
 
 access_book book_of(std::string_view rules) {

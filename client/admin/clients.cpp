@@ -1,0 +1,125 @@
+#include "client/admin/clients.hpp"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "wire/byte_layout.hpp"
+
+namespace lance::client {
+
+namespace {
+
+void add_traffic(wire::client_traffic& to, const wire::client_traffic& more) noexcept {
+  to.bytes += more.bytes;
+  to.records += more.records;
+  to.bytes_per_s += more.bytes_per_s;
+  to.records_per_s += more.records_per_s;
+}
+
+void merge_flow(wire::client_flow& to, wire::client_flow more) {
+  add_traffic(to.traffic, more.traffic);
+  to.more_topics = to.more_topics || more.more_topics;
+  std::ranges::move(std::exchange(to.topics, {}), std::back_inserter(more.topics));
+  std::ranges::sort(more.topics, {}, &wire::client_topic::name);
+  for (auto& each : more.topics) {
+    if (to.topics.empty() || to.topics.back().name != each.name) {
+      to.topics.push_back(std::move(each));
+      continue;
+    }
+    add_traffic(to.topics.back().traffic, each.traffic);
+    to.topics.back().last_ms = std::max(to.topics.back().last_ms, each.last_ms);
+  }
+}
+
+/// The newer event gives the texts. Both are counted if one repeats the other.
+template <class Event>
+void merge_event(Event& to, Event other) {
+  if (other.times.last_ms > to.times.last_ms)
+    std::swap(to, other);
+  if (to.repeats(other))
+    to.times.add(other.times);
+}
+
+void merge_client(wire::client_info& to, wire::client_info more, node_id node) {
+  to.first_ms = to.nodes.empty() ? more.first_ms : std::min(to.first_ms, more.first_ms);
+  if (to.connections == 0 && more.connections > 0)
+    to.nodes.clear();
+  if (to.connections == 0 || more.connections > 0)
+    to.nodes.push_back(node);
+  to.key = std::move(more.key);
+  to.connections += more.connections;
+  to.connects += more.connects;
+  to.last_ms = std::max(to.last_ms, more.last_ms);
+  to.requests_per_s += more.requests_per_s;
+  merge_flow(to.writes, std::move(more.writes));
+  merge_flow(to.reads, std::move(more.reads));
+  to.throttled.add(more.throttled);
+  merge_event(to.last_error, std::move(more.last_error));
+}
+
+void merge_refusal(wire::client_refusal& to, wire::client_refusal more, node_id node) {
+  to.nodes.push_back(node);
+  more.nodes = to.nodes;
+  merge_event(to, std::move(more));
+}
+
+} // namespace
+
+cluster_clients merge_client_reports(std::vector<wire::node_report> reports,
+                                     const wire::client_query& query) {
+  cluster_clients all;
+  std::map<wire::client_key, wire::client_info> clients;
+  std::map<std::tuple<std::string, std::string, std::string>, wire::client_refusal> refusals;
+  for (auto& each : reports) {
+    if (each.status != wire::report_status::ok) {
+      all.missing.push_back(std::move(each));
+      continue;
+    }
+    auto report = wire::from_front<wire::client_report>(as_bytes(each.body));
+    if (!report) {
+      all.missing.push_back(
+          {each.node, wire::report_status::failed, "the node's report cannot be decoded"});
+      continue;
+    }
+    all.now_ms = std::max(all.now_ms, report->now_ms);
+    all.own_only = all.own_only || report->own_only;
+    all.truncated = all.truncated || report->truncated;
+    for (auto& one : report->clients) {
+      auto& to = clients[one.key];
+      merge_client(to, std::move(one), each.node);
+    }
+    for (auto& one : report->refusals) {
+      auto& to = refusals[{one.address, one.user, one.reason}];
+      merge_refusal(to, std::move(one), each.node);
+    }
+  }
+  all.clients.reserve(clients.size());
+  for (auto& [key, each] : clients) {
+    wire::select_topics(each.writes, query);
+    wire::select_topics(each.reads, query);
+    all.clients.push_back(std::move(each));
+  }
+  std::ranges::stable_partition(all.clients, [](const auto& each) { return each.connections > 0; });
+  for (auto& [key, each] : refusals)
+    all.refusals.push_back(std::move(each));
+  std::ranges::sort(all.refusals, std::greater{},
+                    [](const auto& each) { return each.times.last_ms; });
+  return all;
+}
+
+outcome<cluster_clients> list_clients(admin& servers, const wire::client_query& query) {
+  const auto too_long = [](const auto& text) { return text.size() > wire::client_text_bytes_max; };
+  if (too_long(query.text) || std::ranges::any_of(query.topics, too_long))
+    return refuse(errc::invalid_request, "a search text or topic name has at most 255 bytes");
+  if (query.topics.size() > wire::queried_topics_max)
+    return refuse(errc::invalid_request, "a search for clients names at most 200 topics");
+  auto reports = ask_nodes(servers, {.kind = std::string{wire::clients_report_kind},
+                                     .query = std::string{as_text(wire::to_bytes(query))}});
+  if (!reports)
+    return tl::unexpected{std::move(reports.error())};
+  return merge_client_reports(*std::move(reports), query);
+}
+
+} // namespace lance::client

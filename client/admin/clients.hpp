@@ -1,0 +1,24 @@
+// Lists the clients of a whole cluster, and the logins that its nodes have refused.
+#pragma once
+
+#include <vector>
+
+#include "client/admin/node_reports.hpp"
+#include "wire/client_report.hpp"
+
+namespace lance::client {
+
+/// Connected clients come first, each part ordered by key. The newest refusal comes first.
+struct cluster_clients : wire::client_report {
+  std::vector<wire::node_report> missing; ///< The clients of these nodes are not in the lists.
+};
+
+/// Blocks, and fails, as ask_nodes() does. Errors: invalid_request (the query is too long), too.
+[[nodiscard]] outcome<cluster_clients> list_clients(admin& servers,
+                                                    const wire::client_query& query = {});
+
+/// Merges what the nodes have answered to the query.
+[[nodiscard]] cluster_clients merge_client_reports(std::vector<wire::node_report> reports,
+                                                   const wire::client_query& query);
+
+} // namespace lance::client

@@ -1,0 +1,30 @@
+#include "wire/client_report.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace lance::wire {
+
+bool contains_query(std::string_view text, std::string_view query) noexcept {
+  const auto lower = [](char letter) {
+    return letter >= 'A' && letter <= 'Z' ? letter - 'A' + 'a' : letter;
+  };
+  return query.empty() || !std::ranges::search(text, query, {}, lower, lower).empty();
+}
+
+void select_topics(client_flow& flow, const client_query& query) {
+  std::ranges::sort(flow.topics, [](const client_topic& a, const client_topic& b) {
+    return std::tie(b.traffic.bytes_per_s, a.name) < std::tie(a.traffic.bytes_per_s, b.name);
+  });
+  if (!query.topics.empty() || !query.text.empty())
+    std::ranges::stable_partition(flow.topics, [&](const client_topic& each) {
+      return query.topics.empty() ? contains_query(each.name, query.text)
+                                  : std::ranges::count(query.topics, each.name) > 0;
+    });
+  if (flow.topics.size() > query.topics_max) {
+    flow.topics.resize(query.topics_max);
+    flow.more_topics = true;
+  }
+}
+
+} // namespace lance::wire
