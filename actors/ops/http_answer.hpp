@@ -16,4 +16,12 @@ struct http_answer {
   std::vector<std::pair<std::string_view, std::string>> headers = {};
 };
 
+/// Returns {"error": the status as a word}.
+[[nodiscard]] http_answer answer_error(int status);
+/// Returns {"error": the status as a word, "reason": a sentence for the operator}.
+[[nodiscard]] http_answer answer_refusal(int status, std::string_view reason);
+
+/// Returns the bytes that the client receives.
+[[nodiscard]] std::string response_text(const http_answer& answer, bool keep_alive, bool with_body);
+
 } // namespace lance::actors

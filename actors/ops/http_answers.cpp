@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/ops/http_origin.hpp"
+
 namespace lance::actors {
 
 namespace {
@@ -60,47 +62,6 @@ http_answer info(const http_providers& providers) {
   return reply(200, body);
 }
 
-http_answer metrics(const http_providers& providers) {
-  return {200, prometheus_content_type, providers.metrics_text()};
-}
-
-http_answer group_metrics(const http_providers& providers) {
-  return {200, prometheus_content_type, providers.group_metrics_text()};
-}
-
-std::string_view word_of(int status) {
-  switch (status) {
-  case 400:
-    return "bad_request";
-  case 401:
-    return "unauthorized";
-  case 403:
-    return "forbidden";
-  case 404:
-    return "not_found";
-  case 405:
-    return "method_not_allowed";
-  case 408:
-    return "request_timeout";
-  case 411:
-    return "bad_length";
-  case 413:
-  case 414:
-  case 431:
-    return "request_too_large";
-  case 503:
-    return "unavailable";
-  case 505:
-    return "http_version_not_supported";
-  default:
-    return "internal";
-  }
-}
-
-http_answer refuse(int status, std::string_view reason) {
-  return reply(status, {{"error", word_of(status)}, {"reason", reason}});
-}
-
 // The answer for a client that may not see the names of topics and consumer groups.
 std::optional<http_answer> names_refused(const http_request& request,
                                          const http_providers& providers) {
@@ -108,7 +69,7 @@ std::optional<http_answer> names_refused(const http_request& request,
   std::string why;
   const auto status =
       providers.admit ? providers.admit(request, http_deed::see_names, who, why) : 200;
-  return status == 200 ? std::nullopt : std::optional{refuse(status, why)};
+  return status == 200 ? std::nullopt : std::optional{answer_refusal(status, why)};
 }
 
 http_answer switch_ready(const http_request& request, health& state,
@@ -120,7 +81,7 @@ http_answer switch_ready(const http_request& request, health& state,
     if (const auto status = providers.admit(
             request, on ? http_deed::make_ready : http_deed::make_unready, who, why);
         status != 200)
-      return refuse(status, why);
+      return answer_refusal(status, why);
   state.wanted = on;
   return reply(200,
                {{"status", on ? "ready" : "not_ready"}, {"action", on ? "enabled" : "disabled"}});
@@ -154,16 +115,16 @@ http_answer configuration(const http_request& request, const http_providers& pro
     if (const auto status = providers.admit(
             request, changes ? http_deed::change_config : http_deed::see_config, who, why);
         status != 200)
-      return refuse(status, why);
+      return answer_refusal(status, why);
   if (!changes)
     return show_config("ok", providers);
   if (!providers.change)
-    return refuse(403, "this node's settings cannot be changed");
+    return answer_refusal(403, "this node's settings cannot be changed");
   const auto wanted = settings_in(request.body);
   if (!wanted)
-    return refuse(400, R"(the body is no JSON object like {"log.level":"debug"})");
+    return answer_refusal(400, R"(the body is no JSON object like {"log.level":"debug"})");
   if (const auto wrong = providers.change(*wanted, who); !wrong.empty())
-    return refuse(400, wrong);
+    return answer_refusal(400, wrong);
   return show_config("changed", providers);
 }
 
@@ -173,74 +134,125 @@ std::string_view without_end_slash(std::string_view path) noexcept {
   return path;
 }
 
+http_answer prometheus_page(std::optional<std::string> text) {
+  return text ? http_answer{200, prometheus_content_type, *std::move(text)} : answer_error(503);
+}
+
+struct http_call {
+  const http_request& request;
+  const http_providers& providers;
+  health* state; ///< The metrics port has no state.
+};
+
+/// The bits say on which ports a route exists, which methods it takes, and how it is guarded.
+enum http_route_bits : unsigned {
+  on_health_port = 1,
+  on_metrics_port = 2,
+  by_get = 4, ///< HEAD is answered as GET.
+  by_options = 8,
+  by_post = 16,
+  by_delete = 32,
+  shows_names = 64,
+  /// Some load balancers probe with OPTIONS, which no other route takes.
+  as_probe = on_health_port | by_get | by_options,
+  on_both_ports = on_health_port | on_metrics_port,
+};
+
+struct http_route {
+  std::string_view path;
+  unsigned bits;
+  http_answer (*answer)(const http_call&);
+
+  [[nodiscard]] bool has(unsigned any) const noexcept { return (bits & any) != 0; }
+};
+
+constexpr http_route http_routes[] = {
+    {"/health/live", as_probe, [](auto& c) { return live(*c.state); }},
+    {"/health/ready", as_probe, [](auto& c) { return ready(*c.state); }},
+    {"/health/startup", as_probe, [](auto& c) { return startup(*c.state); }},
+    {"/health", as_probe, [](auto& c) { return summary(*c.state); }},
+    {"/", on_health_port | by_options, [](auto& c) { return ready(*c.state); }},
+    {"*", on_health_port | by_options, [](auto& c) { return ready(*c.state); }},
+    {"/admin/info", on_health_port | by_get, [](auto& c) { return info(c.providers); }},
+    {"/admin/config", on_health_port | by_get | by_post,
+     [](auto& c) { return configuration(c.request, c.providers); }},
+    {"/admin/ready", on_health_port | by_post | by_delete,
+     [](auto& c) { return switch_ready(c.request, *c.state, c.providers); }},
+    {"/groups", on_health_port | by_get | shows_names,
+     [](auto& c) { return http_answer{.body = c.providers.groups_text()}; }},
+    {"/metrics", on_both_ports | by_get,
+     [](auto& c) { return prometheus_page(c.providers.metrics_text()); }},
+    {"/metrics/groups", on_both_ports | by_get | shows_names,
+     [](auto& c) { return prometheus_page(c.providers.group_metrics_text()); }},
+    {"/metrics/partitions", on_metrics_port | by_get | shows_names,
+     [](auto& c) {
+       const auto& text = c.providers.partitions_text;
+       return text ? prometheus_page(text()) : answer_error(404);
+     }},
+    {"/metrics/histograms", on_metrics_port | by_get,
+     [](auto& c) {
+       const auto& text = c.providers.histograms_text;
+       return text ? prometheus_page(text()) : answer_error(404);
+     }},
+};
+
+unsigned method_bit(std::string_view method) noexcept {
+  if (method == "GET" || method == "HEAD")
+    return by_get;
+  if (method == "OPTIONS")
+    return by_options;
+  if (method == "POST")
+    return by_post;
+  return method == "DELETE" ? unsigned{by_delete} : 0;
+}
+
+const http_route* find_http_route(unsigned ports, unsigned method, std::string_view path) noexcept {
+  if (method == by_get || method == by_options)
+    path = without_end_slash(path);
+  for (const auto& each : http_routes)
+    if (each.path == path && each.has(ports) && each.has(method))
+      return &each;
+  return nullptr;
+}
+
+// A foreign site can point its own name at loopback, and then read what a browser on this machine
+// may read. Scrapers and scripts may use any name.
+bool is_rebound_read(const http_request& request) noexcept {
+  return request.from_browser && request.on_this_machine && request.authorization.empty() &&
+         method_bit(request.method) == by_get && to_foreign_host(request.host, request.machine);
+}
+
+http_answer answer_route(const http_route& route, const http_call& call) {
+  if (!route.has(by_options) && is_rebound_read(call.request))
+    return answer_refusal(403, "the Host header does not name this machine: open 127.0.0.1");
+  if (route.has(shows_names))
+    if (auto refused = names_refused(call.request, call.providers))
+      return *std::move(refused);
+  return route.answer(call);
+}
+
 } // namespace
 
-bool answered_at_once(std::string_view path) noexcept {
-  return path.starts_with("/health") || path == "/" || path == "*";
+http_pace pace_of(std::string_view method, std::string_view path) noexcept {
+  const auto* route = find_http_route(on_both_ports, method_bit(method), path);
+  if (route == nullptr)
+    return http_pace::no_route;
+  return route->has(by_options) ? http_pace::at_once : http_pace::slow;
 }
 
 http_answer answer_health_port(const http_request& request, health& state,
                                const http_providers& providers) {
-  const auto method = request.method;
-  if (request.path == "/admin/config" && method == "POST")
-    return configuration(request, providers);
-  if (request.path == "/admin/ready" && (method == "POST" || method == "DELETE"))
-    return switch_ready(request, state, providers);
-  const auto path = without_end_slash(request.path);
-  const bool looks = method == "OPTIONS"; // what some load balancers probe with
-  if (looks && (path == "/" || path == "*"))
-    return ready(state);
-  if (method != "GET" && method != "HEAD" && !(looks && path.starts_with("/health")))
-    return answer_error(404);
-  if (path == "/admin/config")
-    return configuration(request, providers);
-  if (path == "/health/live")
-    return live(state);
-  if (path == "/health/ready")
-    return ready(state);
-  if (path == "/health/startup")
-    return startup(state);
-  if (path == "/health")
-    return summary(state);
-  if (path == "/metrics")
-    return metrics(providers);
-  if (path == "/metrics/groups" || path == "/groups")
-    if (auto refused = names_refused(request, providers))
-      return *std::move(refused);
-  if (path == "/metrics/groups")
-    return group_metrics(providers);
-  if (path == "/groups")
-    return {200, "application/json", providers.groups_text()};
-  if (path == "/admin/info")
-    return info(providers);
-  return answer_error(404);
+  const auto* route = find_http_route(on_health_port, method_bit(request.method), request.path);
+  return route != nullptr ? answer_route(*route, {request, providers, &state}) : answer_error(404);
 }
 
 http_answer answer_metrics_port(const http_request& request, const http_providers& providers) {
-  const auto asked = without_end_slash(request.path);
-  const auto page = [&](std::string_view path, const auto& text) { return asked == path && text; };
-  const bool partitions = page("/metrics/partitions", providers.partitions_text);
-  const bool histograms = page("/metrics/histograms", providers.histograms_text);
-  const bool groups = asked == "/metrics/groups";
-  if (asked != "/metrics" && !partitions && !histograms && !groups)
+  const auto* route = find_http_route(on_metrics_port, by_get, request.path);
+  if (route == nullptr)
     return answer_error(404);
-  if (request.method != "GET" && request.method != "HEAD")
+  if (!route->has(method_bit(request.method)))
     return answer_error(405);
-  if (groups || partitions)
-    if (auto refused = names_refused(request, providers))
-      return *std::move(refused);
-  if (groups)
-    return group_metrics(providers);
-  if (histograms)
-    return {200, prometheus_content_type, providers.histograms_text()};
-  if (!partitions)
-    return metrics(providers);
-  auto text = providers.partitions_text();
-  return text ? http_answer{200, prometheus_content_type, std::move(*text)} : answer_error(503);
-}
-
-http_answer answer_error(int status) {
-  return reply(status, {{"error", word_of(status)}});
+  return answer_route(*route, {request, providers, nullptr});
 }
 
 } // namespace lance::actors

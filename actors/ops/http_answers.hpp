@@ -7,7 +7,7 @@
 //                   POST and DELETE /admin/ready
 //                   POST /admin/config: {"log.level":"debug","quota.connections":5}, all or
 //                   nothing. Refusals are {"error":..,"reason":sentence} with 400, 401 or 403;
-//                   anything else is 404 {"error":"not_found"}
+//                   any other path, unless the console has it, is 404 {"error":"not_found"}
 //   metrics port    GET and HEAD /metrics /metrics/partitions /metrics/groups /metrics/histograms;
 //                   another method there: 405 {"error":"method_not_allowed"}; another path: 404
 //                   {"error":"not_found"}
@@ -83,21 +83,23 @@ struct http_request {
   std::string_view machine = {};    ///< this one's name
   bool on_this_machine = false;     ///< it comes from there, and through no proxy
   std::string_view address = {};    ///< This is the numeric address of the client, or of its proxy.
+  bool from_browser = false;
 };
 
 inline constexpr std::string_view prometheus_content_type =
     "text/plain; version=0.0.4; charset=utf-8";
 
-/// Answers to this path take no time: probes.
-[[nodiscard]] bool answered_at_once(std::string_view path) noexcept;
+enum class http_pace : std::uint8_t {
+  no_route, ///< Neither port has such a route.
+  at_once,  ///< The request is a probe, whose answer takes no time.
+  slow,     ///< The answer may block.
+};
+[[nodiscard]] http_pace pace_of(std::string_view method, std::string_view path) noexcept;
 
 /// POST and DELETE /admin/ready change `state.wanted`.
 [[nodiscard]] http_answer answer_health_port(const http_request& request, health& state,
                                              const http_providers& providers);
 [[nodiscard]] http_answer answer_metrics_port(const http_request& request,
                                               const http_providers& providers);
-
-/// {"error":word} for a request that never became one, e.g. 413.
-[[nodiscard]] http_answer answer_error(int status);
 
 } // namespace lance::actors

@@ -21,14 +21,6 @@ std::string_view without_mapping(std::string_view address) noexcept {
   return address;
 }
 
-// "host", "host:port", "[::1]:port" or "::1".
-std::string_view host_in(std::string_view authority) noexcept {
-  if (authority.starts_with('['))
-    return authority.substr(1, std::min(authority.find(']'), authority.size()) - 1);
-  const auto colon = authority.find(':');
-  return colon == authority.rfind(':') ? authority.substr(0, colon) : authority;
-}
-
 // No name ends in a label of digits alone, and none has a colon.
 bool is_address(std::string_view host) noexcept {
   const auto last = host.substr(host.rfind('.') + 1);
@@ -37,6 +29,13 @@ bool is_address(std::string_view host) noexcept {
 }
 
 } // namespace
+
+std::string_view host_in(std::string_view authority) noexcept {
+  if (authority.starts_with('['))
+    return authority.substr(1, std::min(authority.find(']'), authority.size()) - 1);
+  const auto colon = authority.find(':');
+  return colon == authority.rfind(':') ? authority.substr(0, colon) : authority;
+}
 
 bool is_this_machine(std::string_view peer, std::string_view local,
                      std::string_view bound) noexcept {

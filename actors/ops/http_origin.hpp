@@ -10,6 +10,9 @@
 
 namespace lance::actors {
 
+/// Returns the host of "host", "host:port", "[::1]:port" or "::1".
+[[nodiscard]] std::string_view host_in(std::string_view authority) noexcept;
+
 /// Whether the peer of a connection is this machine: one that came over loopback, or, where only
 /// one address is listened on, from that address. All are texts; `bound` with its port.
 [[nodiscard]] bool is_this_machine(std::string_view peer, std::string_view local,

@@ -66,7 +66,67 @@ std::size_t end_of_head(std::string_view text, std::size_t from) noexcept {
   return 0;
 }
 
+// Takes the text before the next separator, and the separator, off `text`.
+std::string_view next_piece(std::string_view& text, std::string_view separators) noexcept {
+  const auto piece = text.substr(0, text.find_first_of(separators));
+  text.remove_prefix(std::min(piece.size() + 1, text.size()));
+  return piece;
+}
+
+std::optional<std::string> percent_decoded(std::string_view text) {
+  std::string bytes;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] != '%') {
+      bytes += text[at] == '+' ? ' ' : text[at];
+      continue;
+    }
+    const auto* digits = text.data() + at + 1;
+    unsigned char value = 0;
+    if (text.size() - at < 3 || std::from_chars(digits, digits + 2, value, 16).ptr != digits + 2)
+      return std::nullopt;
+    bytes += static_cast<char>(value);
+    at += 2;
+  }
+  return bytes;
+}
+
 } // namespace
+
+std::string http_lower_case(std::string_view text) {
+  std::string lower{text};
+  std::ranges::transform(lower, lower.begin(), small);
+  return lower;
+}
+
+std::optional<http_parameters> parse_query(std::string_view query) {
+  http_parameters parameters;
+  while (!query.empty()) {
+    auto pair = next_piece(query, "&");
+    auto name = percent_decoded(next_piece(pair, "="));
+    auto value = percent_decoded(pair);
+    if (!name || !value)
+      return std::nullopt;
+    parameters[*std::move(name)] = *std::move(value);
+  }
+  return parameters;
+}
+
+std::string http_message::field(std::string_view name) const {
+  std::string values;
+  for (std::string_view left = fields; !left.empty();)
+    if (auto line = next_line(left); same_word(next_piece(line, ":"), name))
+      values.append(values.empty() ? "" : ", ").append(trimmed(line));
+  return values;
+}
+
+std::vector<std::string> http_message::cookies(std::string_view name) const {
+  const auto all = field("Cookie");
+  std::vector<std::string> values;
+  for (std::string_view left = all; !left.empty();)
+    if (auto pair = trimmed(next_piece(left, ";,")); next_piece(pair, "=") == name)
+      values.emplace_back(pair);
+  return values;
+}
 
 bool http_reader::refuse(int status) noexcept {
   refusal_ = status;
@@ -97,7 +157,9 @@ http_reader::progress http_reader::look() {
     bytes_.erase(0, end);
     looked_ = 0;
     in_body_ = true;
-    if (body_bytes_ > http_body_bytes_max) {
+    const bool of_api = message_.path.find("/api/") != std::string::npos;
+    if (body_bytes_ > (of_api ? http_api_body_bytes_max : http_body_bytes_max)) {
+      message_.body_skipped = true;
       body_bytes_ = 0;
       message_.keeps = false;
     } else if (waits_for_word_ && bytes_.size() < body_bytes_) {
@@ -117,6 +179,7 @@ http_message http_reader::take() {
 bool http_reader::read_head(std::string_view head) {
   if (!read_request_line(next_line(head)))
     return false;
+  message_.fields = head;
   for (auto line = next_line(head); !line.empty(); line = next_line(head))
     if (!read_field(line))
       return false;
@@ -145,8 +208,11 @@ bool http_reader::read_request_line(std::string_view line) {
         target = "/";
     }
   message_.method = method;
-  message_.path = target.substr(0, target.find_first_of("?#"));
-  message_.keeps = !version.ends_with('0');
+  target = target.substr(0, target.find('#'));
+  message_.path = next_piece(target, "?");
+  message_.query = target;
+  message_.version_1_0 = version.ends_with('0');
+  message_.keeps = !message_.version_1_0;
   return true;
 }
 
@@ -178,7 +244,7 @@ bool http_reader::read_field(std::string_view line) {
   } else if (is("Transfer-Encoding")) {
     if (!names(value, "chunked"))
       return refuse(400);
-    body_bytes_ = http_body_bytes_max + 1; // not read, as a long one is not
+    body_bytes_ = http_api_body_bytes_max + 1; // not read, as a long one is not
     length_said_ = true;
   } else if (is("Content-Length")) {
     std::uint64_t bytes = 0;

@@ -6,8 +6,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace lance::actors {
 
@@ -15,6 +18,8 @@ namespace lance::actors {
 inline constexpr std::size_t http_head_bytes_max = 16 * 1024;
 /// Nothing here wants a long body: one beyond this is not read, and ends the connection.
 inline constexpr std::uint64_t http_body_bytes_max = 4096;
+/// A change through the console may name the offsets of all partitions of a topic.
+inline constexpr std::uint64_t http_api_body_bytes_max = 64 * 1024;
 
 /// One request as it was sent. Header fields that are missing are empty.
 struct http_message {
@@ -27,7 +32,24 @@ struct http_message {
   bool forwarded = false; ///< a proxy says that it speaks for somebody
   std::string body;
   bool keeps = false; ///< further requests may follow on the connection
+  bool version_1_0 = false;
+  bool body_skipped = false; ///< The body was too long or chunked, and has not been read.
+  std::string query;         ///< The query is still percent-encoded.
+  std::string fields;        ///< The lines of all header fields are kept as they were sent.
+
+  /// Returns the values of all header fields with this name, joined by commas.
+  [[nodiscard]] std::string field(std::string_view name) const;
+  /// Returns the values of all cookies with this name. Cookies of different paths may share one.
+  [[nodiscard]] std::vector<std::string> cookies(std::string_view name) const;
 };
+
+using http_parameters = std::map<std::string, std::string, std::less<>>;
+/// Decodes a query as HTML forms encode it. The last value of a name counts. The result is empty if
+/// a `%` lacks its two hexadecimal digits.
+[[nodiscard]] std::optional<http_parameters> parse_query(std::string_view query);
+
+/// Returns the text with its ASCII letters in lower case, as HTTP compares names.
+[[nodiscard]] std::string http_lower_case(std::string_view text);
 
 class http_reader {
  public:
@@ -42,6 +64,8 @@ class http_reader {
   [[nodiscard]] progress look();
   /// After `whole`.
   [[nodiscard]] http_message take();
+  /// Shows the head of the request that take() would return.
+  [[nodiscard]] const http_message& message() const noexcept { return message_; }
   /// After `refused`: an HTTP status.
   [[nodiscard]] int refusal() const noexcept { return refusal_; }
   /// Some of a request is there.
