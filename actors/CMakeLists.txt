@@ -14,6 +14,23 @@ target_sources(lance_actors PRIVATE "${commit_source}")
 set_source_files_properties("${commit_source}"
   PROPERTIES GENERATED ON SKIP_UNITY_BUILD_INCLUSION ON)
 
+# The console's pages and their plot library become one generated source.
+find_file(LANCE_DYGRAPHS dygraph.min.js PATHS /usr/share/javascript/dygraphs NO_CMAKE_FIND_ROOT_PATH)
+if(NOT LANCE_DYGRAPHS)
+  message(FATAL_ERROR "The web console needs dygraph.min.js: install libjs-dygraphs, or name the file with -DLANCE_DYGRAPHS=")
+endif()
+set(console "${CMAKE_CURRENT_SOURCE_DIR}/console")
+file(GLOB_RECURSE assets CONFIGURE_DEPENDS
+  "${console}/web/*.html" "${console}/web/*.js" "${console}/web/*.css" "${console}/web/*.svg")
+list(APPEND assets "${LANCE_DYGRAPHS}" "${console}/dygraph-license.txt")
+set(assets_source "${CMAKE_CURRENT_BINARY_DIR}/console_assets.cpp")
+add_custom_command(OUTPUT "${assets_source}" DEPENDS ${assets} "${console}/assets.cmake" VERBATIM
+  COMMAND ${CMAKE_COMMAND} "-DWEB=${console}/web" "-DFILES=${assets}" "-DTO=${assets_source}"
+    -P "${console}/assets.cmake")
+target_sources(lance_actors PRIVATE "${assets_source}")
+set_source_files_properties("${assets_source}"
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -Wno-overlength-strings)
+
 add_subdirectory(doctor)
 
 if(LANCE_PROGRAMS AND EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp")

@@ -379,6 +379,11 @@ constexpr key key_table[] = {
     {"cluster", "allow_plaintext", kind::boolean,
      [](config& c) -> field { return &c.cluster.allow_plaintext; },
      "Connect to nodes without TLS too, while TLS is switched on in a running cluster."},
+    {"cluster", "move_min_bytes_per_s", kind::size,
+     [](config& c) -> field { return &c.cluster.move_min_bytes_per_s; },
+     "Least rate at which each shard copies replicas that move; it copies faster while producers "
+     "are not delayed.",
+     mib},
 
     {"groups", "session_timeout_ms", kind::duration,
      [](config& c) -> field { return &c.groups.session_timeout_ms; },

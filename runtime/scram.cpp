@@ -44,13 +44,19 @@ std::array<std::byte, Size> hash_of(const std::array<std::byte, Size>& bytes) no
 }
 
 template <std::size_t Size>
-void derive(byte_view secret, scram_keys& of, std::array<std::byte, Size>& stored,
-            std::array<std::byte, Size>& server) noexcept {
+std::array<std::byte, Size> salted_password(byte_view secret, byte_view salt,
+                                            std::uint32_t iterations) noexcept {
   std::array<std::byte, Size> salted;
   PKCS5_PBKDF2_HMAC(reinterpret_cast<const char*>(secret.data()), static_cast<int>(secret.size()),
-                    plain(of.salt.data()), static_cast<int>(of.salt.size()),
-                    static_cast<int>(of.iterations), digest_of<Size>(), static_cast<int>(Size),
-                    plain(salted.data()));
+                    plain(salt.data()), static_cast<int>(salt.size()), static_cast<int>(iterations),
+                    digest_of<Size>(), static_cast<int>(Size), plain(salted.data()));
+  return salted;
+}
+
+template <std::size_t Size>
+void derive(byte_view secret, scram_keys& of, std::array<std::byte, Size>& stored,
+            std::array<std::byte, Size>& server) noexcept {
+  const auto salted = salted_password<Size>(secret, of.salt, of.iterations);
   stored = hash_of(keyed_hash(salted, "Client Key"));
   server = keyed_hash(salted, "Server Key");
 }
@@ -119,6 +125,18 @@ void derive(byte_view salted, scram_password& to) {
 }
 
 template <std::size_t Size>
+std::string derive_client_key(const scram_password& like, byte_view secret) {
+  const auto salted = salted_password<Size>(secret, as_bytes(like.salt), like.iterations);
+  return std::string{as_text(keyed_hash(salted, "Client Key"))};
+}
+
+template <std::size_t Size>
+bool hashes_to(byte_view key, std::string_view stored) noexcept {
+  return key.size() == Size && stored.size() == Size &&
+         CRYPTO_memcmp(hash_of(as_array<Size>(key)).data(), stored.data(), Size) == 0;
+}
+
+template <std::size_t Size>
 std::optional<std::string> judge(const scram_password& password, std::string_view proof,
                                  std::string_view about) {
   const auto stored = as_array<Size>(as_bytes(password.stored));
@@ -129,7 +147,7 @@ std::optional<std::string> judge(const scram_password& password, std::string_vie
   const auto signature = keyed_hash(stored, about);
   for (std::size_t at = 0; at < Size; ++at)
     (*key)[at] ^= signature[at];
-  if (CRYPTO_memcmp(hash_of(*key).data(), stored.data(), Size) != 0)
+  if (!hashes_to<Size>(*key, password.stored))
     return std::nullopt;
   return "v=" + base64(keyed_hash(server, about));
 }
@@ -172,6 +190,16 @@ result<scram_keys> make_scram_keys(byte_view secret) {
   if (::getrandom(salt.data(), salt.size(), 0) != static_cast<ssize_t>(salt.size()))
     return fail(errc::io_failed, errno);
   return make_scram_keys(secret, scram_iterations, salt);
+}
+
+std::string client_key(const scram_password& like, byte_view secret) {
+  return like.hash == scram_hash::sha_256 ? derive_client_key<32>(like, secret)
+                                          : derive_client_key<64>(like, secret);
+}
+
+bool is_client_key(const scram_password& password, byte_view key) noexcept {
+  return password.hash == scram_hash::sha_256 ? hashes_to<32>(key, password.stored)
+                                              : hashes_to<64>(key, password.stored);
 }
 
 std::string to_text(const scram_keys& keys) {

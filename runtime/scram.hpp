@@ -74,6 +74,11 @@ struct scram_password {
 [[nodiscard]] std::string to_text(const scram_password& password);
 [[nodiscard]] result<scram_password> scram_password_from(scram_hash hash, std::string_view text);
 
+/// Returns the ClientKey that a client derives from `secret` with the salt and rounds of `like`.
+[[nodiscard]] std::string client_key(const scram_password& like, byte_view secret);
+/// Tells whether the password's StoredKey is the hash of `key`, in constant time.
+[[nodiscard]] bool is_client_key(const scram_password& password, byte_view key) noexcept;
+
 class scram_exchange {
  public:
   /// `chance`: never used before; printable characters without commas.

@@ -3,8 +3,11 @@
 #include <cerrno>
 
 #include <openssl/crypto.h>
+#include <openssl/hmac.h>
 #include <openssl/sha.h>
 #include <sys/random.h>
+
+#include "runtime/check.hpp"
 
 namespace lance::runtime {
 
@@ -12,6 +15,15 @@ secret_hash hash_secret(byte_view secret) noexcept {
   secret_hash hash;
   SHA256(reinterpret_cast<const unsigned char*>(secret.data()), secret.size(),
          reinterpret_cast<unsigned char*>(hash.data()));
+  return hash;
+}
+
+secret_hash hmac_sha_256(byte_view key, std::string_view text) noexcept {
+  secret_hash hash;
+  const auto* made = HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+                          reinterpret_cast<const unsigned char*>(text.data()), text.size(),
+                          reinterpret_cast<unsigned char*>(hash.data()), nullptr);
+  LANCE_CHECK(made != nullptr);
   return hash;
 }
 

@@ -19,6 +19,8 @@ using secret_hash = std::array<std::byte, 32>;
 
 [[nodiscard]] secret_hash hash_secret(byte_view secret) noexcept;
 
+[[nodiscard]] secret_hash hmac_sha_256(byte_view key, std::string_view text) noexcept;
+
 /// True when they are equal; as fast for those that differ early as for those that do late.
 [[nodiscard]] bool same_secret(const secret_hash& a, const secret_hash& b) noexcept;
 

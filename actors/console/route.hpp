@@ -69,7 +69,7 @@ using response = client::outcome<http_answer>;
 
 enum class route_kind : std::uint8_t {
   overview, ///< The route answers GET with names, settings and numbers.
-  records,  ///< The route answers GET with the contents of records.
+  records,  ///< The route answers GET and POST with the contents of records.
   change,   ///< The route answers POST, and is refused by a read-only console.
 };
 

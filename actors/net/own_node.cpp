@@ -5,8 +5,6 @@
 
 #include <caf/send.hpp>
 
-#include "actors/net/inner_line.hpp"
-
 namespace lance::actors {
 
 using client::deadline;
@@ -35,14 +33,17 @@ class ending_line final : public client::transport {
 
 } // namespace
 
-client::dialer dial_own_node(std::vector<caf::actor> networks) {
-  return [networks = std::move(networks), next = std::make_shared<std::atomic<std::size_t>>()](
+client::dialer dial_own_node(std::vector<caf::actor> networks,
+                             std::shared_ptr<const delegated_caller> on_behalf_of) {
+  return [networks = std::move(networks), on_behalf_of = std::move(on_behalf_of)](
              const client::endpoint&,
              client::deadline) -> client::outcome<std::unique_ptr<client::transport>> {
+    static std::atomic<std::size_t> next; // The console makes a dialer for each request.
     const auto line = make_inner_line();
     if (!line)
       return tl::unexpected{client::network_failure(line.error(), "connecting", "this node")};
-    caf::anon_send(networks[next->fetch_add(1) % networks.size()], inner_connection{line->served});
+    caf::anon_send(networks[next.fetch_add(1) % networks.size()],
+                   inner_connection{line->served, on_behalf_of});
     return client::adopt_socket(line->asking->release());
   };
 }
@@ -61,7 +62,7 @@ client::dialer ending(client::dialer dial, const client::wakeup& end,
           &stopped](const client::endpoint& where,
                     deadline until) -> outcome<std::unique_ptr<client::transport>> {
     if (stopped.load())
-      return client::refuse(errc::closed, "the tee is stopping");
+      return client::refuse(errc::closed, "the connection is being closed");
     auto line = dial(where, until);
     if (!line)
       return line;

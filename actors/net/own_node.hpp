@@ -8,13 +8,17 @@
 
 #include <caf/actor.hpp>
 
+#include "actors/net/inner_line.hpp"
 #include "client/net/connector.hpp"
 #include "client/net/wakeup.hpp"
 
 namespace lance::actors {
 
 /// Connections to this node, whatever the address; each is served by the next of `networks`.
-[[nodiscard]] client::dialer dial_own_node(std::vector<caf::actor> networks);
+/// They have the rights of `on_behalf_of`, or all rights without it.
+[[nodiscard]] client::dialer
+dial_own_node(std::vector<caf::actor> networks,
+              std::shared_ptr<const delegated_caller> on_behalf_of = nullptr);
 
 /// `patience` is for each request.
 [[nodiscard]] client::connection_options to_own_node(client::dialer dial,

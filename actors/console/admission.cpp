@@ -1,0 +1,52 @@
+#include "actors/console/admission.hpp"
+
+namespace lance::actors::console {
+
+std::optional<std::string> why_no_json(const config::config& values, const provenance& from) {
+  if (from.foreign_page)
+    return "this request comes from a web page of another origin; a proxy has to pass the Host "
+           "header on, or be named in console.trusted_proxies and send X-Forwarded-Host";
+  if (values.auth.enabled) // A browser sends no cookie to the name of a foreign site.
+    return std::nullopt;
+  if (!from.unknown_host.empty())
+    return "this node does not know the name '" + from.unknown_host +
+           "': open it by its IP address, or add the name to console.hosts";
+  if (values.tls.require_client_cert && from.certificate_names.empty() &&
+      !values.console.allow_remote)
+    return "this node admits only clients with a certificate (tls.require_client_cert): open "
+           "https:// with one, or set auth.enabled and log in";
+  return std::nullopt;
+}
+
+std::optional<std::string> why_no_login(const config::config& values, const provenance& from) {
+  if (from.encrypted || from.local)
+    return std::nullopt;
+  const std::string rule = "a login is accepted only over TLS or from the node's own machine: ";
+  if (from.proxied)
+    return rule +
+           "open https://, name the proxy in console.trusted_proxies, and let it send "
+           "X-Forwarded-Proto; this request comes from " +
+           from.address;
+  return rule +
+         (values.tls.cert.empty()
+              ? "set tls.cert and tls.key, or open 127.0.0.1 through ssh -L or kubectl port-forward"
+              : "open https:// on the same port");
+}
+
+std::optional<std::string> why_no_records(const config::config& values, const provenance& from) {
+  if (values.auth.enabled || values.console.allow_remote || from.local ||
+      (values.tls.require_client_cert && !from.certificate_names.empty()))
+    return std::nullopt;
+  return std::string{"without authentication, records and changes are served only to the node's "
+                     "own machine"} +
+         (from.proxied ? ", and this request comes through a proxy or by HTTP/1.0" : "") +
+         ": open 127.0.0.1 there or through ssh -L, or set auth.enabled or console.allow_remote";
+}
+
+std::optional<std::string> why_no_changes(const config::config& values, const provenance& from) {
+  if (values.console.read_only)
+    return "this console is read-only (console.read_only): make the change with lnc";
+  return why_no_records(values, from);
+}
+
+} // namespace lance::actors::console

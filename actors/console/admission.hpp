@@ -1,0 +1,23 @@
+// Decides what the console's settings grant a request, before any right of its caller is looked at.
+// Each function returns the sentence that refuses the request, or nothing. All are pure.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "actors/console/provenance.hpp"
+#include "config/config.hpp"
+
+namespace lance::actors::console {
+
+[[nodiscard]] std::optional<std::string> why_no_json(const config::config& values,
+                                                     const provenance& from);
+/// The verdict also holds for cookies and bearer tokens.
+[[nodiscard]] std::optional<std::string> why_no_login(const config::config& values,
+                                                      const provenance& from);
+[[nodiscard]] std::optional<std::string> why_no_records(const config::config& values,
+                                                        const provenance& from);
+[[nodiscard]] std::optional<std::string> why_no_changes(const config::config& values,
+                                                        const provenance& from);
+
+} // namespace lance::actors::console

@@ -1,0 +1,206 @@
+#include "actors/console/login_routes.hpp"
+
+#include <algorithm>
+#include <mutex>
+
+#include "actors/auth/audit_log.hpp"
+#include "actors/clients/client_table.hpp"
+#include "actors/clients/report_service.hpp"
+#include "actors/console/admission.hpp"
+#include "client/admin/node_reports.hpp"
+
+namespace lance::actors::console {
+
+namespace {
+
+constexpr std::string_view session_cookie_name = "lance_session";
+constexpr std::string_view console_client_id = "console";
+/// A node tells the others of a logout with this kind of report. The query is the second of the
+/// session's expiry, as 8 bytes in little endian, and the SHA-256 of its cookie.
+constexpr std::string_view logout_report = "logout";
+using logout_query = std::array<std::byte, 8 + sizeof(runtime::secret_hash)>;
+
+/// Shows failed logins in the metrics, the audit log and the list of refused clients.
+class failed_logins {
+ public:
+  explicit failed_logins(const surroundings& with) : with_(with) {}
+
+  void note(login_fault why, std::string_view user, std::string_view address) {
+    constexpr std::array reasons{"unknown_token", "expired_token", "unknown_user",
+                                 "wrong_password"};
+    const std::string reason = reasons.at(static_cast<std::size_t>(why));
+    auto message = reason;
+    std::ranges::replace(message, '_', ' ');
+    const std::string name{user.substr(0, cluster::token_name_bytes_max)};
+    with_.clients.refuse({.address = std::string{address},
+                          .user = name,
+                          .client_id = std::string{console_client_id},
+                          .reason = reason,
+                          .message = message});
+    const std::scoped_lock lock{guard_};
+    with_.metrics.add(runtime::counter::errors_auth);
+    with_.metrics.add(why == login_fault::expired_token ? runtime::counter::auth_expired_token
+                                                        : runtime::counter::auth_unknown_token);
+    audit_.refused({.identity = name.empty() ? caller{}.name() : "token:" + name,
+                    .client_id = console_client_id,
+                    .address = address,
+                    .command = "login",
+                    .outcome = "login failed: " + message},
+                   budget_, with_.time.steady_ns());
+  }
+
+ private:
+  const surroundings& with_;
+  std::mutex guard_;
+  audit_log audit_;
+  audit_budget budget_;
+};
+
+void audit_session(const visitor& client, std::string_view command) {
+  audit_log::allowed({.identity = client.who.name(),
+                      .client_id = console_client_id,
+                      .address = client.from.address,
+                      .command = command,
+                      .outcome = "allowed"});
+}
+
+http_answer with_cookie(http_answer answer, const visitor& client, const std::string& value,
+                        std::uint64_t lifetime_s) {
+  answer.headers.emplace_back(
+      "Set-Cookie", std::string{session_cookie_name} + '=' + value +
+                        "; Path=" + client.cookie_path + "; Max-Age=" + std::to_string(lifetime_s) +
+                        "; HttpOnly; SameSite=Strict" + (client.from.encrypted ? "; Secure" : ""));
+  return answer;
+}
+
+caller caller_by_certificate(const provenance& from) {
+  caller who{{}, false, from.address};
+  for (const auto& each : from.certificate_names)
+    who.identities.push_back("cert:" + each);
+  return who;
+}
+
+bool all_nodes_take(const client::connection_options& node, const logout_query& query) {
+  client::admin servers{node};
+  const auto reports = client::ask_nodes(
+      servers, {.kind = std::string{logout_report}, .query = std::string{as_text(query)}});
+  return reports && std::ranges::all_of(*reports, [](const auto& each) {
+           // A node without a console does not know the kind, and takes no cookie either.
+           return each.status == wire::report_status::ok ||
+                  each.status == wire::report_status::unsupported;
+         });
+}
+
+json sentence_or_null(const std::optional<std::string>& sentence) {
+  return sentence ? json(*sentence) : json();
+}
+
+} // namespace
+
+login_routes::login_routes(const surroundings& with)
+    : with_(with),
+      sessions_(std::make_shared<sessions>(
+          with.time, with.access.logins(), with.values.console.session_s,
+          std::bind_front(&failed_logins::note, std::make_shared<failed_logins>(with)))) {
+  with.reports.provide(std::string{logout_report},
+                       [all = sessions_](const report_call& call) -> result<std::string> {
+                         if (!call.who.node)
+                           return fail(errc::not_authorized);
+                         const auto query = as_bytes(call.query);
+                         if (query.size() != sizeof(logout_query))
+                           return fail(errc::invalid_request);
+                         session_id ended{load_le<std::uint64_t>(query.data()), {}};
+                         std::ranges::copy(query.last(ended.second.size()), ended.second.begin());
+                         all->end(ended);
+                         return {};
+                       });
+}
+
+login_result<std::string> login_routes::token_name(const http_message& asked, visitor& client) {
+  constexpr std::string_view scheme = "bearer ";
+  constexpr std::size_t cookies_max = 4; // Consoles under other paths of the host have their own.
+  const bool bearer = http_lower_case(asked.authorization).starts_with(scheme);
+  auto cookies = asked.cookies(session_cookie_name);
+  cookies.resize(std::min(cookies.size(), cookies_max));
+  if (const auto why = why_no_login(with_.values, client.from))
+    return tl::unexpected{login_refusal{bearer ? 403 : 401, *why}};
+  if (bearer)
+    return sessions_->check_token(*client.book, asked.authorization.substr(scheme.size()),
+                                  client.from.address);
+  login_refusal refusal{401, "log in, or send a token: Authorization: Bearer <token>"};
+  for (const auto& each : cookies) {
+    const auto resumed = sessions_->resume(*client.book, each, client.from.address);
+    if (resumed)
+      return client.session.emplace(*resumed).name;
+    refusal = resumed.error();
+  }
+  return tl::unexpected{refusal};
+}
+
+login_result<void> login_routes::identify(const http_message& asked, visitor& client) {
+  client.who = caller_by_certificate(client.from);
+  if (!client.book->enabled)
+    return {};
+  const auto name = token_name(asked, client);
+  if (name)
+    client.who.identities.push_back("token:" + *name);
+  else if (!client.who.known() || name.error().not_before_ns != 0) // A wrong secret is reported.
+    return tl::unexpected{name.error()};
+  return {};
+}
+
+http_answer login_routes::describe(const visitor& client) const {
+  const auto& values = with_.values;
+  const bool authentication = client.book->enabled;
+  json body{{"authentication", authentication},
+            {"identity", client.who.known() ? json(client.who.name()) : json()},
+            {"expires_ms", client.session ? json(client.session->expires_s * 1000) : json()},
+            {"login_refusal",
+             authentication ? sentence_or_null(why_no_login(values, client.from)) : json()}};
+  if (!authentication || client.who.known())
+    body.update({{"records_refusal", sentence_or_null(why_no_records(values, client.from))},
+                 {"changes_refusal", sentence_or_null(why_no_changes(values, client.from))},
+                 {"hide_payloads", values.console.hide_payloads},
+                 {"node", values.node.id},
+                 {"version", LANCE_VERSION}});
+  return json_answer(std::move(body));
+}
+
+login_result<http_answer> login_routes::log_in(const request& asked, visitor client) {
+  if (!client.book->enabled)
+    return answer_refusal(400, "this node needs no login: auth.enabled is false");
+  if (const auto why = why_no_login(with_.values, client.from))
+    return answer_refusal(403, *why);
+  const auto token = asked.text("token");
+  const auto password = asked.text("password");
+  if (!asked.query.empty() || (!token && !password)) // Proxies write queries to their logs.
+    return answer_refusal(400,
+                          R"(send {"token"} or {"user","password"} in the body, and no query)");
+  const auto& address = client.from.address;
+  const auto cookie =
+      token ? sessions_->log_in(*client.book, {}, *token, address)
+            : sessions_->log_in(*client.book, asked.text("user").value_or(""), *password, address);
+  if (!cookie)
+    return tl::unexpected{cookie.error()};
+  client.who = caller_by_certificate(client.from);
+  client.who.identities.push_back("token:" + cookie->name);
+  client.session = *cookie;
+  audit_session(client, "login");
+  return with_cookie(describe(client), client, cookie->text(), with_.values.console.session_s);
+}
+
+http_answer login_routes::log_out(const visitor& client, const client::connection_options& node) {
+  bool everywhere = true;
+  if (client.session) {
+    const auto id = id_of(*client.session);
+    sessions_->end(id);
+    audit_session(client, "logout");
+    logout_query query;
+    store_le(query.data(), id.first);
+    std::ranges::copy(id.second, query.end() - id.second.size());
+    everywhere = node.dial && all_nodes_take(node, query);
+  }
+  return with_cookie(json_answer({{"on_all_nodes", everywhere}}), client, {}, 0);
+}
+
+} // namespace lance::actors::console

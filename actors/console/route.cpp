@@ -1,0 +1,100 @@
+#include "actors/console/route.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+
+#include "runtime/shell_word.hpp"
+#include "wire/json_layout.hpp"
+
+namespace lance::actors::console {
+
+namespace {
+
+void quote_long_integers(json& value) {
+  constexpr std::int64_t exact_max = (std::int64_t{1} << 53) - 1; // JavaScript rounds beyond it.
+  if (value.is_structured())
+    for (auto& each : value)
+      quote_long_integers(each);
+  else if (value.is_number_integer() && std::abs(value.get<double>()) > double{exact_max})
+    value = value.dump();
+}
+
+} // namespace
+
+std::optional<std::string> request::text(std::string_view name) const {
+  if (const auto found = query.find(name); found != query.end())
+    return found->second;
+  const auto found = body.find(std::string{name});
+  if (found == body.end() || found->is_null())
+    return std::nullopt;
+  return found->is_string() ? found->get<std::string>() : found->dump();
+}
+
+client::outcome<std::string> request::required(std::string_view name) const {
+  if (auto given = text(name))
+    return *std::move(given);
+  return bad_request("the parameter '" + std::string{name} + "' is missing");
+}
+
+client::outcome<std::uint64_t> request::number(std::string_view name,
+                                               std::optional<std::uint64_t> fallback,
+                                               std::uint64_t most) const {
+  const auto given = required(name);
+  if (!given && fallback)
+    return *fallback;
+  if (!given)
+    return tl::unexpected{given.error()};
+  std::uint64_t value = 0;
+  const auto* end = given->data() + given->size();
+  const auto [at, fault] = std::from_chars(given->data(), end, value);
+  if (fault != std::errc{} || at != end || value > most)
+    return bad_request("the parameter '" + std::string{name} + "' must be an integer from 0 to " +
+                       std::to_string(most));
+  return value;
+}
+
+bool request::flag(std::string_view name) const {
+  const auto given = text(name);
+  return given && given != "false" && given != "0";
+}
+
+std::string request::command(std::span<const std::string> words) const {
+  std::string line = "lnc";
+  for (const auto& each : words)
+    line += ' ' + runtime::shell_word(each);
+  return addressed(line);
+}
+
+std::string request::command(std::initializer_list<std::string> words) const {
+  return command(std::span{words.begin(), words.size()});
+}
+
+std::string request::addressed(std::string_view line) const {
+  constexpr std::string_view program = "lnc ";
+  std::string whole{line};
+  if (line.starts_with(program) && !lnc_options.empty())
+    whole.insert(program.size(), lnc_options + ' ');
+  return whole;
+}
+
+http_answer json_answer(json body, int status) {
+  quote_long_integers(body);
+  return {.status = status, .body = wire::dump(body)};
+}
+
+http_answer download_answer(std::string_view file_name, std::string bytes) {
+  std::string name{file_name};
+  std::ranges::replace_if(
+      name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '-'; }, '_');
+  return {200,
+          "application/octet-stream",
+          std::move(bytes),
+          {{"Content-Disposition", "attachment; filename=\"" + name + '"'}}};
+}
+
+tl::unexpected<client::failure> bad_request(std::string reason) {
+  return client::refuse(errc::invalid_request, std::move(reason));
+}
+
+} // namespace lance::actors::console
