@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,10 @@ struct finding {
   bool degraded = true;                ///< false: advice; what it tells of can be healthy
   std::uint32_t count = 1;             ///< partitions, topics or nodes
   std::vector<std::string> concerns{}; ///< `orders/0`, `orders`, `node 3`
+  std::optional<std::uint64_t> age_secs{}; ///< The judging node has seen the finding for so long.
+  /// The topics have a replica on the nodes of `concerns`, or a partition among its partitions.
+  std::vector<std::string> topics{};
+  std::uint32_t topic_count = 0; ///< The count includes the topics that `topics` has no room for.
   static void layout(auto& self, auto& io) {
     io("kind", self.kind);
     io("problem", self.problem);
@@ -30,6 +35,10 @@ struct finding {
     io("count", self.count);
     io("concerns", self.concerns,
        {.bytes_max = concern_bytes_max, .count_max = finding_concerns_max});
+    io("age_secs", self.age_secs, {.sparse = true});
+    io("topics", self.topics,
+       {.sparse = true, .bytes_max = concern_bytes_max, .count_max = finding_concerns_max});
+    io("topic_count", self.topic_count, {.sparse = true});
   }
   friend bool operator==(const finding&, const finding&) = default;
 };

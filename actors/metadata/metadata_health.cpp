@@ -336,6 +336,9 @@ const cluster::health_report& metadata_actor::health_part::judged(bool with_name
     return known.report;
   note_leaderless();
   known.report = cluster::judge(facts(with_names));
+  if (with_names)
+    ages_.note(known.report.findings, now_ns / s_in_ns);
+  ages_.fill(known.report.findings, now_ns / s_in_ns);
   known.at_ns = actor_.clock_.steady_ns();
   known.took_ns = known.at_ns - now_ns;
   return known.report;

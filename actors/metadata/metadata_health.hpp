@@ -11,6 +11,7 @@
 #include "actors/metadata/metadata_leader.hpp"
 #include "actors/metadata/metadata_nodes.hpp"
 #include "actors/metadata/metadata_replicas.hpp"
+#include "cluster/health/finding_ages.hpp"
 #include "cluster/health/judge.hpp"
 #include "cluster/metadata/journal_progress.hpp"
 #include "cluster/metadata/majority_watch.hpp"
@@ -70,6 +71,7 @@ class metadata_actor::health_part {
   std::map<log_id, std::string_view> troubled_; ///< of the logs here, with their state
   std::map<log_id, std::uint64_t> leaderless_since_ns_;
   std::array<judgement, 2> judged_; ///< without names, and with them
+  cluster::finding_ages ages_;
   published_state published_;
 };
 

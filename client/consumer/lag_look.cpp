@@ -93,12 +93,15 @@ outcome<group_lag> lag_look::measure(const wire::group_partition_info& of) {
   const auto from = std::max(committed, first.offset);
   group_lag lag;
   lag.end = last.offset;
+  lag.end_record = last.first_record;
   lag.skipped = from.value - committed.value;
   lag.records = 0;
+  lag.next_record = last.first_record;
   if (from >= last.offset)
     return lag;
   lag.bytes = last.offset.value - from.value;
   lag.records.reset();
+  lag.next_record.reset();
   const auto until = deadline::earlier(options_.until, deadline::after(options_.request_timeout));
   auto next = find_unread(of, {start_position::kind::offset, from.value}, last.offset, until);
   const bool inside = next && next->found && next->found->number &&
@@ -112,6 +115,7 @@ outcome<group_lag> lag_look::measure(const wire::group_partition_info& of) {
   if (next->none) { // Only markers and aborted batches follow the committed offset.
     lag.bytes = 0;
     lag.records = 0;
+    lag.next_record = last.first_record;
   }
   if (!next->found)
     return lag;
@@ -124,9 +128,10 @@ outcome<group_lag> lag_look::measure(const wire::group_partition_info& of) {
   // Kafka's clients commit records inside of a batch, whose begin is the offset. Its first records
   // may be deleted. Markers in front of the first unread record do not count.
   if (const auto number =
-          lag.skipped == 0 ? std::max(of.committed_record, record.number) : record.number)
-    lag.records = last.first_record.value -
-                  std::clamp(number->value, first.first_record.value, last.first_record.value);
+          lag.skipped == 0 ? std::max(of.committed_record, record.number) : record.number) {
+    lag.next_record = std::clamp(*number, first.first_record, last.first_record);
+    lag.records = last.first_record.value - lag.next_record->value;
+  }
   const auto now = runtime::real_clock{}.wall_ns();
   lag.age_ns = now - std::min(record.time_ns, now);
   return lag;

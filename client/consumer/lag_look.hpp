@@ -21,6 +21,8 @@ struct group_lag {
   /// A Kafka client has committed a record inside a batch, and the group stores the offset of the
   /// batch: this is the offset of that record.
   std::optional<byte_offset> exact_offset{};
+  std::optional<record_number> next_record{}; ///< The group reads this record next.
+  record_number end_record{};                 ///< The next record that is written gets this number.
   friend bool operator==(const group_lag&, const group_lag&) = default;
 };
 

@@ -12,7 +12,7 @@ namespace {
 wire::finding held_finding(const wire::held_transaction& held, bool with_id) {
   const auto name = with_id ? "transaction " + runtime::shell_word(held.id) : "a transaction";
   const auto age = std::to_string(held.age_secs) + " s";
-  wire::finding made{.degraded = held.stuck, .count = held.count};
+  wire::finding made{.degraded = held.stuck, .count = held.count, .age_secs = held.age_secs};
   if (held.stuck) {
     made.kind = "transaction_stuck";
     made.problem = "readers wait: " + name + " began " + age +

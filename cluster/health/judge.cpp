@@ -1,13 +1,33 @@
 #include "cluster/health/judge.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include "cluster/health/cluster_view.hpp"
 #include "cluster/health/compaction_findings.hpp"
 #include "cluster/health/held_readers.hpp"
 #include "cluster/health/stalls.hpp"
+#include "cluster/health/wording.hpp"
 
 namespace lance::cluster {
+
+namespace {
+
+void add_topics_on_nodes(wire::finding& finding, const wire::cluster_description& cluster) {
+  node_ids nodes;
+  for (const auto& node : cluster.nodes)
+    if (std::ranges::count(finding.concerns, name_of(node.id)) > 0)
+      nodes.push_back(node.id);
+  if (nodes.empty())
+    return;
+  std::set<std::string_view> topics;
+  for (const auto& log : cluster.logs)
+    if (std::ranges::find_first_of(log.replicas, nodes) != log.replicas.end())
+      topics.insert(log.topic);
+  set_topics(finding, topics);
+}
+
+} // namespace
 
 health_report judge(const health_facts& facts) {
   std::optional<cluster_view> view;
@@ -22,6 +42,9 @@ health_report judge(const health_facts& facts) {
   report.findings.insert(advice, stalls.begin(), stalls.end());
   find_compaction_problems(facts, report.findings);
   find_held_readers(facts, report);
+  for (auto& each : report.findings)
+    if (facts.cluster && each.degraded)
+      add_topics_on_nodes(each, *facts.cluster);
   report.stops = judge_stops(facts, view ? &*view : nullptr);
   return report;
 }
@@ -34,14 +57,21 @@ bool wants_more_replicas(const wire::cluster_log& log) noexcept {
   return log.replicas.size() < log.replicas_wanted;
 }
 
-std::size_t complete_replicas(const wire::cluster_log& log,
-                              const std::vector<wire::cluster_node>& nodes) {
-  return static_cast<std::size_t>(std::ranges::count_if(log.voters, [&](node_id voter) {
+std::vector<node_id> complete_voters(const wire::cluster_log& log,
+                                     const std::vector<wire::cluster_node>& nodes) {
+  std::vector<node_id> complete;
+  std::ranges::copy_if(log.voters, std::back_inserter(complete), [&](node_id voter) {
     const auto node = std::ranges::find(nodes, voter, &wire::cluster_node::id);
     const auto lag = std::ranges::find(log.lag, voter, &wire::follower_lag::node);
     return (node == nodes.end() || node->connected) && !contains(log.damaged, voter) &&
            (lag == log.lag.end() || !lag->behind());
-  }));
+  });
+  return complete;
+}
+
+std::size_t complete_replicas(const wire::cluster_log& log,
+                              const std::vector<wire::cluster_node>& nodes) {
+  return complete_voters(log, nodes).size();
 }
 
 } // namespace lance::cluster

@@ -83,6 +83,8 @@ findings_for(const health_report& report, const std::function<bool(std::string_v
 [[nodiscard]] bool wants_more_replicas(const wire::cluster_log& log) noexcept;
 
 /// Voters that have all that is committed, and can be reached: those that the next failure leaves.
+[[nodiscard]] std::vector<node_id> complete_voters(const wire::cluster_log& log,
+                                                   const std::vector<wire::cluster_node>& nodes);
 [[nodiscard]] std::size_t complete_replicas(const wire::cluster_log& log,
                                             const std::vector<wire::cluster_node>& nodes);
 

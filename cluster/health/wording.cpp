@@ -52,10 +52,22 @@ std::string name_of(const wire::cluster_log& log) {
 
 wire::finding about(std::string_view kind, std::string problem, std::string remedy,
                     std::vector<std::string> concerns) {
-  const auto count = static_cast<std::uint32_t>(concerns.size());
+  wire::finding made{std::string{kind}, std::move(problem), std::move(remedy), true,
+                     static_cast<std::uint32_t>(concerns.size())};
+  std::set<std::string_view> topics;
+  for (const std::string_view concern : concerns)
+    if (const auto slash = concern.find('/'); slash != std::string_view::npos)
+      topics.insert(concern.substr(0, slash));
+  set_topics(made, topics);
   concerns.resize(std::min(concerns.size(), wire::finding_concerns_max));
-  return {std::string{kind},  std::move(problem), std::move(remedy), true, count,
-          std::move(concerns)};
+  made.concerns = std::move(concerns);
+  return made;
+}
+
+void set_topics(wire::finding& finding, const std::set<std::string_view>& topics) {
+  finding.topic_count = static_cast<std::uint32_t>(topics.size());
+  const auto named = std::min(topics.size(), wire::finding_concerns_max);
+  finding.topics = {topics.begin(), std::next(topics.begin(), static_cast<std::ptrdiff_t>(named))};
 }
 
 wire::finding advice(wire::finding what) {

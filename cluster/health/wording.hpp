@@ -1,6 +1,7 @@
 // How findings and tables name nodes, partitions and topics. Pure; any thread.
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,8 @@ namespace lance::cluster {
 /// Returns a problem that counts all `concerns`, and names the first of them.
 [[nodiscard]] wire::finding about(std::string_view kind, std::string problem, std::string remedy,
                                   std::vector<std::string> concerns);
+/// Counts the topics in the finding, and names the first of them.
+void set_topics(wire::finding& finding, const std::set<std::string_view>& topics);
 /// Returns the finding as advice, which leaves the cluster healthy.
 [[nodiscard]] wire::finding advice(wire::finding what);
 

@@ -1,0 +1,177 @@
+// The node report `symptoms` has what a node measures of its consumer groups, its acknowledgements,
+// its disk and its certificate. client/health/diagnosis.hpp makes problems of it. Query and body
+// are JSON, and readers ignore unknown members. The functions are pure, for any thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "runtime/bytes.hpp"
+#include "runtime/result.hpp"
+#include "wire/layout.hpp"
+
+namespace lance::wire {
+
+inline constexpr std::string_view symptoms_report = "symptoms";
+
+struct symptoms_query {
+  bool all_groups = false; ///< Without the flag, only groups with a problem are reported.
+  std::string group{};     ///< A name selects one group, with all its stuck partitions.
+  static void layout(auto& self, auto& io) {
+    io("all_groups", self.all_groups, {.sparse = true});
+    io("group", self.group, {.sparse = true});
+  }
+};
+
+/// The worst state comes first. docs/monitoring.md has the rules.
+enum class group_health : std::uint8_t {
+  stuck,
+  unstable,
+  lagging,
+  stopped,
+  reading,
+  idle,
+  unknown
+};
+[[nodiscard]] constexpr std::array<std::string_view, 7> words_of(group_health) noexcept {
+  return {"stuck", "unstable", "lagging", "stopped", "reading", "idle", "unknown"};
+}
+[[nodiscard]] constexpr bool is_problem(group_health status) noexcept {
+  return status <= group_health::stopped;
+}
+
+/// Records wait in the partition, and the group's committed offset does not move.
+struct stuck_partition {
+  std::string topic{};
+  std::uint32_t partition = 0;
+  std::optional<std::uint64_t> record{}; ///< The group reads this record next.
+  std::uint64_t age_ms = 0;
+  std::string member{}; ///< The member owns the partition, or was the last to leave.
+  std::string client_id{};
+  std::string host{};
+  std::uint32_t departures = 0; ///< So many members have left or timed out meanwhile.
+  static void layout(auto& self, auto& io) {
+    io("topic", self.topic);
+    io("partition", self.partition);
+    io("record", self.record);
+    io("age_ms", self.age_ms);
+    io("member", self.member);
+    io("client_id", self.client_id);
+    io("host", self.host);
+    io("departures", self.departures);
+  }
+};
+
+struct group_symptoms {
+  std::string name{};
+  std::string protocol{};
+  group_health status = group_health::unknown;
+  std::uint64_t age_ms = 0; ///< The problem has lasted so long.
+  std::uint32_t members = 0;
+  std::uint32_t partitions = 0;
+  std::vector<std::string> topics{};
+  std::optional<std::uint64_t> lag_records{};
+  std::uint64_t lag_ms = 0;
+  // Only a group with a problem has the remaining members.
+  std::vector<std::string> clients{}; ///< The list has the client ids of the first members.
+  std::vector<stuck_partition> stuck{};
+  std::uint32_t stuck_count = 0;
+  bool catching_up = false;
+  std::uint32_t rebalances = 0; ///< The count covers the last minute.
+  std::string last_departure{}; ///< The clause names the member that left last, and how.
+  static void layout(auto& self, auto& io) {
+    io("name", self.name);
+    io("protocol", self.protocol);
+    io("status", self.status);
+    io("age_ms", self.age_ms, {.sparse = true});
+    io("members", self.members);
+    io("partitions", self.partitions);
+    io("topics", self.topics);
+    io("lag_records", self.lag_records);
+    io("lag_ms", self.lag_ms, {.sparse = true});
+    io("clients", self.clients, {.sparse = true});
+    io("stuck", self.stuck, {.sparse = true});
+    io("stuck_count", self.stuck_count, {.sparse = true});
+    io("catching_up", self.catching_up, {.sparse = true});
+    io("rebalances", self.rebalances, {.sparse = true});
+    io("last_departure", self.last_departure, {.sparse = true});
+  }
+};
+
+/// The durations are those of the last seconds, and medians unless their name says otherwise.
+struct ack_symptoms {
+  std::uint64_t slow_for_ms = 0; ///< The value is 0 unless acknowledgements stay slow.
+  std::uint64_t ack_us = 0;
+  std::uint64_t ack_p99_us = 0;
+  std::uint64_t disk_us = 0; ///< A write and a flush take so long together.
+  std::uint64_t disk_p99_us = 0;
+  std::uint64_t replication_us = 0;
+  static void layout(auto& self, auto& io) {
+    io("slow_for_ms", self.slow_for_ms);
+    io("ack_us", self.ack_us);
+    io("ack_p99_us", self.ack_p99_us);
+    io("disk_us", self.disk_us);
+    io("disk_p99_us", self.disk_p99_us);
+    io("replication_us", self.replication_us);
+  }
+};
+
+struct disk_symptoms {
+  std::uint64_t total_bytes = 0;
+  std::uint64_t free_bytes = 0;
+  // Only a disk above disk.warn has the remaining members.
+  std::optional<std::uint64_t> low_for_ms{};
+  std::string data_dir{};
+  std::uint64_t topics_bytes = 0;
+  std::string largest_topic{}; ///< The topic is the largest that the caller may see.
+  std::uint64_t largest_bytes = 0;
+  std::uint32_t largest_partitions = 0; ///< The node has so many partitions of the topic.
+  static void layout(auto& self, auto& io) {
+    io("total_bytes", self.total_bytes);
+    io("free_bytes", self.free_bytes);
+    io("low_for_ms", self.low_for_ms, {.sparse = true});
+    io("data_dir", self.data_dir, {.sparse = true});
+    io("topics_bytes", self.topics_bytes, {.sparse = true});
+    io("largest_topic", self.largest_topic, {.sparse = true});
+    io("largest_bytes", self.largest_bytes, {.sparse = true});
+    io("largest_partitions", self.largest_partitions, {.sparse = true});
+  }
+};
+
+struct certificate_symptoms {
+  std::string file{};
+  bool expired = false;
+  std::uint64_t secs = 0; ///< The certificate expires in so many seconds, or did so long ago.
+  static void layout(auto& self, auto& io) {
+    io("file", self.file);
+    io("expired", self.expired);
+    io("secs", self.secs);
+  }
+};
+
+struct node_symptoms {
+  std::string version{};
+  std::vector<group_symptoms> groups{}; ///< The node coordinates the groups. The worst is first.
+  std::uint32_t omitted_groups = 0;
+  ack_symptoms acks{};
+  disk_symptoms disk{};
+  std::optional<certificate_symptoms> certificate{};
+  static void layout(auto& self, auto& io) {
+    io("version", self.version);
+    io("groups", self.groups);
+    io("omitted_groups", self.omitted_groups, {.sparse = true});
+    io("acks", self.acks);
+    io("disk", self.disk);
+    io("certificate", self.certificate, {.sparse = true});
+  }
+};
+
+[[nodiscard]] std::string encode(const symptoms_query& query);
+[[nodiscard]] std::string encode(const node_symptoms& symptoms);
+/// The decoders fail with invalid_request.
+[[nodiscard]] result<symptoms_query> decode_symptoms_query(byte_view query);
+[[nodiscard]] result<node_symptoms> decode_node_symptoms(byte_view body);
+
+} // namespace lance::wire
