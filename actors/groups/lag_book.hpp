@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/consumer/group_view.hpp"
+#include "wire/symptoms.hpp"
 
 namespace lance::actors {
 
@@ -16,6 +17,8 @@ struct watched_group {
   std::size_t members = 0;
   client::group_lag total{}; ///< of all partitions, also the omitted ones
   std::size_t omitted_partitions = 0;
+  wire::group_symptoms symptoms{};
+  std::uint64_t measured_ms = 0; ///< The ages in `symptoms` end at this time of the steady clock.
 };
 
 class lag_book {

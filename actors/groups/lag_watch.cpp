@@ -1,6 +1,7 @@
 #include "actors/groups/lag_watch.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "actors/groups/lag_tally.hpp"
@@ -19,12 +20,27 @@ constexpr std::chrono::milliseconds patience{2000};
 /// Pages with more details than this take monitoring systems too long.
 constexpr std::uint64_t detail_bytes_max = 64 * MiB;
 
+std::vector<wire::group_partition_info> partitions_in(const lag_slice& slice) {
+  std::set<log_id> logs;
+  for (const auto& [id, topic] : slice.topics)
+    logs.insert(topic.logs.begin(), topic.logs.end());
+  for (const auto& group : slice.groups)
+    for (const auto& each : group.description.partitions)
+      logs.insert(each.log);
+  std::vector<wire::group_partition_info> partitions;
+  partitions.reserve(logs.size());
+  for (const auto log : logs)
+    partitions.push_back({.log = log});
+  return partitions;
+}
+
 } // namespace
 
 lag_watch::lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics,
-                     std::uint64_t share_bytes)
+                     std::uint64_t share_bytes, std::function<void()> after_look)
     : own_node_(std::move(own_node)), book_(book), metrics_(metrics),
-      detail_bytes_(std::min(share_bytes / 4, detail_bytes_max)), thread_([this] { run(); }) {}
+      detail_bytes_(std::min(share_bytes / 4, detail_bytes_max)),
+      after_look_(std::move(after_look)), thread_([this] { run(); }) {}
 
 lag_watch::~lag_watch() {
   stopped_.store(true);
@@ -42,6 +58,8 @@ void lag_watch::look(lag_slice slice) {
 void lag_watch::run() {
   while (await_slice()) {
     const auto busy_ns = look_at_all();
+    if (after_look_)
+      after_look_();
     const auto rest = deadline::at_ns(deadline::now_ns() + std::max(rest_min_ns, 9 * busy_ns));
     while (!stopped_.load() && !rest.passed())
       stopping_.wait(rest);
@@ -69,6 +87,8 @@ std::uint64_t lag_watch::look_at_all() {
   for (bool last = false; !last;) {
     const auto began = deadline::now_ns();
     last = slice_.last;
+    // Asked one by one, each partition without a leader would delay the look by seconds.
+    logs.prepare(partitions_in(slice_));
     tally.add(std::exchange(slice_, {}));
     busy_ns += deadline::now_ns() - began;
     rested_.store(!last, std::memory_order_release);
@@ -76,6 +96,7 @@ std::uint64_t lag_watch::look_at_all() {
       return busy_ns;
   }
   auto seen = tally.take();
+  progress_.look(seen, deadline::now_ns() / ms_in_ns);
   show(seen);
   book_.keep(std::move(seen));
   return busy_ns;

@@ -4,10 +4,12 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <thread>
 #include <vector>
 
 #include "actors/groups/lag_book.hpp"
+#include "actors/groups/lag_progress.hpp"
 #include "actors/groups/lag_slice.hpp"
 #include "client/net/connector.hpp"
 #include "client/net/wakeup.hpp"
@@ -18,9 +20,10 @@ namespace lance::actors {
 class lag_watch {
  public:
   /// `book` and `metrics` outlive it; nobody else feeds this set. `share_bytes` is the node's
-  /// memory for consumer groups, from which the size of the book follows.
+  /// memory for consumer groups, from which the size of the book follows. The thread calls
+  /// `after_look` each time before it rests.
   lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics,
-            std::uint64_t share_bytes);
+            std::uint64_t share_bytes, std::function<void()> after_look = {});
   /// Stops in the middle of a request, if need be.
   ~lag_watch();
   lag_watch(const lag_watch&) = delete;
@@ -42,6 +45,8 @@ class lag_watch {
   lag_book& book_;
   runtime::metric_set& metrics_;
   const std::size_t detail_bytes_;
+  const std::function<void()> after_look_;
+  lag_progress progress_;
   lag_slice slice_; ///< the thread's while not rested
   std::atomic<bool> rested_{true};
   std::atomic<bool> stopped_{false};

@@ -1,0 +1,161 @@
+#include "actors/groups/symptom_reporter.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <utility>
+
+#include "actors/net/own_node.hpp"
+
+namespace lance::actors {
+
+namespace {
+
+constexpr std::uint64_t symptom_interval_ms = 4'500;
+constexpr std::chrono::milliseconds storage_patience{700};
+/// No page shows more problems.
+constexpr std::size_t troubled_groups_max = 50;
+
+std::uint64_t symptom_clock_ms() noexcept {
+  return client::deadline::now_ns() / ms_in_ns;
+}
+
+// The caller learns nothing of a topic that it may not see: neither its name, nor its lag.
+void hide_topics(wire::group_symptoms& symptoms, const client::group_view& view,
+                 const visible_names& visible) {
+  client::group_view shown;
+  for (std::size_t i = 0; i < view.lags.size(); ++i)
+    if (visible.has(view.group.partitions[i].topic))
+      shown.lags.push_back(view.lags[i]);
+  if (shown.lags.size() == symptoms.partitions)
+    return;
+  const auto total = client::total_lag(shown);
+  symptoms.partitions = static_cast<std::uint32_t>(shown.lags.size());
+  symptoms.lag_records = total.records;
+  symptoms.lag_ms = total.age_ns / ms_in_ns;
+  std::erase_if(symptoms.topics, [&](const auto& topic) { return !visible.has(topic); });
+  std::erase_if(symptoms.stuck, [&](const auto& each) { return !visible.has(each.topic); });
+  const bool all_stuck_hidden = symptoms.stuck_count > 0 && symptoms.stuck.empty();
+  symptoms.stuck_count = static_cast<std::uint32_t>(symptoms.stuck.size());
+  if (all_stuck_hidden || (symptoms.status == wire::group_health::lagging && total.bytes == 0))
+    symptoms.status = wire::group_health::unknown;
+}
+
+// Returns an upper bound. Escapes can double a name, and make a client id six times as long.
+std::size_t json_bytes_of(const wire::group_symptoms& group) noexcept {
+  auto bytes = 200 + 2 * group.name.size() + 6 * group.last_departure.size();
+  bytes += is_problem(group.status) ? 200 : 0;
+  for (const auto& topic : group.topics)
+    bytes += topic.size() + 3;
+  for (const auto& client : group.clients)
+    bytes += 6 * client.size() + 3;
+  for (const auto& each : group.stuck)
+    bytes += 250 + each.topic.size() + 6 * (each.member.size() + each.client_id.size());
+  return bytes;
+}
+
+void add_group_symptoms(wire::node_symptoms& to, const lag_book::groups& groups,
+                        const wire::symptoms_query& query, const visible_names& visible) {
+  std::vector<const watched_group*> chosen;
+  for (const auto& each : groups)
+    if ((query.group.empty() ? query.all_groups || is_problem(each.symptoms.status)
+                             : query.group == each.symptoms.name) &&
+        visible.has_group(each.symptoms.name))
+      chosen.push_back(&each);
+  std::ranges::stable_sort(chosen, {}, [](const auto* each) {
+    return std::pair{each->symptoms.status, each->symptoms.lag_ms};
+  });
+  const auto now_ms = symptom_clock_ms();
+  std::size_t bytes = 64 * KiB; // The other members of the report need less.
+  for (const auto* each : chosen) {
+    auto symptoms = each->symptoms;
+    if (!visible.has_all_topics())
+      hide_topics(symptoms, each->view, visible);
+    if (query.group.empty() && !symptoms.stuck.empty())
+      symptoms.stuck.resize(1);
+    symptoms.age_ms += is_problem(symptoms.status) ? now_ms - each->measured_ms : 0;
+    for (auto& stuck : symptoms.stuck)
+      stuck.age_ms += now_ms - each->measured_ms;
+    bytes += json_bytes_of(symptoms);
+    if (bytes > wire::report_body_bytes_max ||
+        (!query.all_groups && to.groups.size() == troubled_groups_max))
+      break;
+    to.groups.push_back(std::move(symptoms));
+  }
+  to.omitted_groups = static_cast<std::uint32_t>(chosen.size() - to.groups.size());
+}
+
+} // namespace
+
+symptom_reporter::symptom_reporter(client::dialer own_node, const lag_book& lags,
+                                   const runtime::metrics_registry& metrics,
+                                   std::string certificate_file)
+    : own_node_(std::move(own_node)), lags_(lags), metrics_(metrics),
+      certificate_file_(std::move(certificate_file)) {}
+
+void symptom_reporter::sample() {
+  const std::lock_guard lock{mutex_};
+  const auto now_ms = symptom_clock_ms();
+  if (metrics_.value(runtime::gauge::disk_watermark) == 0)
+    disk_low_since_ms_.reset();
+  else if (!disk_low_since_ms_)
+    disk_low_since_ms_ = now_ms;
+  if (now_ms - sampled_ms_ < symptom_interval_ms)
+    return;
+  sampled_ms_ = now_ms;
+  acks_.sample({metrics_.snapshot(runtime::histogram::ingest_latency),
+                metrics_.snapshot(runtime::histogram::replication_latency),
+                metrics_.snapshot(runtime::histogram::io_write_latency),
+                metrics_.snapshot(runtime::histogram::io_flush_latency)},
+               now_ms);
+}
+
+result<std::string> symptom_reporter::report(const report_call& call) {
+  const auto query = wire::decode_symptoms_query(as_bytes(call.query));
+  if (!query)
+    return fail(errc::invalid_request);
+  sample();
+  wire::node_symptoms found{.version = LANCE_VERSION};
+  {
+    const std::lock_guard lock{mutex_};
+    found.acks = acks_.symptoms(symptom_clock_ms());
+    if (disk_low_since_ms_)
+      found.disk.low_for_ms = symptom_clock_ms() - *disk_low_since_ms_;
+  }
+  found.disk.total_bytes =
+      static_cast<std::uint64_t>(metrics_.value(runtime::gauge::disk_total_bytes));
+  found.disk.free_bytes =
+      static_cast<std::uint64_t>(metrics_.value(runtime::gauge::disk_free_bytes));
+  if (found.disk.low_for_ms && !query->all_groups && query->group.empty())
+    add_largest_topic(found.disk, call.visible);
+  if (const auto left = metrics_.value(runtime::gauge::tls_certificate_expiry); left != 0)
+    found.certificate = {call.visible.has_all_topics() ? certificate_file_ : "", left < 0,
+                         static_cast<std::uint64_t>(std::abs(left))};
+  add_group_symptoms(found, *lags_.last(), *query, call.visible);
+  return encode(found);
+}
+
+void symptom_reporter::add_largest_topic(wire::disk_symptoms& disk,
+                                         const visible_names& visible) const {
+  const auto storage = client::admin{to_own_node(own_node_, storage_patience)}.describe_storage();
+  if (!storage)
+    return; // The problem then names the command that lists the topics.
+  if (visible.has_all_topics())
+    disk.data_dir = storage->data_dir;
+  std::map<std::string_view, std::pair<std::uint64_t, std::uint32_t>> topics;
+  for (const auto& each : storage->partitions) {
+    if (!visible.has(each.topic))
+      continue;
+    disk.topics_bytes += each.bytes;
+    auto& [bytes, partitions] = topics[each.topic];
+    bytes += each.bytes;
+    ++partitions;
+    if (bytes >= disk.largest_bytes && each.topic != client::default_topic) {
+      disk.largest_topic = each.topic;
+      disk.largest_bytes = bytes;
+      disk.largest_partitions = partitions;
+    }
+  }
+}
+
+} // namespace lance::actors
