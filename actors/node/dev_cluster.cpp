@@ -69,12 +69,12 @@ pid_t launch(std::vector<std::string> words, const sigset_t& blocked) {
   ::_exit(1);
 }
 
-// The address for clients, as the node wrote it down once it served.
-std::optional<std::string> address_in(const std::string& path) {
+// Returns the address of this name, as the node wrote it down once it served.
+std::optional<std::string> address_in(const std::string& path, const std::string& name) {
   std::ifstream file{path};
   std::stringstream text;
   text << file.rdbuf();
-  constexpr std::string_view key = "\"lwp\":\"";
+  const auto key = '"' + name + "\":\"";
   const auto all = text.str();
   const auto from = all.find(key);
   if (!file || from == std::string::npos)
@@ -119,7 +119,7 @@ std::vector<std::string> words_of_dev_member(std::size_t number,
   return words;
 }
 
-std::string greeting_of_dev_cluster(const std::vector<std::string>& nodes,
+std::string greeting_of_dev_cluster(const std::vector<std::string>& nodes, const std::string& http,
                                     const std::string& directory) {
   std::string text = "# a temporary cluster of " + std::to_string(nodes.size()) +
                      " nodes; Ctrl-C stops it and deletes " + directory + '\n';
@@ -128,7 +128,7 @@ std::string greeting_of_dev_cluster(const std::vector<std::string>& nodes,
     text += "# node " + std::to_string(i + 1) + "   " + nodes[i] + '\n';
     all += (i == 0 ? "" : ",") + nodes[i];
   }
-  return text + "export LANCE_SERVER=" + all + '\n';
+  return text + "# console  http://" + http + "/\nexport LANCE_SERVER=" + all + '\n';
 }
 
 int run_dev_cluster(unsigned nodes, const flag_values& given) {
@@ -161,11 +161,12 @@ int run_dev_cluster(unsigned nodes, const flag_values& given) {
   for (;;) {
     std::vector<std::string> addresses;
     for (std::size_t i = 1; !greeted && i <= nodes; ++i)
-      if (const auto address = address_in(ready_file(directory->path(), i)))
+      if (const auto address = address_in(ready_file(directory->path(), i), "lwp"))
         addresses.push_back(*address);
     if (addresses.size() == nodes) {
       greeted = true;
-      std::cout << greeting_of_dev_cluster(addresses, directory->path()) << std::flush;
+      const auto http = address_in(ready_file(directory->path(), 1), "http").value_or("");
+      std::cout << greeting_of_dev_cluster(addresses, http, directory->path()) << std::flush;
     }
     const timespec a_while{greeted ? 1 : 0, greeted ? 0 : 20'000'000};
     const int signal = ::sigtimedwait(&wanted, nullptr, &a_while);

@@ -16,7 +16,9 @@ namespace lance::actors {
                                                            const flag_values& given);
 
 /// Comments for people, and the line that makes `lnc` talk to the cluster. `nodes`: host:port.
+/// `http` is the address of one node's console.
 [[nodiscard]] std::string greeting_of_dev_cluster(const std::vector<std::string>& nodes,
+                                                  const std::string& http,
                                                   const std::string& directory);
 
 /// Blocks until SIGINT or SIGTERM, until the terminal in whose foreground it runs is closed, or

@@ -47,6 +47,8 @@ std::string greeting_of_dev_node(const bound_addresses& at, const std::string& d
   text += "# clients  " + at.lwp + '\n';
   if (!at.kafka.empty())
     text += "# Kafka    " + at.kafka + '\n';
+  if (!at.console.empty())
+    text += "# console  " + at.console + '\n';
   if (!at.http.empty())
     text += "# health   http://" + at.http + "/health\n";
   if (!at.metrics.empty())

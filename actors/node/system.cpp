@@ -14,6 +14,7 @@
 #include "actors/auth/access_watch.hpp"
 #include "actors/auth/certificate_watch.hpp"
 #include "actors/auth/quota_book.hpp"
+#include "actors/console/site.hpp"
 #include "actors/net/listener.hpp"
 #include "actors/node/build_commit.hpp"
 #include "actors/node/choice.hpp"
@@ -106,6 +107,7 @@ struct server::parts {
   std::optional<node_memory> memory;
   client_sockets listeners;
   std::optional<node_actors> actors;
+  std::unique_ptr<http_site> site; ///< The pointer is null if the console is switched off.
   std::unique_ptr<http_server> http;
 
   // The steps of a start, in this order.
@@ -120,6 +122,7 @@ struct server::parts {
   [[nodiscard]] result<std::vector<listening_socket>>
   listen_for_clients(const std::string& address, const char* key, std::string& explanation) const;
   [[nodiscard]] http_providers http_pages();
+  [[nodiscard]] http_extras open_console(const config::config& values);
   void look_at_files(bool forced);
   void show_load();
 };
@@ -220,15 +223,18 @@ result<> server::parts::open_ports(const config::loaded& from, std::string& expl
                                     [this](std::string why) {
                                       directory_lost = true;
                                       ended.set(std::move(why));
-                                    }});
+                                    },
+                                    [this] { return settings->text(); }});
   settings =
       std::make_unique<live_settings>(from, access->source(), quotas, clock, metrics.make_set());
-  auto opened =
-      http_server::start({values.http.bind, values.metrics.bind}, state, http_pages(), explanation);
+  auto opened = http_server::start({values.http.bind, values.metrics.bind}, state, http_pages(),
+                                   explanation, open_console(values));
   if (!opened)
     return tl::unexpected{opened.error()};
   http = std::move(*opened);
   addresses.http = http->health_address();
+  if (site != nullptr)
+    addresses.console = "http://" + addresses.http + '/';
   addresses.metrics = http->metrics_address();
   auto common = listen_for_clients(values.network.bind, "network.bind (--listen)", explanation);
   if (!common)
@@ -253,6 +259,17 @@ server::parts::listen_for_clients(const std::string& address, const char* key,
   if (!sockets)
     explanation = std::string{key} + ": " + explanation;
   return sockets;
+}
+
+http_extras server::parts::open_console(const config::config& values) {
+  if (values.console.enabled && !values.http.bind.empty())
+    site = console::make_site({values, state, access->source(), clock, metrics.make_set(),
+                               actors->clients(), actors->reports(),
+                               [this](auto who) { return actors->dial_as(std::move(who)); },
+                               addresses.lwp});
+  // A browser keeps up to six connections, but logs and clients need most of the descriptors.
+  return {site.get(), certificates != nullptr ? &certificates->source() : nullptr,
+          std::clamp<std::size_t>(chosen.machine.open_files / 8, 16, 768)};
 }
 
 http_providers server::parts::http_pages() {
@@ -435,6 +452,7 @@ void server::flush(std::uint64_t limit_ms) {
 
 server::~server() {
   parts_->http.reset(); // its threads ask the actors
+  parts_->site.reset();
   parts_->actors->end();
 }
 

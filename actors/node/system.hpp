@@ -18,7 +18,8 @@ struct bound_addresses {
   std::string peer; ///< empty: the node runs alone
   std::string http;
   std::string metrics;
-  std::string kafka; ///< the second address for clients; empty: there is none
+  std::string kafka;        ///< the second address for clients; empty: there is none
+  std::string console = {}; ///< The URL is empty if the node serves no console.
 };
 
 /// What only the files themselves can show to be wrong (certificates, keys). Empty: nothing is.

@@ -7,6 +7,8 @@
 
 #include <caf/send.hpp>
 
+#include "actors/clients/client_provider.hpp"
+#include "actors/clients/report_routes.hpp"
 #include "actors/groups/group_actor.hpp"
 #include "actors/kafka/protocols.hpp"
 #include "actors/metadata/metadata_actor.hpp"
@@ -60,8 +62,11 @@ result<> node_actors::start(const config::config& values, const client_sockets& 
     return done;
   with_.addresses.peer = with_.cluster.address();
   const auto reach = *tee_reach::parse(values.tee.targets, explanation); // judged at the start
+  provide_clients(reports_, clients_);
   spawn_networks(values, listeners, tls);
   spawn_shards(values);
+  if (values.console.enabled)
+    make_history(values);
   spawn_metadata(values, reach, std::move(tables));
   spawn_groups(values);
   spawn_upkeep(values);
@@ -70,6 +75,8 @@ result<> node_actors::start(const config::config& values, const client_sockets& 
                                       std::ref(with_.metrics.make_set()));
   supervisor_.emplace(*system_);
   tell_routes();
+  if (history_ != nullptr)
+    history_->start(dial_own_node(networks_), storage_);
   return {};
 }
 
@@ -125,6 +132,8 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
     options.idle_timeout_ns = values.network.idle_timeout_ms * ms_in_ns;
     options.tcp_nodelay = values.network.tcp_nodelay;
     options.tls = tls;
+    options.allow_plaintext = values.tls.allow_plaintext;
+    options.clients = &clients_;
     options.access = &with_.access;
     options.quotas = &with_.quotas;
     options.speak = speak;
@@ -165,9 +174,19 @@ void node_actors::spawn_shards(const config::config& values) {
                               .direct = values.io.o_direct,
                               .retention_grace_ns = values.retention.grace_s * s_in_ns,
                               .compaction = &*compaction_,
-                              .key_map_bytes = key_map_bytes},
+                              .key_map_bytes = key_map_bytes,
+                              .node_metrics = &with_.metrics,
+                              .move_min_bytes_per_s = values.cluster.move_min_bytes_per_s},
         std::ref(memory.storage), std::ref(home), std::ref(with_.metrics.make_set())));
   }
+}
+
+void node_actors::make_history(const config::config& values) {
+  history_ = std::make_unique<history::recorder>(
+      history::sources{*with_.disk.files, *with_.disk.directory, with_.metrics, lags_,
+                       values.disk.stop_writes, LANCE_VERSION, std::string{build_commit()},
+                       with_.settings_text, [this] { return clients_.connected_keys(); }},
+      reports_);
 }
 
 void node_actors::spawn_metadata(const config::config& values, const tee_reach& reach,
@@ -199,6 +218,7 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
   options.tees.reach = reach;
   options.tees.token_file = values.tee.token_file;
   options.tees.clients_are_here = config::on_loopback(values.network.bind) && !values.auth.enabled;
+  options.observer = history_ != nullptr ? &history_->observer() : nullptr;
   options.member = with_.cluster.member();
   if (!options.member.read_to)
     with_.access.keep(std::nullopt); // until the journal has been read
@@ -207,9 +227,13 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
 }
 
 void node_actors::spawn_groups(const config::config& values) {
-  lag_watch_ =
-      std::make_unique<lag_watch>(dial_own_node(networks_), lags_, with_.metrics.make_set(),
-                                  with_.memory.shares.groups.limit());
+  symptoms_ = std::make_unique<symptom_reporter>(dial_own_node(networks_), lags_, with_.metrics,
+                                                 values.tls.cert);
+  reports_.provide(std::string{wire::symptoms_report},
+                   [this](const report_call& call) { return symptoms_->report(call); });
+  lag_watch_ = std::make_unique<lag_watch>(
+      dial_own_node(networks_), lags_, with_.metrics.make_set(), with_.memory.shares.groups.limit(),
+      [this] { symptoms_->sample(); });
   group_actor_options options;
   options.settings = {with_.disk.directory->identity().id,
                       static_cast<std::uint32_t>(values.groups.session_timeout_ms),
@@ -263,6 +287,7 @@ void node_actors::tell_routes() {
       self->send(each, disk);
     }
   }
+  self->send(with_.cluster.forwarder(), report_routes{&reports_});
   self->send(metadata_, disk);
   self->send(upkeep_, upkeep_routes{ingestion_, storage_, metadata_});
   self->send(groups_, coordinator_routes{ingestion_, storage_, to_answer, metadata_});
@@ -282,7 +307,8 @@ bool node_actors::hear(std::chrono::milliseconds limit) {
           self->send(network, network_routes{ingestion_, storage_, metadata_,
                                              with_.cluster.alone() ? caf::actor{}
                                                                    : with_.cluster.forwarder(),
-                                             groups_});
+                                             groups_, with_.cluster.forwarder()});
+        networks_serve_ = true;
         runtime::log(runtime::log_level::info, "listening",
                      {{"lwp", with_.addresses.lwp},
                       {"kafka", with_.addresses.kafka},
@@ -295,6 +321,10 @@ bool node_actors::hear(std::chrono::milliseconds limit) {
       [&](const node_ready& heard) { opened_ = heard; },
       caf::after(limit) >> [&] { heard_any = false; });
   return heard_any;
+}
+
+client::dialer node_actors::dial_as(std::shared_ptr<const delegated_caller> who) const {
+  return networks_serve_ ? dial_own_node(networks_, std::move(who)) : nullptr;
 }
 
 std::optional<std::string> node_actors::describe_partitions() const {

@@ -20,11 +20,16 @@
 #include "actors/auth/gate.hpp"
 #include "actors/auth/quota_book.hpp"
 #include "actors/auth/tls_source.hpp"
+#include "actors/clients/client_table.hpp"
+#include "actors/clients/report_service.hpp"
 #include "actors/compaction/compaction_thread.hpp"
 #include "actors/groups/lag_watch.hpp"
+#include "actors/groups/symptom_reporter.hpp"
+#include "actors/history/recorder.hpp"
 #include "actors/kafka/request_metrics.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/metadata/journal.hpp"
+#include "actors/net/inner_line.hpp"
 #include "actors/net/listener.hpp"
 #include "actors/node/choice.hpp"
 #include "actors/node/system.hpp"
@@ -60,6 +65,7 @@ struct actor_surroundings {
   quota_book& quotas;
   std::function<void(std::string why)> give_up;        ///< the node has to end. Any thread
   std::function<void(std::string why)> directory_lost; ///< at once, without a drain. Any thread
+  std::function<std::string()> settings_text;          ///< Any thread may call the function.
 };
 
 class node_actors {
@@ -86,12 +92,18 @@ class node_actors {
   /// How far consumer groups lag. Any thread.
   [[nodiscard]] const lag_book& lags() const noexcept { return lags_; }
   [[nodiscard]] stall_watch& stalls() noexcept { return stalls_; }
+  [[nodiscard]] client_table& clients() noexcept { return clients_; }
+  [[nodiscard]] report_service& reports() noexcept { return reports_; }
+  /// Returns a dialer to this node, or an empty one before the network actors serve. Any thread may
+  /// call the function until end() begins.
+  [[nodiscard]] client::dialer dial_as(std::shared_ptr<const delegated_caller> who) const;
 
  private:
   result<> start_lanes(const config::config& values, std::string& explanation);
   void spawn_networks(const config::config& values, const client_sockets& listeners,
                       const tls_source* tls);
   void spawn_shards(const config::config& values);
+  void make_history(const config::config& values);
   void spawn_metadata(const config::config& values, const tee_reach& reach,
                       journal_contents tables);
   void spawn_groups(const config::config& values);
@@ -105,6 +117,9 @@ class node_actors {
 
   const actor_surroundings with_;
   lag_book lags_;
+  client_table clients_;
+  std::unique_ptr<history::recorder> history_; ///< A node without a console keeps no history.
+  report_service reports_{with_.access};
   stall_watch stalls_;
   transaction_watch transactions_;
   std::optional<compaction_thread> compaction_;
@@ -116,12 +131,14 @@ class node_actors {
   std::vector<caf::actor> ingestion_; ///< by shard
   std::vector<caf::actor> storage_;   ///< by shard
   caf::actor metadata_;
+  std::unique_ptr<symptom_reporter> symptoms_;
   std::unique_ptr<lag_watch> lag_watch_;
   caf::actor groups_; ///< coordinates consumer groups
   caf::actor upkeep_;
   caf::actor tees_; ///< null: tee.enabled is false
   std::atomic<bool> describable_{
       false}; ///< `metadata_` is there for other threads, with its routes
+  std::atomic<bool> networks_serve_{false};
   std::optional<caf::scoped_actor> supervisor_; ///< hears how far the start has come
   std::optional<node_ready> opened_;
 };

@@ -80,6 +80,9 @@ bool node_actors::close_logs_behind_clients(caf::scoped_actor& self, steady_time
 }
 
 void node_actors::end() {
+  if (history_ != nullptr)
+    history_->stop();
+  reports_.stop(); // The providers use the actors.
   with_.cluster.stop(*system_);
   supervisor_.reset();
   // Some are held by their timers, others by actors that still have something to answer to them;
@@ -93,6 +96,7 @@ void node_actors::end() {
     *each = nullptr;
   }
   lag_watch_.reset(); // its thread speaks to the networks
+  symptoms_.reset();
   networks_.clear();
   ingestion_.clear();
   storage_.clear();

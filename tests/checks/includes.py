@@ -68,7 +68,9 @@ SHELLS = ["runtime/*",
 FOREIGN = {
     "caf/*": ["runtime/lane.*", "runtime/lane_scheduler.*", "runtime/owned_message.*",
               "actors/*_actor.*", "actors/*_broker.*", "actors/node/system*", "actors/*messages.*",
-              "actors/main.cpp", "actors/net/own_node.*", "actors/net/inner_line.hpp"],
+              "actors/main.cpp", "actors/net/own_node.*", "actors/net/inner_line.hpp",
+              "actors/clients/report_routes.hpp", "actors/history/recorder.*",
+              "actors/peers/forward_reports.cpp", "actors/shard/log_sizes.hpp"],
     "lance/*": ["client/examples/*"], # installed: who uses the library
     "liburing.h": ["runtime/uring.cpp"],
     "numa*.h": ["runtime/numa.cpp"],
