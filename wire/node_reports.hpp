@@ -1,6 +1,6 @@
 // GetNodeReports (5C) asks one node, or all nodes, for something that only that node knows, such as
 // its clients. The kind of a report defines the bytes of its query and of its body. The layouts are
-// in wire/protocol.md, "Reports of nodes"; wire/byte_layout.hpp encodes and decodes them.
+// in wire/protocol.md, "5C GetNodeReports"; wire/byte_layout.hpp encodes and decodes them.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ struct node_reports_request {
     io(self.kind);
     io(self.timeout_ms, {.least = 1, .most = report_timeout_ms_max});
     io(self.nodes, {.count_max = report_nodes_max, .width = 2});
-    io(self.query, {.bytes_max = report_query_bytes_max, .width = 4});
+    io(self.query, {.bytes_max = report_query_bytes_max});
   }
   friend bool operator==(const node_reports_request&, const node_reports_request&) = default;
 };
@@ -50,7 +50,7 @@ struct node_report {
   static void layout(auto& self, auto& io) {
     io(self.node);
     io(self.status, up_to(report_status::failed));
-    io(self.body, {.bytes_max = report_body_bytes_max, .width = 4});
+    io(self.body, {.bytes_max = report_body_bytes_max});
   }
   friend bool operator==(const node_report&, const node_report&) = default;
 };
