@@ -1,0 +1,54 @@
+// The session says who is logged in, and what the node's settings allow this browser.
+
+/** @import {Answer} from "./api.js" */
+import { get, post } from "./api.js";
+import { redraw } from "./dom.js";
+
+/**
+ * @typedef {{authentication: boolean, identity: string | null, login_refusal: string | null,
+ *   records_refusal?: string | null, changes_refusal?: string | null, hide_payloads?: boolean,
+ *   node?: number, version?: string}} Session
+ */
+
+const RETRY_MS = 5000;
+const CHECK_MS = 30_000; // A page that polls nothing also has to notice the end of its login.
+
+/** The flag `ended` means that a login has expired or was revoked. @type {Answer<Session> & {ended?: boolean}} */
+export const session = {};
+let timer = 0;
+let latestRequest = 0;
+
+export async function loadSession() {
+  clearTimeout(timer);
+  if (document.hidden) return;
+  const request = ++latestRequest;
+  const { data, failure } = await get("session");
+  if (request !== latestRequest) return;
+  if (data && session.data?.identity && !data.identity) session.ended = true;
+  if (!failure?.transient) session.data = data;
+  session.failure = failure;
+  timer = setTimeout(loadSession, failure ? RETRY_MS : CHECK_MS);
+  redraw();
+}
+
+/** Returns the reason if the login fails. @param {string} user @param {string} secret */
+export async function logIn(user, secret) {
+  const { failure } = await post("login", user ? { user, password: secret } : { token: secret.trim() });
+  if (failure) return failure.message;
+  await loadSession();
+  session.ended = false;
+  if (session.data?.identity) return "";
+  return session.failure?.message ?? "The browser did not keep the cookie. Allow cookies for this site.";
+}
+
+/** Returns the reason if the logout fails. */
+export async function logOut() {
+  const { failure } = await post("logout", {});
+  if (failure) return failure.message;
+  await loadSession();
+  session.ended = false;
+  return "";
+}
+
+addEventListener("unauthorized", loadSession);
+document.addEventListener("visibilitychange", loadSession);

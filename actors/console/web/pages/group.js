@@ -1,0 +1,182 @@
+// The page of one consumer group shows what holds it up, its lag, members and rebalances.
+
+/** @import {Answer, Integer} from "../lib/api.js" */
+/** @import {Samples, Steps} from "../lib/history.js" */
+/** @import {Problem} from "../lib/problem.js" */
+/** @import {Params} from "../lib/route.js" */
+/** @import {GroupSummary} from "./groups.js" */
+import { changeButton } from "../lib/change_dialog.js";
+import { moveOffsets, skipRecord } from "../lib/changes.js";
+import { h } from "../lib/dom.js";
+import { bytes, count, counted, duration, moment, rounded, seconds, UNKNOWN, words } from "../lib/format.js";
+import { pollHistory, rangeSwitch, timesOf } from "../lib/history.js";
+import {
+  badge, clientLink, command, definitions, empty, figures, heading, link, listed, loaded, notice,
+  section, segments, topicLink, twoLines, warnings,
+} from "../lib/parts.js";
+import { plot } from "../lib/plot.js";
+import { poll } from "../lib/poll.js";
+import { problemCard, since } from "../lib/problem.js";
+import { fetchRecord, positionOf, recordView } from "../lib/record_view.js";
+import { setParams } from "../lib/route.js";
+import { pager, paging, table } from "../lib/table.js";
+import { statusBadge } from "./groups.js";
+
+/**
+ * @typedef {{topic: string, partition: number}} Partition
+ * @typedef {{name: string, client_id: string, host: string, static: boolean,
+ *   assignment: {topic: string, partitions: number[]}[]}} Member
+ * @typedef {Partition & {member: string, committed: boolean, next_record: Integer | null,
+ *   lag_records: Integer | null, lag_bytes: Integer | null, lag_seconds: number | null}} Progress
+ * @typedef {Partition & {record: Integer, since_ms: number, member: string, client_id: string,
+ *   host: string, departures: number}} Stuck
+ * @typedef {{id: string, state: string, since_ms: number, timeout_ms: number, partitions: string[],
+ *   holds_offsets: boolean, command: string}} Transaction
+ * @typedef {GroupSummary & {coordinator: number | null, generation: number, rebalancing: boolean,
+ *   assignor: string, members: Member[], total_partitions: number, partitions: Progress[],
+ *   stuck: Stuck[], rebalances: {time_ms: number, generation: number, text: string}[],
+ *   transactions: Transaction[], problems: Problem[], notices: string[]}} Group
+ */
+
+const nameOf = (/** @type {Partition} */ each) => `${each.topic}/${each.partition}`;
+
+/** Says what the group's protocol allows. @param {Group} group */
+function allowance({ members, protocol }) {
+  if (!members.length) return "The group has no members now, so its offset can be moved.";
+  const rule = protocol === "classic"
+    ? "Kafka's classic protocol lets offsets change only while a group has no members."
+    : "Its protocol lets an offset change only while no member reads the partition.";
+  return `The group is running. ${rule} Stop the consumers, or let the skip remove them first.`;
+}
+
+/** @param {Stuck} stuck */
+function stuckRecord({ topic, partition, record }) {
+  return loaded(fetchRecord(topic, partition, `record:${record}`), ({ records: [found], unavailable }) => (found
+    ? [h("h3", {}, positionOf(found)), recordView(topic, found)]
+    : notice("plain", unavailable[0]?.reason ?? "No committed record is at this offset or after it.")));
+}
+
+/** @param {Group} group @param {string} [chosen] */
+function stuckCard(group, chosen) {
+  const stuck = group.stuck.find((each) => nameOf(each) === chosen) ?? group.stuck[0];
+  const names = Object.fromEntries(group.stuck.map((each) => [nameOf(each), nameOf(each)]));
+  const [tone, verb] = group.status === "stuck" ? ["bad", "Stuck on"] : ["warn", "Stopped before"];
+  return h(`article.card.problem.${tone}`, {},
+    h("div.stack.loose", {},
+      h("h2", {}, `${verb} record ${stuck.record} of ${nameOf(stuck)}`),
+      group.stuck.length > 1 && segments("Partition", names, nameOf(stuck), (name) => setParams({ stuck: name })),
+      h("dl.pairs", {}, definitions({
+        Waiting: since(stuck.since_ms, Date.now()),
+        Client: Boolean(stuck.client_id) && [clientLink(stuck.client_id), stuck.host && ` at ${stuck.host}`],
+        Member: stuck.member || false,
+        Departures: stuck.departures > 0 && `${counted(stuck.departures, "member")} left or timed out since then`,
+      })),
+      notice("plain", allowance(group)),
+      h("div.row", {},
+        changeButton("Copy to a topic and skip…", skipRecord(group.name, stuck, true), "primary"),
+        changeButton("Skip…", skipRecord(group.name, stuck, false)))),
+    h("div.stack", {}, stuckRecord(stuck)));
+}
+
+/** @param {string} name */
+function lagPlots(name) {
+  /** @type {Answer<Steps & {lag_records: Samples, lag_seconds: Samples}>} */
+  const answer = pollHistory("history/group", { name });
+  return loaded(answer, (past) => {
+    const times = timesOf(past, past.lag_records);
+    return h("div.halves", {},
+      plot({ title: "Records", times, format: rounded, series: [{ label: "not committed", values: past.lag_records }] }),
+      plot({ title: "Time", times, format: seconds, series: [{ label: "age of the oldest", values: past.lag_seconds }] }));
+  });
+}
+
+/** @param {Transaction[]} transactions */
+function transactionTable(transactions) {
+  return table("Transactions", transactions, (each) => each.id, [
+    ["Transaction", (each) => twoLines(h("strong", {}, each.id), words(each.state))],
+    ["Open", (each) => twoLines(since(each.since_ms, Date.now()), `timeout ${duration(each.timeout_ms)}`)],
+    ["Holds", (each) => listed([...each.partitions, ...(each.holds_offsets ? ["the group's offsets"] : [])])],
+    ["Command", (each) => command(each.command)],
+  ]);
+}
+
+/** @param {Group} group */
+function partitionTable({ name, partitions }) {
+  return table("Partitions", partitions, nameOf, [
+    ["Partition", (each) => link("topic", { name: each.topic }, nameOf(each))],
+    ["Member", (each) => each.member || UNKNOWN],
+    ["Next record", ({ topic, partition, next_record: next, committed }) => twoLines(
+      next === null ? UNKNOWN : link("records", { name: topic, partition, from: `record:${next}` }, `record:${next}`),
+      !committed && "no commit"), "number"],
+    ["Lag in records", (each) => count(each.lag_records), "number"],
+    ["Lag in bytes", (each) => bytes(each.lag_bytes), "number"],
+    ["Lag in time", (each) => seconds(each.lag_seconds), "number"],
+    ["Action", (each) => changeButton("Move…", moveOffsets(name, [each.topic], each.partition)), "action"],
+  ]);
+}
+
+/** Writes consecutive numbers as ranges, such as "0–3, 7". @param {number[]} numbers */
+function ranges(numbers) {
+  const all = new Set(numbers);
+  return numbers.filter((first) => !all.has(first - 1)).sort((one, other) => one - other).map((first) => {
+    let last = first;
+    while (all.has(last + 1)) last++;
+    return last > first ? `${first}–${last}` : first;
+  }).join(", ");
+}
+
+/** @param {Member[]} members */
+function memberTable(members) {
+  return table("Members", members, (member) => member.name, [
+    ["Member", (member) => [member.name, " ", member.static && badge("plain", "static")]],
+    ["Client", (member) => twoLines(member.client_id ? clientLink(member.client_id) : UNKNOWN, member.host)],
+    ["Assignment", (member) => (member.assignment.length
+      ? member.assignment.map((each) => h("div", {}, topicLink(each.topic), ` ${ranges(each.partitions)}`))
+      : "none")],
+  ]);
+}
+
+/** @param {Group} group @param {Params} params */
+function details(group, params) {
+  const { members, rebalances, stuck, transactions } = group;
+  return [
+    warnings(group.notices),
+    figures({
+      "Lag in records": count(group.lag_records),
+      "Lag in time": seconds(group.lag_seconds),
+      Members: count(members.length),
+      Protocol: [group.protocol || UNKNOWN, group.assignor && h("small", {}, group.assignor)],
+      Coordinator: group.coordinator != null && `node ${group.coordinator}`,
+      "Last rebalance": moment(rebalances[0]?.time_ms),
+    }),
+    stuck.length > 0 && stuckCard(group, params.stuck),
+    group.problems.filter((problem) => !stuck.length || problem.kind !== "group_stuck")
+      .map((problem) => problemCard(problem, Date.now())),
+    transactions.length > 0 && section("Transactions that hold it up", transactionTable(transactions)),
+    section("Lag", lagPlots(group.name), rangeSwitch()),
+    section("Partitions",
+      [group.total_partitions ? partitionTable(group) : empty("No partitions"), pager(group.total_partitions)]),
+    section("Members", members.length ? memberTable(members) : empty("No members")),
+    section("Rebalances", rebalances.length
+      ? table("Rebalances", rebalances, (each) => `${each.generation} ${each.time_ms}`, [
+        ["Time", (each) => h("time", {}, moment(each.time_ms)), "narrow"],
+        ["Cause", (each) => each.text],
+        ["Generation", (each) => each.generation, "number"],
+      ])
+      : empty("The coordinator has made no rebalance")),
+  ];
+}
+
+/** @param {Params} params */
+export function groupPage(params) {
+  const { name = "" } = params;
+  /** @type {Answer<Group>} */
+  const answer = poll("group", { name, ...paging() });
+  const group = answer.data;
+  return [
+    heading([h("span.muted", {}, "Group "), h("bdi", {}, name), group && statusBadge(group),
+      group?.rebalancing && badge("warn", "rebalancing")],
+    group && changeButton("Move offsets…", moveOffsets(name, group.topics))),
+    loaded(answer, (data) => details(data, params)),
+  ];
+}
