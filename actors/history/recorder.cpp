@@ -1,0 +1,230 @@
+#include "actors/history/recorder.hpp"
+
+#include <algorithm>
+#include <future>
+#include <utility>
+
+#include <caf/send.hpp>
+
+#include "actors/history/differences.hpp"
+#include "actors/history/queries.hpp"
+#include "actors/history/reports.hpp"
+#include "actors/net/own_node.hpp"
+#include "client/admin/node_reports.hpp"
+#include "runtime/background_thread.hpp"
+#include "runtime/log.hpp"
+#include "wire/byte_layout.hpp"
+
+namespace lance::actors::history {
+
+namespace {
+
+/// All nodes sample at the same time, and have finished when a node asks them so much later.
+constexpr std::uint64_t copy_delay_ms = 1'000;
+/// A node that has much to copy continues after its next sample.
+constexpr std::uint64_t copy_time_max_ns = 4 * s_in_ns;
+/// The last space of a full disk belongs to the metadata and the offsets of consumer groups.
+constexpr double spared_disk_bytes = 256 * MiB;
+
+// Returns nothing if the shard's lane is stalled.
+std::optional<std::vector<log_size>> ask_shard(const caf::actor& shard,
+                                               std::span<const log_id> logs) {
+  const auto reply = std::make_shared<std::promise<std::vector<log_size>>>();
+  auto sizes = reply->get_future();
+  caf::anon_send(shard, measure_logs{{logs.begin(), logs.end()}, [reply](auto measured) {
+                                       reply->set_value(std::move(measured));
+                                     }});
+  if (sizes.wait_for(std::chrono::seconds{1}) != std::future_status::ready)
+    return std::nullopt;
+  return sizes.get();
+}
+
+} // namespace
+
+recorder::recorder(sources from, report_service& reports)
+    : from_(std::move(from)), store_(from_.directory.identity().id, clock_), tables_(store_),
+      file_(from_.files, from_.directory.path(), store_), sampled_ns_(clock_.steady_ns()) {
+  reports.provide(std::string{view_report_kind}, [this](const report_call& call) {
+    return view_report(call, store_, tables_, notice());
+  });
+  reports.provide(std::string{page_report_kind},
+                  [this](const report_call& call) { return page_report(call, store_); });
+}
+
+void recorder::start(client::dialer own_node, std::vector<caf::actor> shards) {
+  own_node_ = ending(std::move(own_node), stopping_, stopped_);
+  shards_ = std::move(shards);
+  thread_ = std::thread{[this] { run(); }};
+}
+
+void recorder::stop() {
+  stopped_ = true;
+  stopping_.wake();
+  if (thread_.joinable())
+    thread_.join();
+  own_node_ = {};
+  shards_.clear();
+}
+
+void recorder::run() {
+  runtime::become_background_thread("lance-history");
+  begin();
+  while (sleep_for(sample_step_ms - store_.now_ms() % sample_step_ms)) {
+    store_.age();
+    note_own_changes();
+    take_sample((store_.now_ms() + copy_delay_ms) / sample_step_ms * sample_step_ms);
+    if (is_upgraded() && !tables_.peers(true).empty() && sleep_for(copy_delay_ms))
+      copy_from_peers();
+  }
+  note_node(" stopped");
+  state_.stopped = true;
+  keep({});
+}
+
+void recorder::begin() {
+  state_ = {version_text(from_.version, from_.commit)};
+  const auto previous = file_.load();
+  copied_ = store_.ends();
+  note_node(previous && !previous->stopped ? " started; its previous run recorded no clean stop"
+                                           : " started");
+  if (previous && previous->version != state_.version)
+    store_.note(version_change(store_.self(), previous->version, state_.version));
+  if (previous)
+    state_.config = previous->config;
+  note_own_changes();
+  keep({});
+}
+
+// Returns false when the recorder is to stop.
+bool recorder::sleep_for(std::uint64_t ms) {
+  const auto until = client::deadline::at_ns(client::deadline::now_ns() + ms * ms_in_ns);
+  while (!stopped_ && !until.passed())
+    stopping_.wait(until);
+  return !stopped_;
+}
+
+// The steady clock gives the length of the span, so a step of the wall clock distorts no rate.
+void recorder::take_sample(std::uint64_t to_ms) {
+  const auto now_ns = clock_.steady_ns();
+  const auto elapsed_ms = (now_ns - std::exchange(sampled_ns_, now_ns)) / ms_in_ns;
+  const auto steps = std::max<std::uint64_t>(1, (elapsed_ms + sample_step_ms / 2) / sample_step_ms);
+  const auto length_ms = steps * sample_step_ms;
+  const auto seconds = static_cast<double>(length_ms) / 1000;
+  page taken;
+  const auto add = [&](subject about, std::vector<point> points) {
+    taken.samples.push_back({store_.self(), about, {to_ms - length_ms, to_ms, std::move(points)}});
+  };
+  add(subject::node, node_meter_.measure(from_.metrics, from_.stop_writes, seconds));
+  add(subject::groups, lag_points(*from_.lags.last()));
+  if (auto topics = measure_topics(seconds)) {
+    add(subject::topics, std::move(topics->rates));
+    add(subject::growth, std::move(topics->growth));
+  }
+  keep(std::move(taken));
+}
+
+std::optional<topic_meter::reading> recorder::measure_topics(double seconds) {
+  const auto logs = tables_.take_logs();
+  std::vector<std::vector<log_id>> by_shard(shards_.size());
+  for (const auto& each : logs)
+    by_shard[each.log.value % shards_.size()].push_back(each.log);
+  std::vector<log_size> sizes;
+  sizes.reserve(logs.size());
+  for (std::size_t shard = 0; shard < shards_.size(); ++shard)
+    for (std::span rest{by_shard[shard]}; !rest.empty();) {
+      const auto count = std::min(rest.size(), measure_logs::logs_max);
+      const auto some = stopped_ ? std::nullopt : ask_shard(shards_[shard], rest.first(count));
+      if (!some) {
+        topic_meter_ = {}; // The next reading would otherwise cover two spans.
+        return std::nullopt;
+      }
+      sizes.insert(sizes.end(), some->begin(), some->end());
+      rest = rest.subspan(count);
+    }
+  return topic_meter_.measure(logs, std::move(sizes), seconds);
+}
+
+void recorder::note_own_changes() {
+  const auto config = from_.config_text().substr(0, process_state::config_bytes_max);
+  if (config != state_.config)
+    for (auto& each : config_changes(store_.self(), std::exchange(state_.config, config), config))
+      store_.note(std::move(each));
+  const auto previous = std::exchange(clients_, from_.connected_clients());
+  for (auto& each : client_changes(store_.self(), previous, clients_))
+    store_.note(std::move(each));
+  if (const bool full = rejects_producers(from_.metrics); std::exchange(disk_full_, full) != full)
+    note_node(full ? " ran out of disk space, and rejects producers" : " has disk space again");
+}
+
+void recorder::note_node(const std::string& text) {
+  store_.note({change_kind::node, change_scope::nodes, node_title(store_.self()) + text});
+}
+
+// A node that fails to answer is asked again after the next sample, from the same cursor.
+void recorder::copy_from_peers() {
+  const auto until_ms = store_.now_ms() + clock_skew_max_ms;
+  std::erase_if(copied_, [&](const cursor& each) { // The wall clock may have been set back.
+    return std::max(std::ranges::max(each.sampled_ms), each.changed_us / 1000) > until_ms;
+  });
+  auto relayed = tables_.peers(false);
+  if (!recovered_)
+    relayed.push_back(store_.self());
+  client::admin own{to_own_node(own_node_, std::chrono::seconds{3})};
+  const auto end_ns = clock_.steady_ns() + copy_time_max_ns;
+  for (auto asked = tables_.peers(true); !asked.empty() && clock_.steady_ns() < end_ns;) {
+    page_query query{until_ms};
+    for (const auto node : asked)
+      query.own.push_back(cursor_of(copied_, node));
+    for (const auto node : relayed)
+      query.relayed.push_back(cursor_of(copied_, node));
+    const auto reports = client::ask_nodes(own, {std::string{page_report_kind},
+                                                 std::string{as_text(wire::to_bytes(query))},
+                                                 std::exchange(asked, {})});
+    if (!reports)
+      return;
+    for (const auto& each : *reports) {
+      auto read = wire::from_bytes<page>(as_bytes(each.body));
+      if (each.status != wire::report_status::ok || !read)
+        continue;
+      if (read->more)
+        asked.push_back(each.node);
+      else
+        recovered_ = true;
+      advance(copied_, *read);
+      keep(*std::move(read));
+    }
+  }
+}
+
+void recorder::keep(page read) {
+  const auto added = store_.add(std::move(read));
+  if (!is_upgraded())
+    return;
+  std::string error;
+  if (rejects_producers(from_.metrics) &&
+      from_.metrics.value(runtime::gauge::disk_free_bytes) < spared_disk_bytes) {
+    file_.skip();
+    error = "the disk is full";
+  } else if (const auto saved = file_.save(added, state_); !saved) {
+    error = describe_error(saved.error());
+  }
+  const std::scoped_lock lock{guard_};
+  if (std::exchange(save_error_, error).empty() && !error.empty())
+    runtime::log(runtime::log_level::warning, "history_not_saved", {{"error", error}});
+}
+
+bool recorder::is_upgraded() const noexcept {
+  return from_.directory.formats().level() >= runtime::history_level;
+}
+
+std::string recorder::notice() const {
+  if (!is_upgraded())
+    return "The history covers only this node since its start, until the upgrade is finished: "
+           "lnc cluster upgrade --finish";
+  const std::scoped_lock lock{guard_};
+  if (save_error_.empty())
+    return {};
+  return node_title(store_.self()) + " keeps the history only in memory: " + save_error_;
+}
+
+} // namespace lance::actors::history

@@ -1,0 +1,16 @@
+// The functions answer the queries of queries.hpp, as far as the caller's rights allow. Any thread
+// may call them. Errors: invalid_request, not_authorized.
+#pragma once
+
+#include "actors/clients/report_service.hpp"
+#include "actors/history/cluster_watch.hpp"
+
+namespace lance::actors::history {
+
+/// `notice` is empty, or says why the history is incomplete.
+[[nodiscard]] result<std::string> view_report(const report_call& call, const store& kept,
+                                              const cluster_watch& tables,
+                                              const std::string& notice);
+[[nodiscard]] result<std::string> page_report(const report_call& call, const store& kept);
+
+} // namespace lance::actors::history
