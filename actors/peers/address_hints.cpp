@@ -34,4 +34,19 @@ void address_hints::failed(node_id node, const std::string& dialled) {
     found->second.preferred = dialled != found->second.address;
 }
 
+void address_hints::linked(node_id node, const std::string& address,
+                           const std::string& client_address, const std::string& ip,
+                           std::uint64_t now_ns) {
+  auto& last = links_[node];
+  if (!last.ip.empty() && last.ip != ip &&
+      (host_of(client_address) + '.').starts_with(host_of(address) + '.'))
+    last.stale_until_ns = now_ns + dns_cache_ns;
+  last.ip = ip;
+}
+
+std::uint64_t address_hints::stale_until_ns(node_id node) const {
+  const auto found = links_.find(node);
+  return found == links_.end() ? 0 : found->second.stale_until_ns;
+}
+
 } // namespace lance::actors

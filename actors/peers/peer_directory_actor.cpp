@@ -308,6 +308,8 @@ void peer_directory_actor::take(const peer_heard& heard) {
   // The broker and this actor have one thread: before it has this word, everybody has heard of the
   // link, and nobody writes to it earlier.
   send(one.broker, peer_verdict{std::nullopt, book_.own(hello.lane), untaken_of(hello)});
+  hints_.linked(hello.node, book_.address_of(hello.node), hello.client_address, heard.from,
+                clock_.steady_ns());
   link(heard.number, hello);
 }
 
@@ -358,7 +360,7 @@ void peer_directory_actor::link(std::uint64_t number, const wire::peer_hello& he
   const auto pairs = book_.shard_pairs(hello);
   tell({hello.node, hello.lane, one.broker, number, one.version, hello.client_address,
         wire::formats_read(hello.features), (hello.features & wire::takes_condition) != 0,
-        hello.pair, pairs},
+        hello.pair, pairs, false, hints_.stale_until_ns(hello.node)},
        {});
   if (one.dialled && pairs > 0 && line == peer_redial::line{hello.node, wire::peer_lane::control}) {
     redial_.want_shard_pairs(hello.node, pairs);

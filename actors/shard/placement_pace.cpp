@@ -1,5 +1,6 @@
 #include "actors/shard/placement_pace.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace lance::actors {
@@ -23,7 +24,7 @@ bool placement_pace::may_add(node_id node, std::uint64_t now_ns) {
                 [&](const auto& each) { return now_ns >= each.second + new_for_ns; });
   if (there.added_ns.size() < replica_share_)
     return true;
-  there.busy_until_ns = now_ns + new_for_ns;
+  withhold(node, now_ns + new_for_ns);
   return false;
 }
 
@@ -39,6 +40,11 @@ void placement_pace::stepped(log_id log, cluster::membership_step step, node_id 
 void placement_pace::heard(node_id node, std::optional<wire::unready_reason> unready) {
   nodes_[node].serves =
       unready != wire::unready_reason::starting && unready != wire::unready_reason::stopping;
+}
+
+void placement_pace::withhold(node_id node, std::uint64_t until_ns) {
+  auto& busy_until_ns = nodes_[node].busy_until_ns;
+  busy_until_ns = std::max(busy_until_ns, until_ns);
 }
 
 bool placement_pace::is_busy(node_id node, std::uint64_t now_ns) const {

@@ -35,6 +35,8 @@ class placement_pace {
   void stepped(log_id log, cluster::membership_step step, node_id node, std::uint64_t now_ns);
   /// Notes why `node` says that it is not ready. An empty `unready` means that no reason is known.
   void heard(node_id node, std::optional<wire::unready_reason> unready);
+  /// Keeps `node` from being handed logs before that time.
+  void withhold(node_id node, std::uint64_t until_ns);
   /// A node is too busy to lead while it starts or stops, and while replicas wait to be added to
   /// it.
   [[nodiscard]] bool is_busy(node_id node, std::uint64_t now_ns) const;

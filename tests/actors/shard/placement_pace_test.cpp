@@ -76,4 +76,13 @@ TEST_CASE("a node is too busy to lead while it starts or stops") {
   CHECK_FALSE(pace.is_busy(empty_node, refill_ns));
 }
 
+TEST_CASE("a node that clients may not find yet gets replicas, and no leadership") {
+  placement_pace pace{1};
+  const auto found_ns = refill_ns + 30 * s_in_ns;
+  pace.withhold(empty_node, found_ns);
+  CHECK(add_replicas(pace, refill_ns) == placement_pace::new_replicas);
+  CHECK(pace.is_busy(empty_node, found_ns - 1));
+  CHECK_FALSE(pace.is_busy(empty_node, found_ns));
+}
+
 } // namespace lance::actors
