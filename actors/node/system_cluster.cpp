@@ -208,6 +208,7 @@ result<> cluster_parts::start(const places& where, runtime::metrics_registry& me
   if (certificates_ != nullptr) {
     options.tls_server = &certificates_->source();
     options.tls_client = &*own_certificate_;
+    options.allow_plaintext = values_.cluster.allow_plaintext;
   }
   if (where.shards.size() > 1)
     for (std::size_t shard = 0; shard < where.shards.size(); ++shard)
@@ -282,7 +283,7 @@ void cluster_parts::stop(caf::actor_system& system) {
 
 bool cluster_parts::coordinated() const {
   const std::lock_guard lock{status_mutex_};
-  return alone() || (ready_ && current_);
+  return alone() || current_; // A node that loses the others stays ready.
 }
 
 void cluster_parts::refresh(std::int64_t now_s, bool forced, runtime::metric_set& metrics) {
