@@ -8,16 +8,9 @@
 #include "client/consumer/trouble_watch.hpp"
 #include "client/net/connector.hpp"
 #include "client/records/record.hpp"
+#include "client/records/start_position.hpp"
 
 namespace lance::client {
-
-/// Where to begin.
-struct start_position {
-  enum class kind : std::uint8_t { earliest, latest, offset, record, time } at = kind::earliest;
-  std::uint64_t value = 0; ///< byte offset, record number, or ns since the Unix epoch
-
-  friend bool operator==(const start_position&, const start_position&) = default;
-};
 
 struct consumer_options {
   connection_options connection;

@@ -58,6 +58,14 @@ outcome<> topic_reader::subscribe(const std::string& topic, const start_position
   return {};
 }
 
+void topic_reader::begin_at(std::uint32_t partition, const shared_reader::start& from) {
+  for (const auto& each : lanes_)
+    if (each->partition == partition) {
+      reader_->remove(*each->reader);
+      each->reader = &reader_->add(topic_, partition, each->log, from);
+    }
+}
+
 // Where that is in each of the logs. The earliest place needs no request: a reader begins with what
 // is there.
 outcome<std::vector<wire::offset_lookup_reply>>

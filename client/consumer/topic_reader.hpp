@@ -37,6 +37,9 @@ class topic_reader {
   /// Errors: as of consumer::subscribe().
   [[nodiscard]] outcome<> subscribe(const std::string& topic, const start_position& start = {},
                                     std::optional<std::uint32_t> only = {});
+  /// Lets a partition begin elsewhere, after subscribe() and before anything is read. A partition
+  /// that the reader does not have is ignored.
+  void begin_at(std::uint32_t partition, const shared_reader::start& from);
   [[nodiscard]] std::size_t partitions() const noexcept { return lanes_.size(); }
   /// How often poll() found another topic of the same name, and began it at its start.
   [[nodiscard]] unsigned renewals() const noexcept { return renewals_; }

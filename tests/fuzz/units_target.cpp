@@ -17,7 +17,7 @@ namespace layout = storage::layout;
 void check_sizes(std::string_view text) {
   const auto bytes = cli::parse_bytes(text);
   if (bytes)
-    (void)cli::show_bytes(*bytes);
+    (void)client::show_bytes(*bytes);
   if (const auto size = config::parse_size(text)) {
     LANCE_CHECK(*size >= 0, *size);
     const auto shown = config::size_text(static_cast<std::uint64_t>(*size));
@@ -27,19 +27,19 @@ void check_sizes(std::string_view text) {
 }
 
 void check_times(std::string_view text, std::uint64_t now_ns) {
-  if (const auto duration = cli::parse_duration_ns(text)) {
-    (void)cli::show_latency(*duration);
-    (void)cli::show_seconds(*duration / s_in_ns);
+  if (const auto duration = client::parse_duration_ns(text)) {
+    (void)client::show_latency(*duration);
+    (void)client::show_seconds(*duration / s_in_ns);
   }
   for (const auto* unit : {"us", "ms", "s"})
     if (const auto duration = config::parse_duration(text, unit))
       LANCE_CHECK(*duration >= 0, *duration);
-  if (const auto time = cli::parse_time_ns(text, now_ns)) {
-    const auto shown = cli::show_time(*time / s_in_ns);
-    const auto again = cli::parse_time_ns(shown, now_ns);
+  if (const auto time = client::parse_time_ns(text, now_ns)) {
+    const auto shown = client::show_time(*time / s_in_ns);
+    const auto again = client::parse_time_ns(shown, now_ns);
     LANCE_CHECK(again && *again == *time / s_in_ns * s_in_ns, static_cast<std::int64_t>(*time));
   }
-  (void)cli::parse_start(text, now_ns);
+  (void)client::parse_start(text, now_ns);
 }
 
 void check_endpoints(std::string_view text) {

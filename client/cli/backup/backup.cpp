@@ -11,11 +11,11 @@
 #include <nlohmann/json.hpp>
 
 #include "client/admin/groups.hpp"
+#include "client/admin/many_questions.hpp"
 #include "client/cli/backup/backup_directory.hpp"
 #include "client/cli/backup/backup_look.hpp"
 #include "client/cli/backup/backup_plan.hpp"
 #include "client/cli/backup/log_ends.hpp"
-#include "client/cli/backup/many_questions.hpp"
 #include "client/cli/backup/parallel.hpp"
 #include "client/cli/backup/partition_saver.hpp"
 #include "client/cli/backup/troubles.hpp"
@@ -229,7 +229,8 @@ class backup_command {
                             : answer.error();
           why.topic = (*listed)[at].name;
           refused.add({exit_code_of(why), to_text(why)});
-        });
+        },
+        interrupted);
     if (!asked)
       return broker_trouble(asked.error());
     if (refused.any())
@@ -331,7 +332,8 @@ class backup_command {
           if (batch && batch->offset == starts[at]->offset)
             starts[at]->record = std::min(starts[at]->record, batch->first_record);
           logs[at]->starts_in_gap = batch && batch->first_record > starts[at]->record;
-        });
+        },
+        interrupted);
     return asked ? tried<>{} : broker_trouble(asked.error());
   }
 
@@ -377,7 +379,8 @@ class backup_command {
             state_.topics[topic_of(task)].partitions[task.partition] = task.to;
           else
             tasks_.push_back(std::move(task)); // looks at the batch itself
-        });
+        },
+        interrupted);
     if (!asked)
       return broker_trouble(asked.error());
     return {};

@@ -17,6 +17,7 @@
 #include "client/cli/output/passed_over.hpp"
 #include "client/cli/output/place_notice.hpp"
 #include "client/client.hpp"
+#include "client/consumer/record_scan.hpp"
 #include "client/records/text.hpp"
 #include "runtime/clock.hpp"
 
@@ -39,13 +40,18 @@ class record_printer {
   void write(std::uint32_t partition, std::span<const record> records) {
     auto& out = shared_.io.out;
     for (const auto& one : records) {
+      if (left_ == 0 || !options_.filter.matches(one))
+        continue;
       append_record(out.buffer(), shared_, options_, partition, one);
       out.settle();
+      --left_;
     }
-    left_ -= records.size();
   }
+  void stop_after(std::uint64_t records) { left_ = std::min(left_, records); }
   /// How many more may be asked for in one go.
   [[nodiscard]] std::size_t wanted() const {
+    if (!options_.filter.takes_all())
+      return records_per_poll;
     return static_cast<std::size_t>(std::min<std::uint64_t>(left_, records_per_poll));
   }
   [[nodiscard]] bool through() const { return left_ == 0 || !shared_.io.out.good(); }
@@ -74,7 +80,7 @@ class consume_command {
       return shared_.give_up(logs.error());
     tell_of_bytes(shared_, "--offset", options_.offset);
     tell_of_bytes(shared_, "--until", options_.until);
-    if (options_.follow || (!options_.partition && logs->size() > 1))
+    if (options_.follow || options_.last || (!options_.partition && logs->size() > 1))
       return read_all(*start, logs->size());
     partition_ = options_.partition.value_or(0);
     if (auto begun = reader_.subscribe(options_.topic, *start, partition_); !begun)
@@ -186,6 +192,12 @@ class consume_command {
             retried([&] { return all.subscribe(options_.topic, start, options_.partition); });
         !begun)
       return shared_.give_up(begun.error());
+    if (options_.last)
+      if (const auto found = begin_at_last(all); !found)
+        return shared_.give_up(found.error());
+    if (options_.last || !options_.follow)
+      if (const auto read = replay(all); !read)
+        return shared_.give_up(read.error());
     if (options_.follow)
       return follow([&, renewals = 0U](deadline until) mutable {
         auto records = all.poll(printer_.wanted(), until);
@@ -194,14 +206,54 @@ class consume_command {
                          "' was deleted and created again: reading the new topic from its start");
         return write_all(records);
       });
+    return exit_code::done;
+  }
+
+  // A backward scan keeps only the place of each partition's oldest wanted record, so that any
+  // number of records fits into memory. A partition that fails could hold any of the last records.
+  outcome<> begin_at_last(topic_reader& all) {
+    for (patience left{shared_};; std::this_thread::sleep_for(consume_slice)) {
+      record_scan scan{shared_.connection(),
+                       {.topic = options_.topic,
+                        .partition = options_.partition,
+                        .from = {start_position::kind::latest},
+                        .backward = true,
+                        .filter = options_.filter,
+                        .limit = *options_.last}};
+      if (auto opened = scan.open(); !opened)
+        return opened;
+      auto starts = scan.end_cursor().places;
+      std::uint64_t found = 0;
+      for (std::optional<scan_match> match; scan.troubles().empty() && (match = scan.next());
+           ++found)
+        starts[match->partition] = match->before;
+      if (!scan.troubles().empty()) {
+        auto why = scan.troubles().front().why;
+        why.topic = options_.topic;
+        why.sentence =
+            "partition " + std::to_string(scan.troubles().front().partition) + ": " + why.sentence;
+        if (left.ends_with(why))
+          return tl::unexpected{std::move(why)};
+        continue;
+      }
+      for (std::uint32_t partition = 0; partition < starts.size(); ++partition)
+        if (const auto& start = starts[partition])
+          all.begin_at(partition, {start->offset, start->record, start->record});
+      if (!options_.follow)
+        printer_.stop_after(found);
+      return {};
+    }
+  }
+
+  outcome<> replay(topic_reader& all) {
     if (auto bound = all.end_at(until_); !bound)
-      return shared_.give_up(bound.error());
+      return bound;
     while (!printer_.through() && !all.finished())
       if (const auto told =
               write_all(all.replay(printer_.wanted(), deadline::after(shared_.patience())));
           !told)
-        return shared_.give_up(told.error());
-    return exit_code::done;
+        return tl::unexpected{told.error()};
+    return {};
   }
 
   outcome<std::size_t> write_all(const outcome<std::span<const partition_record>>& records) {
@@ -280,12 +332,31 @@ void add_options(CLI::App& command, consume_options& options) {
   auto* hex = command.add_flag("--hex", options.hex, "print values as hexadecimal digits");
   command.add_flag("--raw", options.raw, "print the topic's bytes unchanged, without line ends")
       ->excludes(hex);
+  command
+      .add_option("--last", options.last, "print the newest N records, the oldest of them first")
+      ->excludes("--offset", "--until", "--group", "--raw");
+  command.add_option("--key", options.filter.key, "print only records with exactly this key")
+      ->type_name("TEXT")
+      ->excludes("--group", "--raw");
+  command
+      .add_option("--contains", options.filter.contains,
+                  "print only records with this text in key, value or a header")
+      ->type_name("TEXT")
+      ->excludes("--group", "--raw");
+  command
+      .add_option("--format", options.format_text,
+                  "full, or a text with %k key, %s value, %p partition, %o Kafka's offset, %d "
+                  "time, %h headers")
+      ->type_name("FORMAT")
+      ->excludes("--raw");
 }
 
 } // namespace
 
 void append_record(std::string& to, const context& shared, const consume_options& options,
                    std::uint32_t partition, const record& one) {
+  if (options.format)
+    return options.format->append(to, options.topic, partition, one);
   if (shared.json)
     append_json_record(to, options.topic, partition, one);
   else if (options.hex)
@@ -356,6 +427,15 @@ void add_consume(CLI::App& app, context& shared) {
     shared.action = [&shared, options] {
       if (shared.json && (options->hex || options->raw))
         return shared.wrong_usage("--json cannot be combined with --hex or --raw");
+      if (options->format_text) {
+        if (shared.json)
+          return shared.wrong_usage("--json cannot be combined with --format");
+        auto format = record_format::parse(*options->format_text,
+                                           {options->hex, shared.io.output_is_terminal()});
+        if (!format)
+          return shared.wrong_usage("--format: " + format.error().sentence);
+        options->format = std::move(*format);
+      }
       if (!options->group.empty())
         return consume_in_group(shared, *options);
       return consume_command{shared, *options}.run();

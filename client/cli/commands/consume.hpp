@@ -11,9 +11,10 @@
 #include <utility>
 
 #include "client/cli/output/context.hpp"
+#include "client/cli/output/record_format.hpp"
 #include "client/consumer/skipped_range.hpp"
 #include "client/consumer/trouble_watch.hpp"
-#include "client/records/record.hpp"
+#include "client/records/record_filter.hpp"
 
 namespace lance::client::cli {
 
@@ -23,6 +24,10 @@ struct consume_options {
   std::string until = "latest";
   std::optional<std::uint32_t> partition;
   std::optional<std::uint64_t> count;
+  std::optional<std::uint64_t> last;
+  record_filter filter;
+  std::optional<std::string> format_text;
+  std::optional<record_format> format;
   bool follow = false;
   bool hex = false;
   bool raw = false;

@@ -7,10 +7,11 @@
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/units.hpp"
+#include "client/cli/output/cluster_text.hpp"
 #include "client/cli/output/group_text.hpp"
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/place_notice.hpp"
-#include "client/consumer/group_consumer.hpp"
+#include "client/consumer/record_skip.hpp"
 #include "runtime/clock.hpp"
 
 namespace lance::client::cli {
@@ -25,6 +26,9 @@ struct group_options {
   std::string member;
   std::string topic;
   std::string to;
+  std::optional<std::string> shift;
+  std::vector<std::uint32_t> partitions;
+  skip_request skip;
   bool create = false;
   bool dry_run = false;
   bool yes = false;
@@ -67,85 +71,9 @@ exit_code describe(context& shared, const group_options& options) {
     return shared.give_up(group.error());
   lag_look logs{shared.brief()};
   const auto view = look(logs, std::move(*group));
-  shared.io.out.put(shared.json ? printable_json(json_of(view)) : many_lines(view));
+  shared.io.out.put(shared.json ? printable_json(json_of(view))
+                                : many_lines(view, shared.io.output_is_terminal()));
   return exit_code::done;
-}
-
-// Which record a byte offset or a record number of this log is, as a reader of it finds it.
-outcome<group_position> record_at(context& shared, const std::string& topic, log_id log,
-                                  const start_position& to) {
-  consumer_options options;
-  options.connection = shared.brief();
-  options.fetch_bytes = 1; // its batch
-  options.fetch_wait = std::chrono::milliseconds{0};
-  consumer reader{options};
-  if (const auto begun = reader.subscribe_to(topic, log, to); !begun)
-    return tl::unexpected{begun.error()};
-  const auto next = reader.poll(1, options.connection.until);
-  if (!next)
-    return tl::unexpected{next.error()};
-  if (next->empty())
-    return group_position{{}, reader.position(), {}};
-  return group_position{{}, next->front().offset, next->front().number};
-}
-
-// The group's new position in this log. For a topic with one partition, a record that does not
-// exist yet is an error; of several partitions, some are shorter than others.
-outcome<group_position> target_of(context& shared, admin& server, const std::string& topic,
-                                  bool only, const wire::partition_info& of,
-                                  const start_position& to) {
-  const auto first = server.lookup(of.log, wire::lookup_kind::earliest);
-  const auto last = first ? server.lookup(of.log, wire::lookup_kind::latest) : first;
-  if (!last)
-    return tl::unexpected{last.error()};
-  const auto begin_of = [](const wire::offset_lookup_reply& batch) {
-    return group_position{{}, batch.offset, batch.first_record};
-  };
-  const auto outside = [&](const std::string& place, std::uint64_t from, std::uint64_t end) {
-    return refuse(errc::offset_out_of_range,
-                  place + " is outside partition " + std::to_string(of.partition) + ", which has " +
-                      std::to_string(from) + " to " + std::to_string(end),
-                  {}, topic);
-  };
-  switch (to.at) {
-  case start_position::kind::earliest:
-    return begin_of(*first);
-  case start_position::kind::latest:
-    return begin_of(*last);
-  case start_position::kind::time: {
-    const auto found = server.lookup(of.log, wire::lookup_kind::time_ns, to.value);
-    return found ? outcome<group_position>{begin_of(*found)} : tl::unexpected{found.error()};
-  }
-  case start_position::kind::record: {
-    if (to.value < first->first_record.value) {
-      shared.notice("partition " + std::to_string(of.partition) + ": record " +
-                    std::to_string(to.value) + " no longer exists: the position is record " +
-                    std::to_string(first->first_record.value));
-      return begin_of(*first);
-    }
-    if (only && to.value > last->first_record.value)
-      return outside("record " + std::to_string(to.value), first->first_record.value,
-                     last->first_record.value);
-    if (to.value >= last->first_record.value)
-      return begin_of(*last);
-    auto found = record_at(shared, topic, of.log, to);
-    if (found && !found->record && found->next >= last->offset) // Only markers follow.
-      return begin_of(*last);
-    if (found && found->record && found->record->value != to.value)
-      shared.notice("partition " + std::to_string(of.partition) + ": record " +
-                    std::to_string(to.value) +
-                    (found->record->value < to.value
-                         ? " is inside a batch that is only read as a whole"
-                         : " is a marker, was aborted, or was removed by compaction") +
-                    ": the position is record " + std::to_string(found->record->value));
-    return found;
-  }
-  case start_position::kind::offset:
-    break;
-  }
-  if (to.value < first->offset.value || to.value > last->offset.value)
-    return outside("offset " + std::to_string(to.value), first->offset.value, last->offset.value);
-  return group_position{{}, byte_offset{to.value}, {}};
 }
 
 template <class Number>
@@ -153,109 +81,114 @@ std::string text_or_dash(const std::optional<Number>& number) {
   return number ? std::to_string(number->value) : "-";
 }
 
-// `5 -> 10`, and behind it, where they are known, the numbers of the records.
-std::string move_text(const wire::group_partition_info& from, const group_position& to) {
-  const bool records = from.committed_record || to.record;
-  return text_or_dash(from.committed) + " -> " + std::to_string(to.next.value) +
-         (records ? " (records " + text_or_dash(from.committed_record) + " -> " +
-                        text_or_dash(to.record) + ")"
-                  : "");
+// A terminal gets `record:1 -> record:2 (bytes 5 -> 10)`, and a pipe `5 -> 10 (records 1 -> 2)`.
+std::string move_text(const offset_move& move, bool terminal) {
+  const auto& [from, to] = move;
+  auto bytes = text_or_dash(from.committed) + " -> " + std::to_string(to.offset.value);
+  if (!from.committed_record && !to.record)
+    return bytes;
+  const auto shown = [terminal](const std::optional<record_number>& number) {
+    return number && terminal ? show_record(number->value) : text_or_dash(number);
+  };
+  const auto records = shown(from.committed_record) + " -> " + shown(to.record);
+  return terminal ? records + " (bytes " + bytes + ")" : bytes + " (records " + records + ")";
 }
 
 std::string json_of(const std::optional<record_number>& record) {
   return record ? std::to_string(record->value) : "null";
 }
 
-std::string text_of_move(const context& shared, const std::string& topic, std::uint32_t partition,
-                         const wire::group_partition_info& from, const group_position& to) {
+std::string text_of_move(const context& shared, const std::string& topic, const offset_move& move) {
+  const auto& [from, to] = move;
+  const auto partition = std::to_string(to.at.partition);
   if (!shared.json)
-    return topic + "/" + std::to_string(partition) + ": " + move_text(from, to) + "\n";
-  return "{\"topic\":\"" + topic + "\",\"partition\":" + std::to_string(partition) +
+    return topic + "/" + partition + ": " + move_text(move, shared.io.output_is_terminal()) + "\n";
+  return "{\"topic\":\"" + topic + "\",\"partition\":" + partition +
          ",\"from\":" + (from.committed ? std::to_string(from.committed->value) : "null") +
          ",\"from_record\":" + json_of(from.committed_record) +
-         ",\"to\":" + std::to_string(to.next.value) + ",\"to_record\":" + json_of(to.record) +
+         ",\"to\":" + std::to_string(to.offset.value) + ",\"to_record\":" + json_of(to.record) +
          "}\n";
 }
 
-// Whether the group's last commit came from a Kafka client. Servers do not know that of commits
-// from before format level 4; but only Kafka's clients form classic groups or commit leader epochs.
-bool counts_records(const wire::group_description& group) {
-  if (!group.committer.empty())
-    return group.committer == "kafka";
-  return !group.protocol_type.empty() ||
-         std::ranges::any_of(group.partitions,
-                             [](const auto& each) { return each.leader_epoch.has_value(); });
+// Only the moves that were made are shown.
+exit_code carry_out_reset(context& shared, groups& coordinator, const group_options& options,
+                          const reset_plan& plan) {
+  const auto replaced = static_cast<std::uint64_t>(std::ranges::count_if(
+      plan.moves, [](const offset_move& each) { return each.from.committed.has_value(); }));
+  const auto skipped = plan.skipped_records();
+  if (replaced > 0 && !options.dry_run)
+    warn_of_loss(shared, "the previous offsets of consumer group '" + options.name + "' in " +
+                             show_count(replaced, "partition") +
+                             (skipped == 0 ? "" : "; it skips " + show_count(skipped, "record")));
+  auto made = plan.moves.size();
+  const auto done =
+      options.dry_run ? outcome<>{} : commit_moves(coordinator, options.name, plan.moves, made);
+  for (const auto& each : std::span{plan.moves}.first(made))
+    shared.io.out.put(text_of_move(shared, options.topic, each));
+  if (done)
+    return exit_code::done;
+  const auto end = shared.give_up(done.error());
+  shared.complain(made == 0 ? "no offset was changed" : "only the offsets above were changed");
+  return end;
 }
 
-// The moves are shown when they are made. Many partitions take several requests.
 exit_code reset(context& shared, const group_options& options) {
-  const auto to = parse_start(options.to, runtime::real_clock{}.wall_ns());
-  admin server{shared.brief()};
+  if (options.to.empty() && !options.shift)
+    return shared.wrong_usage("group reset: --to or --shift is required");
+  if (const auto logs = admin{shared.brief()}.partitions(options.topic); !logs)
+    return shared.give_up(logs.error());
   groups coordinator{shared.brief()};
-  const auto topic = server.describe_topic(options.topic);
-  if (!topic)
-    return shared.give_up(topic.error());
-  const auto group = coordinator.describe(options.name);
+  auto group = coordinator.describe(options.name);
   const bool missing = !group && group.error().code == errc::unknown_member;
-  if (!group && !(missing && options.create)) {
+  if (missing && options.create)
+    group = wire::group_description{.name = options.name};
+  if (!group) {
     const auto end = shared.give_up(group.error());
-    if (missing)
+    if (missing && !options.shift)
       shared.notice("--create creates the consumer group");
     return end;
   }
-  const bool of_kafka = group && counts_records(*group);
-  if (of_kafka && is_bare_number(options.to))
+  if (counts_records(*group) && is_bare_number(options.to))
     return shared.wrong_usage("--to " + options.to + " is ambiguous: consumer group '" +
                               options.name + "' was last committed by a Kafka client, whose " +
                               "offsets count records, while lnc's count bytes. Use --to record:" +
                               options.to + " for Kafka's offset, or --to byte:" + options.to);
   tell_of_bytes(shared, "--to", options.to);
-  wire::set_group_offsets_request moves{options.name, {}};
-  std::uint64_t replaced = 0; // offsets
-  std::uint64_t skipped = 0;  // records
-  std::vector<std::string> texts;
-  for (const auto& one : topic->partitions) {
-    auto target = target_of(shared, server, options.topic, topic->partitions.size() == 1, one, *to);
-    if (target && !target->record && of_kafka) // its clients continue at a record number
-      target = record_at(shared, options.topic, one.log, *to);
-    if (!target) {
-      auto& why = target.error();
-      if (why.code != errc::offset_out_of_range) // which names it
-        why.sentence = "partition " + std::to_string(one.partition) + ": " + why.sentence;
-      why.topic = options.topic;
-      const auto end = shared.give_up(why);
-      shared.complain("no offset was changed");
-      return end;
-    }
-    wire::group_partition_info from;
-    if (group)
-      for (const auto& known : group->partitions)
-        if (known.log == one.log)
-          from = known;
-    replaced += from.committed ? 1 : 0;
-    if (from.committed_record && target->record > from.committed_record)
-      skipped += target->record->value - from.committed_record->value;
-    moves.offsets.push_back(
-        {{topic->topic.id, one.partition}, target->next, target->record, {}, {}});
-    texts.push_back(text_of_move(shared, options.topic, one.partition, from, *target));
+  reset_request wanted{.topic = options.topic, .partitions = options.partitions};
+  if (options.shift)
+    wanted.shift = parse_shift(*options.shift);
+  else
+    wanted.to = *parse_start(options.to, runtime::real_clock{}.wall_ns());
+  const auto plan = plan_reset(shared.brief(), *group, wanted);
+  if (!plan) {
+    const auto end = shared.give_up(plan.error());
+    shared.complain("no offset was changed");
+    return end;
   }
-  if (replaced > 0 && !options.dry_run)
-    warn_of_loss(shared, "the previous offsets of consumer group '" + options.name + "' in " +
-                             show_count(replaced, "partition") +
-                             (skipped == 0 ? "" : "; it skips " + show_count(skipped, "record")));
-  for (std::size_t made = 0; made < texts.size();) {
-    const auto count = std::min(texts.size() - made, wire::group_offsets_max);
-    const auto first = moves.offsets.begin() + static_cast<std::ptrdiff_t>(made);
-    const wire::set_group_offsets_request part{options.name,
-                                               {first, first + static_cast<std::ptrdiff_t>(count)}};
-    if (const auto done = options.dry_run ? outcome<>{} : coordinator.set_offsets(part); !done) {
-      const auto end = shared.give_up(done.error());
-      shared.complain(made == 0 ? "no offset was changed" : "only the offsets above were changed");
-      return end;
-    }
-    for (const auto behind = made + count; made < behind; ++made)
-      shared.io.out.put(texts[made]);
+  for (const auto& each : plan->notices)
+    shared.notice(each);
+  if (options.dry_run && !blocking_members(*group, plan->moves).empty())
+    shared.notice(running_group_text(*group));
+  return carry_out_reset(shared, coordinator, options, *plan);
+}
+
+exit_code skip_one(context& shared, const group_options& options) {
+  auto wanted = options.skip;
+  wanted.group = options.name;
+  const auto plan = plan_skip(shared.brief(), wanted);
+  if (!plan)
+    return shared.give_up(plan.error());
+  if (options.dry_run && !plan->refusal.empty())
+    shared.notice(plan->refusal);
+  if (wanted.kick && !plan->members.empty())
+    shared.notice("the skip removes these members: " + some_of(plan->members));
+  if (!options.dry_run) {
+    if (const auto done = skip_record(shared.brief(), wanted, *plan); !done)
+      return shared.give_up(done.error());
+    if (!wanted.copy_to.empty())
+      shared.notice("copied the record to topic '" + wanted.copy_to + "'");
   }
+  shared.io.out.put(text_of_move(shared, wanted.topic, plan->move));
   return exit_code::done;
 }
 
@@ -334,6 +267,55 @@ std::shared_ptr<group_options> add_deed(CLI::App& command, context& shared, grou
   return options;
 }
 
+void add_reset(CLI::App& group, context& shared) {
+  auto* moved =
+      group.add_subcommand("reset", "reset a group's committed offsets (stop its members first)");
+  auto options = add_deed(*moved, shared, reset);
+  add_topic_option(*moved, options->topic);
+  moved
+      ->add_option("--to", options->to,
+                   "new position: earliest, latest, record:N (Kafka's offset), byte:N, @TIME")
+      ->type_name("POSITION")
+      ->check(is_start());
+  moved->add_option("--shift", options->shift, "move by this many records; negative: back")
+      ->type_name("N")
+      ->excludes("--to")
+      ->check(CLI::Validator{[](std::string& text) {
+                               return parse_shift(text)
+                                          ? std::string{}
+                                          : "'" + text +
+                                                "' is not a number of records such as 1 or -10";
+                             },
+                             ""});
+  moved
+      ->add_option("--partition", options->partitions,
+                   "only these partitions, with commas; default: all")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  moved->add_flag("--dry-run", options->dry_run, "show the new offsets, but do not commit them");
+  moved->add_flag("--create", options->create, "create the consumer group if it does not exist");
+}
+
+void add_skip(CLI::App& group, context& shared) {
+  auto* command =
+      group.add_subcommand("skip", "move a group past the one record that it is stuck on");
+  const auto options = add_deed(*command, shared, skip_one);
+  auto& skip = options->skip;
+  add_topic_option(*command, skip.topic);
+  command->add_option("--partition", skip.partition, "partition of the record")->required();
+  command
+      ->add_option("--record", skip.record.value,
+                   "Kafka's offset of the record; it must be the group's next one")
+      ->required();
+  command
+      ->add_option("--copy-to", skip.copy_to,
+                   "copy the record to this topic first; creates the topic")
+      ->type_name("TOPIC")
+      ->check(is_topic_name());
+  command->add_flag("--kick", skip.kick, "remove the members that keep the offset from moving");
+  command->add_flag("--dry-run", options->dry_run, "show the new offset, but change nothing");
+}
+
 } // namespace
 
 void add_group(CLI::App& app, context& shared) {
@@ -347,22 +329,12 @@ void add_group(CLI::App& app, context& shared) {
       *group->add_subcommand("describe", "show members, partitions, lag, and causes of rebalances"),
       shared, describe);
 
-  auto* moved =
-      group->add_subcommand("reset", "reset a group's committed offsets (stop its members first)");
-  auto options = add_deed(*moved, shared, reset);
-  add_topic_option(*moved, options->topic);
-  moved
-      ->add_option("--to", options->to,
-                   "new position: earliest, latest, record:N (Kafka's offset), byte:N, @TIME")
-      ->type_name("POSITION")
-      ->required()
-      ->check(is_start());
-  moved->add_flag("--dry-run", options->dry_run, "show the new offsets, but do not commit them");
-  moved->add_flag("--create", options->create, "create the consumer group if it does not exist");
+  add_reset(*group, shared);
+  add_skip(*group, shared);
 
   auto* kicked = group->add_subcommand(
       "kick", "remove a member from its group: it stops reading, others get its partitions");
-  options = add_deed(*kicked, shared, kick);
+  auto options = add_deed(*kicked, shared, kick);
   kicked->add_option("member", options->member, "name of the member")->required();
 
   auto* deleted =

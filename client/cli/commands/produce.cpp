@@ -27,6 +27,7 @@ struct produce_options {
   std::optional<std::string> data;
   std::optional<std::string> file;
   std::optional<std::string> key;
+  std::string key_separator;
   std::vector<std::string> headers; ///< NAME=VALUE
   std::optional<std::uint32_t> partition;
   std::string batch_bytes = "64KiB";
@@ -229,6 +230,17 @@ class produce_command {
     outgoing_record what{
         options_.topic, record.value,          record.key,      partition_, record.whole_payload,
         record.headers, record.record_time_ns, record.tombstone};
+    if (!separator_.empty()) {
+      const auto end = as_text(record.value).find(separator_);
+      if (end == std::string_view::npos)
+        return at_line({errc::invalid_request,
+                        false,
+                        {},
+                        {},
+                        "the key separator '" + options_.key_separator + "' is missing"});
+      what.key = record.value.first(end);
+      what.value = record.value.subspan(end + separator_.size());
+    }
     if (!what.key && options_.key)
       what.key = as_bytes(*options_.key);
     std::vector<record_header> headers; // those of the record first
@@ -360,6 +372,7 @@ class produce_command {
 
   context& shared_;
   const produce_options& options_;
+  const std::string separator_ = unescaped(options_.key_separator);
   admin admin_;
   std::optional<std::uint32_t> partition_; ///< of all records; none: the producer chooses
   log_id log_;
@@ -403,6 +416,16 @@ void add_options(CLI::App& command, produce_options& options) {
                         .add_flag("--from-json", options.from_json,
                                   "lines are JSON objects, as 'lnc consume --json' prints them")
                         ->excludes(raw);
+  command
+      .add_option("-K,--key-separator", options.key_separator,
+                  "each line is a key, this text, and a value; \\t is a tab")
+      ->type_name("TEXT")
+      ->check(CLI::Validator{
+          [](std::string& text) { return std::string{text.empty() ? "must not be empty" : ""}; },
+          ""})
+      ->excludes(key)
+      ->excludes(raw)
+      ->excludes(from_json);
   command
       .add_flag("--tombstone", options.tombstone,
                 "delete --key in its partition; add --partition if librdkafka wrote the key")

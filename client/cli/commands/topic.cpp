@@ -37,6 +37,8 @@ struct topic_options {
   bool yes = false;
   bool all = false;
   bool no_wait = false;
+  bool table = false;
+  bool in_full = false;
 };
 
 wire::topic_policy policy_of(const topic_options& options) {
@@ -47,10 +49,8 @@ wire::topic_policy policy_of(const topic_options& options) {
     policy.mode = wire::parse_ack_mode(*options.mode);
   if (options.durability)
     policy.durability = wire::parse_durability(*options.durability);
-  if (options.max_age) {
-    const auto ns = *parse_duration_ns(*options.max_age);
-    policy.max_age_secs = ns / s_in_ns + (ns % s_in_ns != 0 ? 1 : 0); // only 0 means no limit
-  }
+  if (options.max_age)
+    policy.max_age_secs = max_age_secs_of(*parse_duration_ns(*options.max_age));
   if (options.max_bytes)
     policy.max_bytes = parse_bytes(*options.max_bytes);
   if (options.compact || options.no_compact)
@@ -170,8 +170,10 @@ exit_code describe(context& shared, const topic_options& options) {
   const auto cluster = cluster_of(server, *topic);
   take_deletions(shared, *topic);
   leader_compactions{shared.brief()}.complete(*topic);
+  const bool tabular = options.table || (!options.in_full && shared.io.output_is_terminal());
   shared.io.out.put(shared.json ? printable_json(as_json(*topic, cluster.logs)) + "\n"
-                                : printable(many_lines(*topic, cluster)));
+                                : printable(tabular ? line_per_partition(*topic, cluster)
+                                                    : many_lines(*topic, cluster)));
   return exit_code::done;
 }
 
@@ -291,7 +293,14 @@ void add_topic(CLI::App& app, context& shared) {
 
   auto* described =
       topic->add_subcommand("describe", "show a topic's policy, partitions and offsets");
-  act(*described, shared, add_name(*described, names_a_topic()), describe);
+  options = add_name(*described, names_a_topic());
+  described->add_flag("--table", options->table,
+                      "one line for each partition; the default on a terminal");
+  described
+      ->add_flag("--long", options->in_full,
+                 "several lines for each partition, with byte offsets; the default in a pipe")
+      ->excludes("--table");
+  act(*described, shared, std::move(options), describe);
 
   add_set(*topic, shared);
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <iterator>
 
-#include "client/admin/admin.hpp"
+#include "client/admin/replica_change.hpp"
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/retention_notice.hpp"
 #include "client/cli/output/topic_text.hpp"
@@ -14,12 +14,6 @@
 namespace lance::client::cli {
 
 namespace {
-
-// A refusal is looked at here before the request is sent again.
-connection_options without_retries(connection_options options) {
-  options.retry.first = options.retry.longest = 2 * options.request_timeout;
-  return options;
-}
 
 // A follower that is away lags further and further; one that gets its records comes nearer.
 bool comes_nearer(const wire::cluster_log& before, const wire::cluster_log& now) {
@@ -69,11 +63,11 @@ class topic_setter {
     if (wanted_.name.empty() && !wanted_.policy.settings.empty()) // The list has no settings.
       (void)server_.partitions(topic.name, before_);
     auto changed = quick_.set_topic(topic.name, wanted_.policy);
-    bool waits = waits_for_replicas(topic.name, changed);
+    bool waits = waits_for_replicas(server_, topic.name, wanted_.policy, changed);
     if (!changed && !waits && changed.error().retriable &&
         changed.error().code != errc::timed_out) {
       changed = server_.set_topic(topic.name, wanted_.policy);
-      waits = waits_for_replicas(topic.name, changed);
+      waits = waits_for_replicas(server_, topic.name, wanted_.policy, changed);
     }
     if (changed)
       tell(*changed);
@@ -103,19 +97,6 @@ class topic_setter {
     if (!fewer.empty())
       warn_of_loss(shared_, "all replicas of each partition but " +
                                 std::to_string(*policy.replicas) + ", of " + some_of(fewer));
-  }
-
-  // The server has the policy, and says so as soon as there are replicas enough for it.
-  bool waits_for_replicas(const std::string& name, const outcome<wire::topic_info>& changed) {
-    if (changed || changed.error().code != errc::forward_failed)
-      return false;
-    const auto& policy = wanted_.policy;
-    const auto cluster = server_.describe_cluster({.topic = name});
-    return cluster && !cluster->logs.empty() &&
-           std::ranges::all_of(cluster->logs, [&](const wire::cluster_log& log) {
-             return log.mode == policy.mode.value_or(log.mode) &&
-                    log.replicas_wanted == policy.replicas.value_or(log.replicas_wanted);
-           });
   }
 
   void tell(wire::topic_info topic, const std::string& how_many = {}) {

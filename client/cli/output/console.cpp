@@ -16,4 +16,8 @@ bool console::input_is_terminal() const noexcept {
   return ::isatty(input) == 1;
 }
 
+bool console::output_is_terminal() const noexcept {
+  return ::isatty(out.descriptor()) == 1;
+}
+
 } // namespace lance::client::cli

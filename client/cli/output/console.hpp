@@ -48,6 +48,7 @@ struct console {
   sink errors{2};
 
   [[nodiscard]] bool input_is_terminal() const noexcept;
+  [[nodiscard]] bool output_is_terminal() const noexcept;
 };
 
 } // namespace lance::client::cli

@@ -78,12 +78,26 @@ std::string end_text(const group_lag& lag) {
   return std::to_string(lag.end.value);
 }
 
-std::string table_of_partitions(const group_view& view) {
+std::string table_of_partitions(const group_view& view, bool records_first) {
   std::vector<partition_row> rows;
   for (std::size_t at = 0; at < view.group.partitions.size(); ++at)
     rows.push_back(
         {view.group.partitions[at], at < view.lags.size() ? view.lags[at] : std::nullopt});
   using row = partition_row;
+  const auto as_record = [](record_number number) { return show_record(number.value); };
+  const auto as_byte = [](byte_offset offset) { return "byte:" + std::to_string(offset.value); };
+  const auto end_of = [](const row& one) {
+    return one.lag ? std::optional{one.lag->end_record} : std::nullopt;
+  };
+  if (records_first)
+    return table_of<row>(rows, {{"TOPIC", &row::topic},
+                                {"PARTITION", &row::partition},
+                                {"COMMITTED", &row::committed_record, as_record},
+                                {"END", end_of, as_record},
+                                {"LAG", of_lag(records_text)},
+                                {"BEHIND", of_lag(age_text)},
+                                {"MEMBER", reader_of},
+                                {"COMMITTED-BYTE", &row::committed, as_byte}});
   return table_of<row>(rows, {{"TOPIC", &row::topic},
                               {"PARTITION", &row::partition},
                               {"COMMITTED", &row::committed},
@@ -97,7 +111,7 @@ std::string table_of_partitions(const group_view& view) {
 
 } // namespace
 
-std::string many_lines(const group_view& view) {
+std::string many_lines(const group_view& view, bool records_first) {
   const auto& group = view.group;
   fact_lines lines{13};
   lines.add("group", group.name);
@@ -120,8 +134,9 @@ std::string many_lines(const group_view& view) {
     lines.add("last change", cause_of(group.recent.back()));
   if (group.partitions.empty())
     return lines.take();
-  lines.add("offsets", counted_in(group));
-  return lines.take() + table_of_partitions(view);
+  if (!records_first)
+    lines.add("offsets", counted_in(group));
+  return lines.take() + table_of_partitions(view, records_first);
 }
 
 std::string table(const std::vector<wire::group_summary>& groups,

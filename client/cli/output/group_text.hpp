@@ -8,7 +8,8 @@
 
 namespace lance::client::cli {
 
-[[nodiscard]] std::string many_lines(const group_view& view);
+/// With `records_first`, Kafka's offsets precede the byte offsets. Scripts cut the other order.
+[[nodiscard]] std::string many_lines(const group_view& view, bool records_first = false);
 [[nodiscard]] std::string table(const std::vector<wire::group_summary>& groups,
                                 const std::vector<group_lag>& lags);
 

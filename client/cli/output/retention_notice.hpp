@@ -4,13 +4,11 @@
 
 #include <string>
 
+#include "client/admin/retention.hpp"
 #include "client/cli/output/context.hpp"
 #include "wire/control_json.hpp"
 
 namespace lance::client::cli {
-
-/// `records are deleted after 7 days, the oldest also above 1 GiB in a partition`.
-[[nodiscard]] std::string retention_text(const wire::topic_policy& policy);
 
 /// After a change: what the topic's retention will delete, if the server says that it was
 /// shortened. `before`: the policy until then; `changed`: what the command changed of it. False:

@@ -11,19 +11,6 @@ namespace lance::client::cli {
 
 namespace {
 
-std::string limit_text(const wire::topic_policy& policy) {
-  std::string text = policy.compact.value_or(false) ? "newest per key" : "";
-  if (!wire::has_retention(policy.settings))
-    return text.empty() ? "everything" : text;
-  const auto age = policy.max_age_secs.value_or(0);
-  const auto bytes = policy.max_bytes.value_or(0);
-  if (age != 0)
-    text += (text.empty() ? "" : ", ") + show_seconds(age);
-  if (bytes != 0)
-    text += (text.empty() ? "" : ", ") + show_bytes(bytes);
-  return text.empty() ? "everything" : text;
-}
-
 std::string policy_text(const wire::topic_policy& policy) {
   std::string text;
   if (policy.mode)
@@ -65,6 +52,35 @@ void add_partition(fact_lines& to, const wire::partition_info& one,
   to.add("  on disk", show_bytes(one.bytes));
 }
 
+fact_lines topic_facts(const wire::topic_info& info, const wire::cluster_description& cluster) {
+  fact_lines lines{14};
+  lines.add("topic", info.name);
+  lines.add("id", info.id);
+  lines.add("created", show_time(info.created_at));
+  lines.add("mode", info.policy.mode);
+  lines.add("durability", info.policy.durability);
+  if (const auto count = count_replicas(cluster.logs, cluster.nodes))
+    lines.add("replicas", to_text(*count));
+  else
+    lines.add("replicas", info.policy.replicas);
+  lines.add("keeps", limit_text(info.policy));
+  add_compaction(lines, info);
+  for (const auto& [name, value] : info.policy.settings)
+    lines.add("setting", name + "=" + value);
+  return lines;
+}
+
+std::string partition_state_text(const wire::partition_info& one, const wire::cluster_log* log) {
+  auto text = one.state == wire::partition_elsewhere ? "open" : one.state;
+  if (const auto trouble = log != nullptr ? trouble_of(*log) : ""; !trouble.empty())
+    text += ", " + trouble;
+  if (one.missing_records > 0)
+    text += ", " + show_count(one.missing_records, "record") + " missing";
+  if (one.compaction && one.compaction->state)
+    text.append(", compaction: ").append(wire::to_text(*one.compaction->state));
+  return text;
+}
+
 } // namespace
 
 std::string one_line(const wire::topic_info& topic) {
@@ -87,18 +103,6 @@ std::optional<replica_count> count_replicas(std::span<const wire::cluster_log> l
   // An older server tells only how many there should be by now.
   const auto placed = static_cast<std::uint32_t>(fewest.replicas.size());
   return replica_count{voters(fewest), std::max(fewest.replicas_wanted, placed)};
-}
-
-std::optional<std::uint64_t> stored_bytes(const wire::topic_description& topic) {
-  std::uint64_t bytes = 0;
-  for (const auto& each : topic.partitions) {
-    if (each.state == wire::partition_unreachable)
-      return std::nullopt;
-    // Byte offsets still count the records that compaction has removed.
-    bytes += each.compaction ? each.compaction->compacted_bytes + each.compaction->dirty_bytes
-                             : each.end.value - each.start.value;
-  }
-  return bytes;
 }
 
 std::uint64_t bytes_per_second(const wire::partition_info& partition,
@@ -137,24 +141,42 @@ std::string table(std::vector<listed_topic> topics) {
 
 std::string many_lines(const wire::topic_description& topic,
                        const wire::cluster_description& cluster) {
-  const auto& info = topic.topic;
-  fact_lines lines{14};
-  lines.add("topic", info.name);
-  lines.add("id", info.id);
-  lines.add("created", show_time(info.created_at));
-  lines.add("mode", info.policy.mode);
-  lines.add("durability", info.policy.durability);
-  if (const auto count = count_replicas(cluster.logs, cluster.nodes))
-    lines.add("replicas", to_text(*count));
-  else
-    lines.add("replicas", info.policy.replicas);
-  lines.add("keeps", limit_text(info.policy));
-  add_compaction(lines, info);
-  for (const auto& [name, value] : info.policy.settings)
-    lines.add("setting", name + "=" + value);
+  auto lines = topic_facts(topic.topic, cluster);
   for (const auto& one : topic.partitions)
     add_partition(lines, one, cluster.logs);
   return lines.take();
+}
+
+std::string line_per_partition(const wire::topic_description& topic,
+                               const wire::cluster_description& cluster) {
+  using row = wire::partition_info;
+  const auto if_reached = [](std::uint64_t (*number)(const row&)) {
+    return [number](const row& one) {
+      return one.state == wire::partition_unreachable ? std::nullopt : std::optional{number(one)};
+    };
+  };
+  const auto log_of = [&](const row& one) {
+    const auto log = std::ranges::find(cluster.logs, one.log, &wire::cluster_log::log);
+    return log == cluster.logs.end() ? nullptr : &*log;
+  };
+  std::vector<column<row>> columns{
+      {"PARTITION", &row::partition},
+      {"START", if_reached([](const row& one) { return one.first_record.value; }), show_record},
+      {"END", if_reached([](const row& one) { return one.first_record.value + one.records; }),
+       show_record},
+      {"RECORDS", if_reached([](const row& one) { return one.records; })},
+      {"SIZE", if_reached([](const row& one) { return stored_bytes(one); }), show_bytes}};
+  if (std::ranges::any_of(topic.partitions, [](const row& one) { return !one.replicas.empty(); })) {
+    columns.emplace_back("LEADER", &row::leader);
+    columns.emplace_back("REPLICAS", [](const row& one) { return node_list(one.replicas); });
+    columns.emplace_back("IN-SYNC", [&](const row& one) {
+      const auto* log = log_of(one);
+      return log != nullptr ? node_list(cluster::complete_voters(*log, cluster.nodes)) : "-";
+    });
+  }
+  columns.emplace_back("STATE",
+                       [&](const row& one) { return partition_state_text(one, log_of(one)); });
+  return topic_facts(topic.topic, cluster).take() + table_of(topic.partitions, columns);
 }
 
 } // namespace lance::client::cli

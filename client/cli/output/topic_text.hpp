@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/retention.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/cluster_commands.hpp"
 #include "wire/control_json.hpp"
@@ -29,9 +30,6 @@ struct replica_count {
 [[nodiscard]] std::optional<replica_count>
 count_replicas(std::span<const wire::cluster_log> logs,
                const std::vector<wire::cluster_node>& nodes);
-
-/// Returns the bytes of the records that a topic holds, or nothing if a partition is unreachable.
-[[nodiscard]] std::optional<std::uint64_t> stored_bytes(const wire::topic_description& topic);
 
 /// A topic in a list. What its partitions say is not known where they cannot be reached.
 struct listed_topic {
@@ -56,5 +54,8 @@ inline constexpr std::uint64_t rate_window_ns = 60 * s_in_ns;
 /// the replicas are those that are wanted.
 [[nodiscard]] std::string many_lines(const wire::topic_description& topic,
                                      const wire::cluster_description& cluster = {});
+/// Returns the policy and a table of the partitions, which counts in records.
+[[nodiscard]] std::string line_per_partition(const wire::topic_description& topic,
+                                             const wire::cluster_description& cluster);
 
 } // namespace lance::client::cli

@@ -8,9 +8,9 @@
 
 #include <unistd.h>
 
+#include "client/admin/many_questions.hpp"
 #include "client/cli/backup/backup_directory.hpp"
 #include "client/cli/backup/backup_plan.hpp"
-#include "client/cli/backup/many_questions.hpp"
 #include "client/cli/backup/slice_file.hpp"
 #include "client/cli/backup/state_times.hpp"
 #include "client/cli/servers/batch_sender.hpp"

@@ -1,12 +1,10 @@
-#include "client/cli/backup/many_questions.hpp"
+#include "client/admin/many_questions.hpp"
 
 #include <algorithm>
 #include <deque>
 #include <thread>
 
-#include "client/cli/input/interrupt.hpp"
-
-namespace lance::client::cli {
+namespace lance::client {
 
 namespace {
 
@@ -18,7 +16,8 @@ constexpr std::size_t in_flight_max = 256;
 outcome<> ask_all(const connection_options& options, std::size_t count, wire::command question,
                   wire::command reply,
                   const std::function<std::vector<std::byte>(std::size_t)>& ask,
-                  const std::function<void(std::size_t, const outcome<byte_view>&)>& take) {
+                  const std::function<void(std::size_t, const outcome<byte_view>&)>& take,
+                  const std::function<bool()>& give_up) {
   connector servers{options};
   backoff retry{options.retry};
   std::unique_ptr<channel> line;
@@ -71,7 +70,7 @@ outcome<> ask_all(const connection_options& options, std::size_t count, wire::co
     if (round && refused.empty())
       continue;
     const auto wait = retry.next();
-    const bool over = until.left() <= wait || interrupted();
+    const bool over = until.left() <= wait || (give_up && give_up());
     if (!round && (!round.error().retriable || over))
       return round;
     for (auto& [which, why] : refused)
@@ -85,4 +84,4 @@ outcome<> ask_all(const connection_options& options, std::size_t count, wire::co
   return {};
 }
 
-} // namespace lance::client::cli
+} // namespace lance::client

@@ -1,0 +1,108 @@
+#include "client/admin/retention.hpp"
+
+#include <algorithm>
+
+#include "client/records/units.hpp"
+#include "runtime/clock.hpp"
+
+namespace lance::client {
+
+namespace {
+
+// The records above a size are estimated. The leader of a log knows when records were appended.
+wire::pending_deletion deletion_of(admin& server, log_id log, const admin::extent& all,
+                                   const wire::topic_policy& policy, std::uint64_t in_secs) {
+  const auto& [first, last] = all;
+  const auto bytes = last.offset.value - std::min(first.offset, last.offset).value;
+  const auto records =
+      last.first_record.value - std::min(first.first_record, last.first_record).value;
+  wire::pending_deletion gone;
+  if (const auto most = policy.max_bytes.value_or(0); most != 0 && bytes > most) {
+    const auto share = static_cast<double>(bytes - most) / static_cast<double>(bytes);
+    gone = {static_cast<std::uint64_t>(share * static_cast<double>(records)), bytes - most};
+  }
+  const auto age_s = policy.max_age_secs.value_or(0);
+  const auto then_s = runtime::real_clock{}.wall_ns() / s_in_ns + in_secs;
+  if (age_s == 0 || age_s >= then_s)
+    return gone;
+  const auto kept = server.lookup(log, wire::lookup_kind::time_ns, (then_s - age_s) * s_in_ns);
+  if (!kept || kept->offset < first.offset)
+    return gone;
+  return {std::max(gone.records, kept->first_record.value - first.first_record.value),
+          std::max(gone.bytes, kept->offset.value - first.offset.value)};
+}
+
+} // namespace
+
+std::string limit_text(const wire::topic_policy& policy) {
+  std::string text = policy.compact.value_or(false) ? "newest per key" : "";
+  if (!wire::has_retention(policy.settings))
+    return text.empty() ? "everything" : text;
+  const auto age = policy.max_age_secs.value_or(0);
+  const auto bytes = policy.max_bytes.value_or(0);
+  if (age != 0)
+    text += (text.empty() ? "" : ", ") + show_seconds(age);
+  if (bytes != 0)
+    text += (text.empty() ? "" : ", ") + show_bytes(bytes);
+  return text.empty() ? "everything" : text;
+}
+
+std::string retention_text(const wire::topic_policy& policy) {
+  const auto age = policy.max_age_secs.value_or(0);
+  const auto bytes = policy.max_bytes.value_or(0);
+  if ((age == 0 && bytes == 0) || !wire::has_retention(policy.settings))
+    return policy.compact.value_or(false) ? "the newest value of each key is kept for ever"
+                                          : "records are kept for ever";
+  const auto size = show_bytes(bytes) + " in a partition";
+  if (age == 0)
+    return "the oldest records are deleted above " + size;
+  return "records are deleted after " + spell_seconds(age) +
+         (bytes == 0 ? "" : ", the oldest also above " + size);
+}
+
+// Byte offsets still count the records that compaction has removed.
+std::uint64_t stored_bytes(const wire::partition_info& partition) noexcept {
+  const auto& compaction = partition.compaction;
+  return compaction ? compaction->compacted_bytes + compaction->dirty_bytes
+                    : partition.end.value - partition.start.value;
+}
+
+std::optional<std::uint64_t> stored_bytes(const wire::topic_description& topic) {
+  std::uint64_t bytes = 0;
+  for (const auto& each : topic.partitions) {
+    if (each.state == wire::partition_unreachable)
+      return std::nullopt;
+    bytes += stored_bytes(each);
+  }
+  return bytes;
+}
+
+std::uint64_t stored_records(const wire::topic_description& topic) noexcept {
+  std::uint64_t records = 0;
+  for (const auto& each : topic.partitions)
+    records += each.records;
+  return records;
+}
+
+std::optional<wire::pending_deletion> estimate_deletion(admin& server,
+                                                        const wire::topic_info& topic,
+                                                        std::uint64_t in_secs, deadline until) {
+  const auto logs = server.partitions(topic.name);
+  if (!logs)
+    return std::nullopt;
+  const auto extents = server.extents(*logs);
+  if (!extents)
+    return std::nullopt;
+  wire::pending_deletion all{.in_secs = in_secs};
+  for (std::size_t at = 0; at < extents->size(); ++at) {
+    const auto& extent = (*extents)[at];
+    if (!extent || until.passed())
+      return std::nullopt;
+    const auto part = deletion_of(server, (*logs)[at], *extent, topic.policy, in_secs);
+    all.records += part.records;
+    all.bytes += part.bytes;
+  }
+  return all;
+}
+
+} // namespace lance::client
