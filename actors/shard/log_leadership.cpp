@@ -139,6 +139,8 @@ bool log_replica::hand_over_if_blocked(std::uint64_t now_ns) {
 std::optional<std::uint64_t> log_replica::check_interval() const {
   if (!leads_)
     return std::nullopt;
+  if (leads_->paced)
+    return placement_check_ns;
   const auto& placed = log_.config.group;
   // Thousands of logs may wait for their turn on a node that has lost its disk.
   const auto awaits_turn = [&](node_id node) {
@@ -155,9 +157,32 @@ std::optional<std::uint64_t> log_replica::check_interval() const {
   return well_led ? std::nullopt : std::optional{leader_check_ns};
 }
 
+bool log_replica::moves_to(node_id node) const {
+  const auto& members = core().members();
+  if (!leads_ || !members.learns(node))
+    return false;
+  const auto healthy = std::ranges::count_if(members.voters, [this](node_id each) {
+    return each == shard_.options.groups.self || shard_.peers.contains(each);
+  });
+  return static_cast<std::size_t>(healthy) >= log_.config.group.wanted.size();
+}
+
+// A learner may have become a voter since its read was refused, so every follower is resumed.
+void log_replica::resume_paced_reads() {
+  if (!leads_ || !std::exchange(leads_->paced, false))
+    return;
+  std::vector<node_id> followers;
+  for (const auto& each : core().followers())
+    followers.push_back(each.node);
+  for (const auto node : followers)
+    if (!resume_fetch(node) && leads_)
+      leads_->paced = true;
+}
+
 void log_replica::check(std::uint64_t now_ns) {
   if (leads_ && !hand_over_if_blocked(now_ns))
     follow_placement(now_ns);
+  resume_paced_reads();
 }
 
 void log_replica::follow_placement(std::uint64_t now_ns) {

@@ -259,6 +259,12 @@ std::optional<cluster::read_permit> log_replica::permit_fetch(cluster::replica& 
                                                               const cluster::fetch_request& what) {
   if (log_.id == meta_log || is_group_log(log_.id))
     return cluster::read_permit{};
+  if (moves_to(what.to) && !shard_.moves->may_read({log_.id, what.to}, visible_.end,
+                                                   shard_.now_ns(), shard_.lane.time().wall_ns())) {
+    leads_->paced = true;
+    log_.next_check_ns = 0;
+    return std::nullopt;
+  }
   const auto& log = who.core().log();
   const bool urgent = log.committed_end < log.terms.end() && what.from >= log.committed_end;
   return shard_.catch_up.take(log_.id, what.to, urgent);
@@ -266,6 +272,8 @@ std::optional<cluster::read_permit> log_replica::permit_fetch(cluster::replica& 
 
 void log_replica::fetched(cluster::replica&, const cluster::fetched_range& what) {
   shard_.peers.backlog_follows(what.to, what.bytes);
+  if (moves_to(what.to))
+    shard_.moves->sent({log_.id, what.to}, what.bytes, shard_.now_ns());
   shard_.catch_up.sent(log_.id, what.to, what.end, what.bytes, shard_.now_ns());
 }
 

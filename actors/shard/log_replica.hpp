@@ -35,6 +35,7 @@ struct leadership {
   std::uint64_t wanted_ns = 0; ///< Readers want the leadership confirmed for this time.
   bool reported = false;       ///< metadata knows that it takes batches
   bool wished = false; ///< An operator has chosen another of the replicas as the preferred leader.
+  bool paced = false;  ///< The shard's move_pace has refused a read, which check() repeats.
   std::optional<leader_handover> handover{};
 };
 
@@ -172,6 +173,9 @@ class log_replica final : private cluster::replica_owner {
   void opened(cluster::replica& who) override;
   void wake(cluster::replica& who) override;
 
+  /// Returns whether the node gets a replica although the log has enough healthy ones.
+  [[nodiscard]] bool moves_to(node_id node) const;
+  void resume_paced_reads();
   [[nodiscard]] bool has_caught_up() const;
   void apply_losses();
   void find_begin(storage::log& files);

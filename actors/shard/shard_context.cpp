@@ -13,6 +13,19 @@
 
 namespace lance::actors {
 
+namespace {
+
+// A follower answers no producer, but its leader waits for its flushes.
+runtime::histogram_snapshot commit_latencies(const runtime::metrics_registry* node) {
+  if (node == nullptr)
+    return {};
+  auto all = node->snapshot(runtime::histogram::ingest_latency);
+  all += node->snapshot(runtime::histogram::io_flush_latency);
+  return all;
+}
+
+} // namespace
+
 shard_context::shard_context(runtime::resident_actor<>& of, runtime::lane_timer& wakes,
                              answer_sink& to_clients, const storage_actor_options& chosen,
                              storage_memory& has, storage::data_dir& where,
@@ -22,7 +35,10 @@ shard_context::shard_context(runtime::resident_actor<>& of, runtime::lane_timer&
       damage(std::make_unique<damage_watch>(*this)), votes(chosen.groups.promised),
       lifecycle(std::make_unique<log_lifecycle>(*this)),
       upkeep(std::make_unique<log_upkeep>(*this)), reports(std::make_unique<leader_reports>(*this)),
-      compaction(std::make_unique<log_compaction>(*this)) {}
+      compaction(std::make_unique<log_compaction>(*this)),
+      moves(std::make_unique<move_pace>(chosen.move_min_bytes_per_s, [node = chosen.node_metrics] {
+        return commit_latencies(node);
+      })) {}
 
 shard_context::~shard_context() = default;
 

@@ -19,6 +19,7 @@
 #include "actors/shard/catch_up_window.hpp"
 #include "actors/shard/due_logs.hpp"
 #include "actors/shard/log_finder.hpp"
+#include "actors/shard/move_pace.hpp"
 #include "actors/shard/peer_lines.hpp"
 #include "actors/shard/placement_pace.hpp"
 #include "actors/shard/shard_log.hpp"
@@ -123,6 +124,7 @@ struct shard_context final : private catch_up_host {
   std::unique_ptr<log_upkeep> upkeep;
   std::unique_ptr<leader_reports> reports;
   std::unique_ptr<log_compaction> compaction;
+  std::unique_ptr<move_pace> moves;
 
  private:
   std::uint64_t backlog_queued(node_id to) override { return peers.backlog_queued(to); }

@@ -9,6 +9,7 @@
 #include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_lifecycle.hpp"
 #include "actors/shard/log_readers.hpp"
+#include "actors/shard/log_sizes.hpp"
 #include "actors/shard/log_upkeep.hpp"
 
 namespace lance::actors {
@@ -124,6 +125,7 @@ caf::behavior storage_actor::make_behavior() {
       [this](const describe_log& wanted) {
         send(wanted.requester, shard_.lifecycle->describe(wanted));
       },
+      [this](const measure_logs& wanted) { wanted.then(sizes_of(shard_, wanted.logs)); },
       // -- upkeep
       [this](const enforce_retention&) { shard_.upkeep->enforce_retention(); },
       [this](const drop_before& wanted) { shard_.upkeep->drop_before(wanted); },
@@ -310,6 +312,7 @@ void storage_actor::peer_linked(const peer_link& link) {
   const auto change = shard_.peers.linked(link);
   if (change == peer_lines::change::none)
     return;
+  shard_.pace.withhold(link.peer, link.stale_until_ns);
   // The pace forgets the last condition of a lost node, which may return with an older build that
   // sends no conditions.
   if (change == peer_lines::change::lost)

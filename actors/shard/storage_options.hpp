@@ -11,6 +11,7 @@
 #include "cluster/raft/options.hpp"
 #include "cluster/replica/open_replica.hpp"
 #include "runtime/buffer_pool.hpp"
+#include "runtime/metrics.hpp"
 #include "storage/disk/disk_pulse.hpp"
 #include "storage/disk/options.hpp"
 #include "storage/node/log_extents.hpp"
@@ -45,6 +46,9 @@ struct storage_actor_options {
   /// The thread outlives the actor. Only a shard without compacted logs may lack it.
   compaction_thread* compaction = nullptr;
   std::uint64_t key_map_bytes = 64 * MiB;
+  /// The registry outlives the actor. Without it, move_pace sees no producers.
+  const runtime::metrics_registry* node_metrics = nullptr;
+  std::uint64_t move_min_bytes_per_s = 4 * MiB;
 };
 
 /// Memory of one shard's storage actor; made before the actor system and destroyed after it.
