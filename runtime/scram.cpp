@@ -242,6 +242,14 @@ result<scram_password> make_scram_password(scram_hash hash, std::uint32_t iterat
   return made.valid() ? result<scram_password>{std::move(made)} : fail(errc::bad_format);
 }
 
+scram_password with_secret(scram_password like, byte_view secret) {
+  if (like.hash == scram_hash::sha_256)
+    derive<32>(salted_password<32>(secret, as_bytes(like.salt), like.iterations), like);
+  else
+    derive<64>(salted_password<64>(secret, as_bytes(like.salt), like.iterations), like);
+  return like;
+}
+
 scram_password password_of(const scram_keys& keys, scram_hash hash) {
   const auto text = [](byte_view bytes) { return std::string{as_text(bytes)}; };
   const bool is_256 = hash == scram_hash::sha_256;

@@ -68,6 +68,8 @@ struct scram_password {
 /// From what a client has derived from the password with this salt. Errors: bad_format.
 [[nodiscard]] result<scram_password> make_scram_password(scram_hash hash, std::uint32_t iterations,
                                                          byte_view salt, byte_view salted);
+/// Returns the keys that `secret` has with the hash, the salt and the iterations of `like`.
+[[nodiscard]] scram_password with_secret(scram_password like, byte_view secret);
 /// The part of a token's keys that this hash uses.
 [[nodiscard]] scram_password password_of(const scram_keys& keys, scram_hash hash);
 /// Without its hash, as the text of scram_keys. Errors: bad_format.

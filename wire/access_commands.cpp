@@ -12,6 +12,14 @@ result<acl_query> decode_acl_query(byte_view payload) {
   return request_from_json<acl_query>(payload);
 }
 
+std::string encode(const password_query& query) {
+  return to_json(query);
+}
+
+result<password_query> decode_password_query(byte_view payload) {
+  return request_from_json<password_query>(payload);
+}
+
 std::string encode(const access_description& description) {
   return to_json(description);
 }

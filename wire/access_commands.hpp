@@ -93,6 +93,9 @@ struct access_description {
   std::vector<quota_facts> quotas{};
   std::vector<acl> acls{};
   bool more_acls = false;
+  // Only the reply to a password_query has the following members.
+  std::string password_salt{}; ///< The text is that of the stored keys, with zeros for the keys.
+  std::optional<bool> password_matches{};
   static void layout(auto& self, auto& io) {
     io("tokens", self.tokens);
     io("rules", self.rules);
@@ -100,6 +103,8 @@ struct access_description {
     io("caller", self.caller, {.sparse = true});
     io("acls", self.acls, {.sparse = true});
     io("more_acls", self.more_acls, {.sparse = true});
+    io("password_salt", self.password_salt, {.sparse = true});
+    io("password_matches", self.password_matches, {.sparse = true});
   }
   friend bool operator==(const access_description&, const access_description&) = default;
 };
@@ -152,6 +157,14 @@ struct changed_password {
   }
   friend bool operator==(const changed_password&, const changed_password&) = default;
 };
+
+/// DescribeAccess with this payload asks whether a user has these keys, and which salt it has.
+struct password_query {
+  changed_password password{};
+  static void layout(auto& self, auto& io) { io("password", self.password, {.required = true}); }
+};
+[[nodiscard]] std::string encode(const password_query& query);
+[[nodiscard]] result<password_query> decode_password_query(byte_view payload);
 
 /// These two changes hold one batch (in_batches()) and need format level 4. An ACL that is stored
 /// already, or not at all, is no error.

@@ -62,6 +62,22 @@ result<cluster::security_entry> plan_password(const wire::changed_password& aske
   return rights.plan_password(asked.name, *password, now_s);
 }
 
+// The reply has no stored key: each login shows the salt too, but a key would allow offline
+// guesses.
+wire::access_description compare_keys(const wire::changed_password& asked,
+                                      const cluster::credentials& users) {
+  const auto* user = users.find(asked.name);
+  const auto hash = asked.sha512 ? runtime::scram_hash::sha_512 : runtime::scram_hash::sha_256;
+  auto stored = user != nullptr ? user->password(hash) : std::nullopt;
+  if (!stored)
+    return {.password_matches = false};
+  const bool matches = runtime::same_secret(runtime::hash_secret(as_bytes(to_text(*stored))),
+                                            runtime::hash_secret(as_bytes(asked.keys)));
+  std::ranges::fill(stored->stored, '\0');
+  std::ranges::fill(stored->server, '\0');
+  return {.password_salt = to_text(*stored), .password_matches = matches};
+}
+
 // Such a quota grants nothing: the node's own limits hold beside it.
 bool limits_client_id(const wire::access_change& asked) {
   const auto* quota = std::get_if<wire::quota_facts>(&asked);
@@ -81,6 +97,14 @@ void metadata_actor::tell_rights() {
 
 void metadata_actor::describe_access(const control_request& request) {
   wire::access_description all;
+  const visible_names visible{options_.access, request.who.get()};
+  // Only a caller that could replace a password may test one without the delay of a failed login.
+  if (const auto query = wire::decode_password_query(request.payload)) {
+    if (request.who != nullptr && request.who->known() &&
+        visible.has_right(cluster::rights::alter_cluster))
+      all = compare_keys(query->password, contents_.rights.tokens());
+    return reply_json(request.from, wire::encode(all));
+  }
   // The first versions ignored the payload, so only one that names ACLs counts.
   if (as_text(request.payload).find("\"acls\"") != std::string_view::npos) {
     const auto query = wire::decode_acl_query(request.payload);
@@ -102,7 +126,6 @@ void metadata_actor::describe_access(const control_request& request) {
   }
   for (const auto& rule : contents_.rights.rules().rules())
     all.rules.push_back({rule.identity, cluster::text_of_rights(rule.rights), rule.topics});
-  const visible_names visible{options_.access, request.who.get()};
   if (visible.has_right(cluster::rights::describe_quotas) ||
       visible.has_right(cluster::rights::alter_cluster_configs))
     for (const auto& [identity, quota] : contents_.rights.quotas())
