@@ -14,7 +14,7 @@ if(cli_sources)
   add_library(lance_cli STATIC ${cli_sources})
   add_library(lance::cli ALIAS lance_cli)
   target_link_libraries(lance_cli PUBLIC lance_client CLI11::CLI11 nlohmann_json::nlohmann_json
-    lance_strict PRIVATE lance::cluster)
+    lance_strict PRIVATE lance::cluster tomlplusplus::tomlplusplus)
   if(LANCE_PROGRAMS AND offline_sources)
     add_executable(lnc ${offline_sources})
     set_target_properties(lnc PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}")

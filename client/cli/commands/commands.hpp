@@ -19,9 +19,11 @@ void add_consume(CLI::App& app, context& shared);
 void add_topic(CLI::App& app, context& shared);
 void add_group(CLI::App& app, context& shared);
 void add_transaction(CLI::App& app, context& shared);
+void add_client(CLI::App& app, context& shared);
 void add_cluster(CLI::App& app, context& shared);
 void add_tee(CLI::App& app, context& shared);
 void add_quota(CLI::App& app, context& shared);
+void add_apply(CLI::App& app, context& shared);
 void add_bench(CLI::App& app, context& shared);
 void add_export(CLI::App& app, context& shared);
 void add_import(CLI::App& app, context& shared);
@@ -33,9 +35,9 @@ void add_demo(CLI::App& app, context& shared);
 void add_completion(CLI::App& app, context& shared);
 
 /// In the order help lists them.
-inline constexpr std::array online_commands{add_produce,     add_consume, add_topic,   add_group,
-                                            add_transaction, add_cluster, add_tee,     add_quota,
-                                            add_bench,       add_export,  add_import,  add_backup,
-                                            add_restore,     add_context, add_support, add_demo};
+inline constexpr std::array online_commands{
+    add_produce, add_consume, add_topic,   add_group,   add_transaction, add_client,
+    add_cluster, add_tee,     add_quota,   add_apply,   add_bench,       add_export,
+    add_import,  add_backup,  add_restore, add_context, add_support,     add_demo};
 
 } // namespace lance::client::cli

@@ -103,6 +103,8 @@ class topic_setter {
     if (!tell_of_deletion(shared_, topic, before_, wanted_.policy) && wanted_.spelled_out)
       shared_.notice("topic '" + topic.name + "': " + retention_text(topic.policy));
     tell_of_compaction(shared_, topic, before_, wanted_.policy);
+    if (!wanted_.prints)
+      return;
     topic.deletes.reset(); // told
     if (shared_.json)
       return shared_.io.out.put(

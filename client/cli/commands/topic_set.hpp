@@ -14,6 +14,7 @@ struct topic_change {
   wire::topic_policy policy;
   bool wait = true;         ///< until an acknowledgement means as many disks as the policy says
   bool spelled_out = false; ///< say in words what the retention means
+  bool prints = true;       ///< Each changed topic gets a line on stdout.
 };
 
 /// Says for each topic what happened. One that fails does not keep the others from being changed;

@@ -81,12 +81,16 @@ void context::notice(std::string_view text) const {
 bool context::confirmed(const std::string& deleted, bool yes) const {
   if (yes)
     return true;
-  const auto where = saved_as.empty() ? std::string{} : " (context " + saved_as + ")";
   if (!io.input_is_terminal()) {
     complain("deleting " + deleted + " needs --yes when the input is not a terminal");
     return false;
   }
-  io.errors.put("Delete " + deleted + where + "? [y/N] ");
+  return asks("Delete " + deleted);
+}
+
+bool context::asks(const std::string& question) const {
+  const auto where = saved_as.empty() ? std::string{} : " (context " + saved_as + ")";
+  io.errors.put(question + where + "? [y/N] ");
   io.errors.flush();
   line_reader input{io.input}; // the line is a view into it
   const auto line = input.next();

@@ -69,6 +69,8 @@ struct context {
   /// Before something is deleted: true with `yes` (the flag --yes), else asks on the terminal.
   /// Where the input is no terminal, complains that --yes is needed, and returns false.
   [[nodiscard]] bool confirmed(const std::string& deleted, bool yes) const;
+  /// Asks the question on the terminal, and returns whether the answer is yes.
+  [[nodiscard]] bool asks(const std::string& question) const;
   /// Tells the failure, with what is often behind it, and says how to end.
   [[nodiscard]] exit_code give_up(const failure& what) const;
   [[nodiscard]] exit_code give_up(const trouble& why) const;
