@@ -119,9 +119,10 @@ class site final : public http_site {
   }
   void serve_json(std::string_view path, const http_message& asked, visitor client,
                   const http_reply& reply);
-  void serve_route(const route& to, const http_message& asked, request made, const visitor& client,
+  void serve_route(const route& to, const http_message& asked, const visitor& client,
                    const http_reply& reply);
-  [[nodiscard]] http_answer run(const route& to, request& made, client::deadline begin_by);
+  [[nodiscard]] http_answer run(const route& to, const http_message& asked, request& made,
+                                client::deadline begin_by);
   [[nodiscard]] client::connection_options
   connect_as(std::shared_ptr<const delegated_caller> who) const;
   [[nodiscard]] std::string lnc_options(const http_message& asked, const provenance& from) const;
@@ -169,14 +170,12 @@ void site::serve_json(std::string_view path, const http_message& asked, visitor 
     if (!known && (to != nullptr || !only_logged_out))
       return send_answer(reply, tl::unexpected{known.error()});
   }
-  auto made = read_parameters(asked);
-  if (!made)
-    return send_answer(reply, made.error());
   if (to != nullptr)
-    return serve_route(*to, asked, *std::move(made), client, reply);
+    return serve_route(*to, asked, client, reply);
+  if (const auto read = read_parameters(asked); !read)
+    return send_answer(reply, read.error());
   if (path == session_path)
     return send_answer(reply, logins_.describe(client));
-  // A waiting login keeps its text: parsed JSON can take forty times the memory.
   const auto log_in = [this, reply, client, asked] {
     send_answer(reply, logins_.log_in(*read_parameters(asked), client));
   };
@@ -187,13 +186,14 @@ void site::serve_json(std::string_view path, const http_message& asked, visitor 
     send_answer(reply, console_busy());
 }
 
-void site::serve_route(const route& to, const http_message& asked, request made,
-                       const visitor& client, const http_reply& reply) {
+void site::serve_route(const route& to, const http_message& asked, const visitor& client,
+                       const http_reply& reply) {
   const auto& values = with_.values;
   const auto no_records = why_no_records(values, client.from);
   const auto why = to.kind == route_kind::change ? why_no_changes(values, client.from) : no_records;
   if (why && to.kind != route_kind::overview)
     return send_answer(reply, answer_refusal(403, *why));
+  request made;
   made.node = connect_as(
       std::make_shared<const delegated_caller>(delegated_caller{client.who, client.book->edition}));
   if (!made.node.dial)
@@ -217,15 +217,22 @@ void site::serve_route(const route& to, const http_message& asked, request made,
                   : to.kind == route_kind::records ? for_records_
                                                    : for_changes_;
   const auto begin_by = client::deadline::after(site_patience);
-  if (!workers.submit([this, &to, done, begin_by, made = std::move(made)]() mutable {
-        done(run(to, made, begin_by));
+  if (!workers.submit([this, &to, asked, done, begin_by, made = std::move(made)]() mutable {
+        done(run(to, asked, made, begin_by));
       }))
     done(console_busy());
 }
 
-http_answer site::run(const route& to, request& made, client::deadline begin_by) {
+http_answer site::run(const route& to, const http_message& asked, request& made,
+                      client::deadline begin_by) {
   if (begin_by.passed())
     return console_busy();
+  // A request waits as text, because its parsed form can take forty times the memory.
+  auto given = read_parameters(asked);
+  if (!given)
+    return given.error();
+  made.query = std::move(given->query);
+  made.body = std::move(given->body);
   made.node.until = client::deadline::after(site_patience).or_when(stopped_);
   response answer;
   try {
@@ -233,7 +240,7 @@ http_answer site::run(const route& to, request& made, client::deadline begin_by)
   } catch (const std::exception& thrown) {
     answer = answer_refusal(500, thrown.what());
   }
-  if (to.kind == route_kind::change)
+  if (to.kind == route_kind::change && !made.flag("dry_run"))
     cache_.clear();
   return answer ? *std::move(answer) : failure_answer(answer.error());
 }
