@@ -232,12 +232,15 @@ outcome<> commit_moves(groups& coordinator, const std::string& group,
 std::vector<std::string> blocking_members(const wire::group_description& group,
                                           std::span<const offset_move> moves) {
   std::set<std::string> names;
-  if (!group.state.empty())
-    for (const auto& each : group.members)
-      names.insert(each.name);
   for (const auto& each : moves)
     if (!each.from.owner.empty())
       names.insert(each.from.owner);
+  // When its owner leaves, a partition goes to another member that reads the topic.
+  const bool owned = !names.empty();
+  for (const auto& each : group.members)
+    if (!group.state.empty() ||
+        (owned && std::ranges::count(each.topics, moves.front().from.topic) > 0))
+      names.insert(each.name);
   return {names.begin(), names.end()};
 }
 

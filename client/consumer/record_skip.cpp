@@ -11,7 +11,7 @@ namespace lance::client {
 namespace {
 
 /// A member that was removed releases its partitions with its next heartbeat.
-constexpr std::chrono::milliseconds skip_retry_pause{20};
+constexpr std::chrono::milliseconds skip_retry_pause{100};
 
 deadline skip_deadline(const connection_options& options) {
   return deadline::earlier(options.until, deadline::after(options.request_timeout));
@@ -78,10 +78,9 @@ outcome<> commit_skip(const connection_options& options, const skip_request& wan
                                    : move.from.committed >= move.to.offset)
       return refuse(errc::invalid_request, "the consumer group has passed the record meanwhile");
     const auto names = blocking_members(*group, {&move, 1});
-    const bool last = !wanted.kick || until.left() <= 2 * skip_retry_pause;
-    if (names.empty() || last) {
+    if (names.empty() || !wanted.kick) {
       auto done = coordinator.set_offsets({wanted.group, {move.to}});
-      if (done || last || done.error().code != errc::invalid_request)
+      if (done || !wanted.kick || done.error().code != errc::invalid_request)
         return done;
     }
     const auto before = removed.size();
@@ -95,8 +94,13 @@ outcome<> commit_skip(const connection_options& options, const skip_request& wan
           !gone && gone.error().code != errc::unknown_member)
         return gone;
     }
-    if (removed.size() == before)
-      std::this_thread::sleep_for(skip_retry_pause);
+    if (removed.size() > before && !until.passed())
+      continue;
+    if (until.left() <= 5 * skip_retry_pause)
+      return refuse(errc::timed_out,
+                    "the members that were removed have not released the partition yet, which "
+                    "takes up to half of their session timeout: try again");
+    std::this_thread::sleep_for(skip_retry_pause);
   }
 }
 

@@ -1,0 +1,271 @@
+// The routes page through, search and download the records of a topic (docs/api/records.md).
+#include <algorithm>
+#include <array>
+
+#include "actors/console/command_words.hpp"
+#include "actors/console/parameters.hpp"
+#include "client/consumer/record_scan.hpp"
+#include "client/records/json_line.hpp"
+#include "client/records/text.hpp"
+#include "client/records/units.hpp"
+#include "runtime/clock.hpp"
+
+namespace lance::actors::console {
+
+namespace {
+
+using start_kind = client::start_position::kind;
+
+/// One request holds a worker and memory up to these bounds. One more record may exceed the bytes.
+struct scan_bounds {
+  std::uint64_t default_records;
+  std::uint64_t records;
+  std::uint64_t answer_bytes;
+  std::uint64_t read_bytes;
+  std::chrono::seconds time;
+};
+constexpr scan_bounds record_page_bounds{50, 500, 4 * MiB, 64 * MiB, std::chrono::seconds{1}};
+constexpr scan_bounds download_bounds{10'000, 100'000, 16 * MiB, 256 * MiB,
+                                      std::chrono::seconds{5}};
+constexpr std::size_t shown_headers_max = 100;
+/// A partition that loses its leader during a request is left out after this time.
+constexpr std::chrono::seconds scan_patience{3};
+
+tl::unexpected<client::failure> payloads_are_hidden() {
+  return client::refuse(errc::not_authorized,
+                        "this console hides payloads, so records cannot be searched or downloaded");
+}
+
+// Text is cut between two characters, so that it stays text.
+json payload_json(std::optional<byte_view> bytes, std::size_t most, bool hidden) {
+  if (!bytes)
+    return nullptr;
+  json shown{{"bytes", bytes->size()}};
+  if (hidden) {
+    shown["hidden"] = true;
+    return shown;
+  }
+  const auto front = bytes->first(std::min(bytes->size(), most));
+  auto end = front.size();
+  while (end > 0 && end < bytes->size() && front.size() - end < 3 &&
+         ((*bytes)[end] & std::byte{0xc0}) == std::byte{0x80})
+    --end;
+  if (client::valid_utf8(front.first(end))) {
+    shown["text"] = as_text(front.first(end));
+  } else {
+    std::string encoded;
+    client::append_base64(encoded, front);
+    shown["base64"] = std::move(encoded);
+  }
+  if (front.size() < bytes->size())
+    shown["truncated"] = true;
+  return shown;
+}
+
+json record_headers_json(const client::record_headers& headers, std::size_t room) {
+  auto rows = json::array();
+  for (const auto& each : headers.first(shown_headers_max)) {
+    if (room == 0)
+      break;
+    const auto name = each.name.substr(0, room);
+    room -= name.size();
+    rows.push_back({{"name", name}, {"value", payload_json(each.value, room, false)}});
+    room -= std::min(room, each.value.value_or(byte_view{}).size());
+  }
+  return rows;
+}
+
+json record_json(std::uint32_t partition, const client::record& one, std::size_t most,
+                 bool hidden) {
+  json row{{"partition", partition},
+           {"offset", one.offset.value},
+           {"time_ms", one.record_time_ns.value_or(one.time_ns) / ms_in_ns},
+           {"append_time_ms", one.time_ns / ms_in_ns},
+           {"key", payload_json(one.key, most, hidden)},
+           {"value", one.tombstone ? json{} : payload_json(one.value, most, hidden)},
+           {"headers", record_headers_json(one.headers, hidden ? 0 : most)},
+           {"header_count", one.headers.size()}};
+  if (one.number)
+    row["record"] = one.number->value;
+  return row;
+}
+
+client::scan_query scan_query_of(parameters& given, const scan_bounds& bounds) {
+  const auto parse_from = [](std::string_view text) {
+    return client::parse_start(text, runtime::real_clock{}.wall_ns());
+  };
+  const auto is_newest = [](std::string_view word) {
+    return word == "newest" || word == "oldest" ? std::optional{word == "newest"} : std::nullopt;
+  };
+  client::scan_query query{.topic = given.topic("topic")};
+  if (const auto partition = given.number("partition", 0, wire::topic_partitions_max - 1))
+    query.partition = static_cast<std::uint32_t>(*partition);
+  query.from = given.parsed("from", parse_from, "earliest, latest, record:N or @TIME")
+                   .value_or(client::start_position{start_kind::latest});
+  query.backward = given.parsed("order", is_newest, "newest or oldest")
+                       .value_or(query.from.at == start_kind::latest);
+  query.cursor = given.parsed("cursor", client::parse_cursor, "a cursor of an earlier answer");
+  query.filter = {given.text("key"), given.text("contains").value_or("")};
+  if (const auto key = given.parsed("key_base64", client::parse_base64, "base64"))
+    query.filter.key = as_text(*key);
+  query.limit = given.number("limit", 1, bounds.records).value_or(bounds.default_records);
+  return query;
+}
+
+client::connection_options for_scan(client::connection_options node) {
+  node.request_timeout = scan_patience;
+  return node;
+}
+
+// Returns the texts of the matches in the order of the scan.
+client::outcome<std::vector<std::string>> run_scan(client::record_scan& scan,
+                                                   const scan_bounds& bounds) {
+  if (const auto opened = scan.open(); !opened)
+    return tl::unexpected{opened.error()};
+  const client::scan_budget budget{bounds.read_bytes, client::deadline::after(bounds.time)};
+  std::vector<std::string> texts;
+  for (std::uint64_t bytes = 0; bytes < bounds.answer_bytes;) {
+    auto match = scan.next(budget);
+    if (!match)
+      break;
+    bytes += match->text.size();
+    texts.push_back(std::move(match->text));
+  }
+  return texts;
+}
+
+// A command line cannot hold every key, and `lnc` reads backward only from the end.
+json consume_command_of(const request& asked, const client::scan_query& query) {
+  const auto searched = query.filter.key.value_or("") + " " + query.filter.contains;
+  if ((query.backward && query.from.at != start_kind::latest) ||
+      !client::valid_utf8(as_bytes(searched)) ||
+      std::ranges::any_of(searched, [](unsigned char each) { return each < 0x20 || each == 0x7f; }))
+    return nullptr;
+  command_words words{"consume"};
+  add_option(words, "--topic", query.topic);
+  if (query.partition)
+    add_option(words, "--partition", std::to_string(*query.partition));
+  if (!query.backward)
+    add_option(words, "--offset", asked.text("from").value_or("latest"));
+  add_option(words, query.backward ? "--last" : "--count", std::to_string(query.limit));
+  if (query.filter.key)
+    add_option(words, "--key", *query.filter.key);
+  if (!query.filter.contains.empty())
+    add_option(words, "--contains", query.filter.contains);
+  add_option(words, "--format", "full");
+  return asked.command(words);
+}
+
+json scan_state_json(client::record_scan& scan) {
+  const auto distance = [](const client::scan_distance& of) {
+    return json{{"records", of.records}, {"bytes", of.bytes}};
+  };
+  const auto cursor = scan.cursor();
+  json state{{"order", cursor.backward ? "newest" : "oldest"},
+             {"more", scan.remaining().bytes > 0},
+             {"cursor", client::encode_cursor(cursor)},
+             {"live_cursor", client::encode_cursor(scan.end_cursor())},
+             {"scanned", distance(scan.scanned())},
+             {"remaining", distance(scan.remaining())},
+             {"unavailable", json::array()}};
+  for (const auto& each : scan.troubles())
+    state["unavailable"].push_back({{"partition", each.partition}, {"reason", each.why.sentence}});
+  if (const auto held = scan.uncommitted_records())
+    state["uncommitted_records"] = *held;
+  return state;
+}
+
+response get_records(const request& asked) {
+  parameters given{asked};
+  auto query = scan_query_of(given, record_page_bounds);
+  const auto most = given.number("value_bytes", 0, MiB).value_or(4 * KiB);
+  if (const auto wrong = given.error())
+    return *wrong;
+  if (asked.hides_payloads && !query.filter.takes_all())
+    return payloads_are_hidden();
+  query.render = [&](std::uint32_t partition, const client::record& one) {
+    return record_json(partition, one, most, asked.hides_payloads)
+        .dump(-1, ' ', false, json::error_handler_t::replace);
+  };
+  client::record_scan scan{for_scan(asked.node), query};
+  const auto texts = run_scan(scan, record_page_bounds);
+  if (!texts)
+    return tl::unexpected{texts.error()};
+  auto page = scan_state_json(scan);
+  page["payloads_hidden"] = asked.hides_payloads;
+  page["command"] = consume_command_of(asked, query);
+  auto& rows = page["records"] = json::array();
+  for (const auto& each : *texts)
+    rows.push_back(json::parse(each));
+  return json_answer(std::move(page));
+}
+
+response download_records(const request& asked) {
+  if (asked.hides_payloads)
+    return payloads_are_hidden();
+  parameters given{asked};
+  auto query = scan_query_of(given, download_bounds);
+  if (const auto wrong = given.error())
+    return *wrong;
+  query.render = [&](std::uint32_t partition, const client::record& one) {
+    std::string line;
+    client::append_json_record(line, query.topic, partition, one);
+    return line;
+  };
+  client::record_scan scan{for_scan(asked.node), query};
+  auto lines = run_scan(scan, download_bounds);
+  if (!lines)
+    return tl::unexpected{lines.error()};
+  if (lines->empty() && !scan.troubles().empty())
+    return tl::unexpected{scan.troubles().front().why};
+  if (scan.cursor().backward) // A file that is produced again has to keep the order of each key.
+    std::ranges::reverse(*lines);
+  const bool complete =
+      scan.troubles().empty() &&
+      (scan.remaining().bytes == 0 || (given.text("limit") && lines->size() == query.limit));
+  std::string file;
+  for (auto& each : *lines)
+    file += std::exchange(each, {});
+  return download_answer(query.topic + (complete ? ".jsonl" : "-partial.jsonl"), std::move(file));
+}
+
+response download_value(const request& asked) {
+  if (asked.hides_payloads)
+    return payloads_are_hidden();
+  parameters given{asked};
+  const auto topic = given.topic("topic");
+  const auto partition = given.required_number("partition", wire::topic_partitions_max - 1);
+  const auto number = given.required_number("record", std::numeric_limits<std::int64_t>::max());
+  if (const auto wrong = given.error())
+    return *wrong;
+  client::record_scan scan{for_scan(asked.node),
+                           {.topic = topic,
+                            .partition = static_cast<std::uint32_t>(partition),
+                            .from = {start_kind::record, number},
+                            .render = [](std::uint32_t, const client::record& one) {
+                              return std::string{as_text(one.value)};
+                            }}};
+  if (const auto opened = scan.open(); !opened)
+    return tl::unexpected{opened.error()};
+  auto match = scan.next({.bytes = 1});
+  if (!scan.troubles().empty())
+    return tl::unexpected{scan.troubles().front().why};
+  if (!match || match->before.record.value != number)
+    return client::refuse(errc::offset_out_of_range,
+                          "the partition has no committed record " + std::to_string(number));
+  return download_answer(topic + "-" + std::to_string(partition) + "-" + std::to_string(number) +
+                             ".bin",
+                         std::move(match->text));
+}
+
+} // namespace
+
+std::span<const route> record_routes() {
+  static constexpr std::array routes{
+      route{"/api/records", route_kind::records, get_records},
+      route{"/api/records/download", route_kind::records, download_records},
+      route{"/api/records/value", route_kind::records, download_value}};
+  return routes;
+}
+
+} // namespace lance::actors::console
