@@ -17,6 +17,7 @@ using wire::report_status;
 namespace {
 
 /// So many requests may be unanswered by one node, including those whose clients have given up.
+/// This node has as many again for its own requests, so that clients cannot crowd them out.
 constexpr std::uint32_t reports_unanswered_max = 64;
 
 control_reply reply_of_one(const reply_address& to, node_id node, wire::node_report report) {
@@ -87,7 +88,7 @@ void forward_actor::ask_for_report(std::uint64_t number, node_id node,
     return add_report(number, {node, report_status::unsupported,
                                "the node runs a version before 0.4.0: upgrade it"});
   auto& unanswered = reports_.unanswered[node.value];
-  if (unanswered >= reports_unanswered_max)
+  if (unanswered >= (from_client.who != nullptr ? 1 : 2) * reports_unanswered_max)
     return add_report(number, {node, report_status::unavailable,
                                "the node has not answered earlier requests for reports"});
   ++unanswered;

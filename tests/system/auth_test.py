@@ -91,7 +91,7 @@ def commands():
 REPLIES = {"authenticate_response", "fetch_response", "catching_up", "subscribe_ack", "commit_ack",
            "offset_reply", "batches_reply", "partitions_reply",
            "producer_registered", "topic_response", "group_status", "group_reply",
-           "transaction_reply", "cluster_status_response", "error_response"}
+           "transaction_reply", "node_reports", "cluster_status_response", "error_response"}
 
 
 class Matrix(Auth):
@@ -191,6 +191,7 @@ class Matrix(Auth):
             "remove_node": (b'{"node":1}', set(), "done"),
             "move_replicas": (b'{"topic":"orders","partition":0,"replicas":[1]}', set(), "done"),
             "describe_storage": (b"", everybody, "done"),
+            "get_node_reports": (b"\x07clients" + struct.pack("<IHH", 10_000, 0, 0), everybody, "done"),
             "describe_access": (b"", set(), "done"),
             "change_access": (b'{"deny":"token:a"}', set(), "done"),
             "finish_upgrade": (b"", set(), "done"),
