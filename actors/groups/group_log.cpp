@@ -66,7 +66,7 @@ group_log::group_log(internal_log& log, const group_settings& settings, group_lo
                      const topic_directory& topics)
     : settings_(settings), host_(host), topics_(topics), journal_(log),
       classic_(table_, journal_, now_ns_,
-               [this](const auto& group, const auto& what) { host_.rebalanced(group, what); }),
+               [this](const auto& group, const auto& what) { rebalanced(group, what); }),
       transactional_(
           table_, journal_,
           {[this](const auto& to, command code, byte_view payload) {
@@ -196,11 +196,16 @@ void group_log::planned_is_settled(const std::string& group, const journal_write
   if (const auto& recent = one.core.recent();
       !recent.empty() && recent.back().generation != one.generation) {
     one.generation = recent.back().generation;
-    host_.rebalanced(group, recent.back());
+    rebalanced(group, recent.back());
   }
   answer_joined(group, one);
   answer_left(group, one);
   pump(group, now_ns_);
+}
+
+void group_log::rebalanced(const std::string& group, const cluster::rebalance_event& what) {
+  past_subscriptions_.note(table_.find(group), topics_, now_ns_);
+  host_.rebalanced(group, what);
 }
 
 // A full or failed disk is temporary, too: members wait for it, and get the reason.
@@ -288,6 +293,7 @@ void group_log::forget_deleted_topics() {
 
 // Consumers with a name made up at each start would fill the table.
 void group_log::forget_unused_groups() {
+  past_subscriptions_.expire(now_ns_);
   std::erase_if(unused_since_ns_, [&](const auto& one) {
     const auto* known = table_.find(one.first);
     return known == nullptr || !known->unused();
@@ -644,9 +650,10 @@ bool group_log::fill(lag_slice& slice, std::string& last_group, std::uint64_t no
   for (auto at = groups.upper_bound(last_group); at != groups.end(); ++at) {
     if (slice.full())
       return false;
-    slice.add(
-        {described(at->second, unread_partitions::left_out, now_ns), committed_topics(at->second)},
-        topics_);
+    slice.add({described(at->second, unread_partitions::left_out, now_ns),
+               at->second.offsets.empty() ? past_subscriptions_.topics_of(at->first)
+                                          : committed_topics(at->second)},
+              topics_);
     last_group = at->first;
   }
   return true;

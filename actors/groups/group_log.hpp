@@ -22,6 +22,7 @@
 #include "actors/groups/group_answers.hpp"
 #include "actors/groups/group_memory.hpp"
 #include "actors/groups/lag_slice.hpp"
+#include "actors/groups/past_subscriptions.hpp"
 #include "actors/groups/transactional_offsets.hpp"
 #include "actors/journal/internal_log.hpp"
 #include "actors/messages/messages.hpp"
@@ -117,6 +118,7 @@ class group_log final : public state_machine {
   void tell_topics(led_group& one, std::span<const topic_id> more);
   void pump(const std::string& group, std::uint64_t now_ns);
   void planned_is_settled(const std::string& group, const journal_writer::outcome& what);
+  void rebalanced(const std::string& group, const cluster::rebalance_event& what);
   void refuse_waiting(const led_group& one, errc why = errc::forward_failed);
   void answer_joined(const std::string& group, led_group& one);
   void answer_left(const std::string& group, led_group& one);
@@ -225,6 +227,7 @@ class group_log final : public state_machine {
   std::map<std::string, std::uint64_t, std::less<>> unused_since_ns_; ///< groups
   std::uint64_t look_at_unused_ns_ = 0;
   std::uint64_t topics_version_ = 1; ///< counts the changes of the topics
+  past_subscriptions past_subscriptions_;
   group_memory memory_;
   std::size_t writing_bytes_ = 0; ///< the memory of offsets on their way into the table
   /// Below format level 4 only the coordinator knows which groups Kafka's clients committed last.

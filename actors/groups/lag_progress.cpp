@@ -26,7 +26,12 @@ bool is_departure(const wire::group_rebalance& event) noexcept {
          event.cause == "member_removed";
 }
 
+bool has_commits(const wire::group_description& group) {
+  return std::ranges::any_of(group.partitions, [](const auto& at) { return !!at.committed; });
+}
+
 struct member_churn {
+  std::uint32_t timeouts = 0;
   std::uint32_t departures = 0;
   std::uint32_t returns = 0; ///< So many times a member has joined after a departure.
   std::uint32_t rebalances = 0;
@@ -44,6 +49,7 @@ member_churn churn_within(const wire::group_description& group, std::uint64_t wi
     found.rebalances += previous == nullptr || previous->generation != event.generation ? 1 : 0;
     if (is_departure(event)) {
       ++found.departures;
+      found.timeouts += event.cause == "session_ended" ? 1 : 0;
       found.last_departure = &event;
     } else if (previous != nullptr && is_departure(*previous)) {
       ++found.returns;
@@ -144,24 +150,14 @@ void lag_progress::look(lag_book::groups& groups, std::uint64_t now_ms) {
     groups_.insert(before.extract(name));
     auto& state = groups_.try_emplace(name, group_state{.first_seen_ms = now_ms}).first->second;
     group.measured_ms = now_ms;
-    // A group that has never committed has no partitions between two crashes of its consumer.
-    const bool between_crashes = group.view.group.partitions.empty() &&
-                                 churn_within(group.view.group, patience_ms).departures > 0;
-    if (!between_crashes)
-      track(state, group.view);
-    if (between_crashes && state.last.status == group_health::stuck) {
-      group.symptoms = state.last;
-      group.measured_ms = state.problem_since_ms + state.last.age_ms;
-    } else {
-      judge(state, group);
-    }
+    track(state, group.view);
+    judge(state, group);
   }
 }
 
 void lag_progress::track(group_state& state, const client::group_view& view) const {
   const auto& partitions = view.group.partitions;
-  const bool commits =
-      std::ranges::any_of(partitions, [](const auto& at) { return !!at.committed; });
+  const bool commits = has_commits(view.group);
   const auto before = std::exchange(state.partitions, {});
   std::optional<std::uint64_t> gap_ms;
   for (std::size_t i = 0; i < partitions.size(); ++i) {
@@ -215,6 +211,7 @@ void lag_progress::find_stuck(const group_state& state, watched_group& group) co
         known != state.partitions.end() && known->second.behind_since_ms &&
         now_ms_ - known->second.moved_ms < confirmation_ms)
       busy.insert(at.owner);
+  const bool commits = has_commits(view.group);
   // Each entry has the time of waiting, the age of the record, and the partition's index.
   std::vector<std::tuple<std::uint64_t, std::uint64_t, std::size_t>> found;
   for (std::size_t i = 0; i < partitions.size(); ++i) {
@@ -228,7 +225,9 @@ void lag_progress::find_stuck(const group_state& state, watched_group& group) co
     if (waited_ms < confirmation_ms || abandoned)
       continue;
     const auto churn = churn_within(view.group, std::min(waited_ms, storm_window_ms));
-    const bool crashes = churn.returns >= 2 && churn.returns > group.members;
+    // A consumer that is killed before its first commit shows nothing but timeouts.
+    const bool crashes = (churn.returns >= 2 && churn.returns > group.members) ||
+                         (!commits && churn.timeouts > 0 && group.members > 0);
     if (crashes || (known->second.wanted && waited_ms >= patience))
       found.emplace_back(waited_ms, view.lags[i]->age_ns, i);
   }
@@ -249,13 +248,13 @@ void lag_progress::judge(group_state& state, watched_group& group) const {
   if (!symptoms.stuck.empty()) {
     symptoms.age_ms = symptoms.stuck.front().age_ms;
     // A group that was stuck stays so when its consumer dies, or is stopped to skip the record.
-    const bool tried = group.members > 0 || state.last.status == group_health::stuck ||
+    const bool tried = group.members > 0 || state.status == group_health::stuck ||
                        churn_within(group.view.group, symptoms.age_ms).returns > 0;
     symptoms.status = tried ? group_health::stuck : group_health::stopped;
   } else if (is_storm(recent, group)) {
     symptoms.status = group_health::unstable;
-    symptoms.age_ms = state.last.status == group_health::unstable ? now_ms_ - state.problem_since_ms
-                                                                  : recent.age_ms;
+    symptoms.age_ms =
+        state.status == group_health::unstable ? now_ms_ - state.problem_since_ms : recent.age_ms;
   } else if (behind_ms >= confirmation_ms) {
     symptoms.status = group_health::lagging;
     symptoms.age_ms = behind_ms;
@@ -267,11 +266,9 @@ void lag_progress::judge(group_state& state, watched_group& group) const {
   const auto lag_bytes = static_cast<double>(group.total.bytes);
   state.usual_lag_bytes = behind_ms == 0 ? lag_bytes : (3 * state.usual_lag_bytes + lag_bytes) / 4;
   state.problem_since_ms = now_ms_ - symptoms.age_ms;
-  state.last = {};
-  if (is_problem(symptoms.status)) {
+  state.status = symptoms.status;
+  if (is_problem(symptoms.status))
     add_culprits(group);
-    state.last = symptoms;
-  }
 }
 
 } // namespace lance::actors

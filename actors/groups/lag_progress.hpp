@@ -42,7 +42,7 @@ class lag_progress {
     std::map<log_id, partition_state> partitions{};
     double usual_lag_bytes = 0; ///< The moving average shows whether the lag grows.
     std::uint64_t problem_since_ms = 0;
-    wire::group_symptoms last{};
+    wire::group_health status = wire::group_health::unknown;
   };
 
   void track(group_state& state, const client::group_view& view) const;

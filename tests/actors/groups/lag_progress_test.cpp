@@ -1,0 +1,122 @@
+#include "actors/groups/lag_progress.hpp"
+
+#include <catch2/catch.hpp>
+
+using namespace lance;
+using wire::group_health;
+
+namespace {
+
+// A producer writes one record of one byte a second to each partition. One member reads them all.
+struct progress_story {
+  explicit progress_story(std::uint32_t partitions = 1) {
+    for (std::uint32_t i = 0; i < partitions; ++i)
+      group.partitions.push_back({"orders", i, log_id{i}, "m", "m", byte_offset{now_s}});
+  }
+  void commit(std::uint64_t offset, std::size_t partition = 0) {
+    group.partitions[partition].committed = byte_offset{offset};
+  }
+  void rebalance(const char* cause) { group.recent.push_back({0, ++group.generation, cause, "m"}); }
+  group_health pass(std::uint64_t seconds) {
+    for (const auto end = now_s + seconds; now_s < end;) {
+      now_s += 5;
+      for (auto& each : group.recent)
+        each.age_ms += 5'000;
+      actors::lag_book::groups seen{{.view = {group, {}}, .members = group.members.size()}};
+      for (const auto& each : group.partitions) {
+        const auto at = each.committed.value_or(byte_offset{}).value;
+        seen[0].view.lags.emplace_back(client::group_lag{.bytes = now_s - at,
+                                                         .records = now_s - at,
+                                                         .age_ns = (now_s - at + late_s) * s_in_ns,
+                                                         .end = byte_offset{now_s},
+                                                         .next_record = record_number{at}});
+      }
+      seen[0].total = client::total_lag(seen[0].view);
+      progress.look(seen, now_s * 1000);
+      last = seen[0].symptoms;
+    }
+    return last.status;
+  }
+
+  std::uint64_t now_s = 1'000;
+  std::uint64_t late_s = 0;
+  wire::group_description group{
+      .name = "g", .generation = 1, .members = {{.name = "m", .client = "app"}}};
+  actors::lag_progress progress;
+  wire::group_symptoms last;
+};
+
+} // namespace
+
+TEST_CASE("lag progress: regular commits raise no alarm, whatever times the records carry") {
+  for (const std::uint64_t interval : {5U, 10U, 30U, 60U}) {
+    progress_story story;
+    story.late_s = 86'400;
+    story.group.name = interval == 60 ? "connect-sink" : "g";
+    for (int look = 0; look < 50; ++look) {
+      if (story.now_s % interval == 0)
+        story.commit(story.now_s - 1);
+      REQUIRE(story.pass(5) == group_health::reading);
+    }
+  }
+}
+
+TEST_CASE("lag progress: a group that stands still is stuck, until its interval is known") {
+  progress_story story;
+  CHECK(story.pass(35) == group_health::reading);
+  REQUIRE(story.pass(5) == group_health::stuck);
+  CHECK(story.last.stuck.at(0).record == 1'000U);
+  CHECK(story.last.stuck.at(0).client_id == "app");
+  story.pass(80);
+  story.commit(story.now_s);
+  CHECK(story.pass(120) == group_health::reading);
+  CHECK(story.pass(120) == group_health::stuck);
+}
+
+TEST_CASE(
+    "lag progress: a member that is busy with one backlog lags, and is not stuck in another") {
+  progress_story story{2};
+  for (std::uint64_t look = 0; look < 10; ++look) {
+    story.commit(1'000 + look * 2);
+    CHECK(story.pass(5) != group_health::stuck);
+  }
+  CHECK(story.last.status == group_health::lagging);
+  CHECK_FALSE(story.last.catching_up);
+  story.commit(story.now_s);
+  REQUIRE(story.pass(5) == group_health::stuck);
+  CHECK(story.last.stuck.at(0).partition == 1);
+}
+
+TEST_CASE("lag progress: a group without commits is stuck only if its consumers crash") {
+  progress_story story;
+  story.group.partitions[0].committed.reset();
+  CHECK(story.pass(300) == group_health::reading);
+  SECTION("they leave and return") {
+    for (const auto* cause : {"member_left", "member_joined", "member_left", "member_joined"})
+      story.rebalance(cause);
+  }
+  SECTION("they are killed") {
+    story.rebalance("member_joined");
+    story.rebalance("session_ended");
+  }
+  CHECK(story.pass(5) == group_health::stuck);
+}
+
+TEST_CASE("lag progress: a partition without a member counts only in an empty group") {
+  progress_story story;
+  story.group.partitions[0].owner = story.group.partitions[0].target = "";
+  CHECK(story.pass(60) == group_health::reading);
+  story.group.members.clear();
+  CHECK(story.pass(5) == group_health::stopped);
+}
+
+TEST_CASE("lag progress: a rolling restart is no storm of rebalances") {
+  progress_story story;
+  story.group.members.resize(6);
+  for (int restarts = 1; restarts <= 8; ++restarts) {
+    story.rebalance("member_left");
+    story.rebalance("member_joined");
+    story.commit(story.now_s);
+    CHECK(story.pass(5) == (restarts < 8 ? group_health::reading : group_health::unstable));
+  }
+}
