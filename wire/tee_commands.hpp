@@ -123,6 +123,7 @@ struct tee_info {
   std::optional<node_id> node{}; ///< that runs it
   std::optional<std::uint64_t> lag_bytes{};
   std::vector<tee_gap> passed_over{}; ///< since the node that runs it started it
+  std::uint64_t retrying_secs = 0;    ///< The tee has been retrying for so long.
   static void layout(auto& self, auto& io) {
     io("id", self.id);
     io("topic", self.topic);
@@ -134,6 +135,7 @@ struct tee_info {
     io("offset", self.offset);
     io("state", self.state);
     io("problem", self.problem, {.sparse = true});
+    io("retrying_secs", self.retrying_secs, {.sparse = true});
     io("node", self.node, {.sparse = true});
     io("lag_bytes", self.lag_bytes, {.sparse = true});
     io("passed_over", self.passed_over, {.sparse = true, .count_max = tee_gaps_max});

@@ -254,6 +254,8 @@ wire::tee_info metadata_actor::tee_part::info_of(const cluster::tee& row) const 
     info.node = report.node;
     info.lag_bytes = report.lag_bytes;
     info.passed_over = report.passed_over;
+    if (report.state == wire::tee_state::retrying && !row.paused)
+      info.retrying_secs = (actor_.clock_.steady_ns() - heard->second.state_since_ns) / s_in_ns;
   }
   if (row.paused) {
     info.state = wire::tee_state::paused;
@@ -275,7 +277,10 @@ void metadata_actor::tee_part::take(const reply_address& to, const wire::tee_rep
   std::erase_if(reports_, [&](const auto& each) {
     return actor_.contents_.tees.find(each.first) == nullptr;
   });
-  reports_[report.id] = {report, actor_.clock_.steady_ns()};
+  const auto now_ns = actor_.clock_.steady_ns();
+  auto& heard = reports_[report.id];
+  const bool same = heard.what.state == report.state && now_ns - heard.heard_ns < report_lasts_ns;
+  heard = {report, now_ns, same ? heard.state_since_ns : now_ns};
   if (moved.cursor <= row->cursor) // or from a node that had not read all of the journal
     return actor_.reply_json(to, "{}");
   actor_.journal_.append(cluster::encode(moved), [this, to](const auto& what) {

@@ -33,6 +33,7 @@ class metadata_actor::tee_part {
   struct heard_report {
     wire::tee_report what;
     std::uint64_t heard_ns = 0;
+    std::uint64_t state_since_ns = 0;
   };
   using row_change = std::function<result<cluster::tee_entry>()>;
 

@@ -13,7 +13,9 @@
 #include "client/cli/output/cluster_text.hpp"
 #include "client/cli/servers/cluster_look.hpp"
 #include "client/cli/servers/compaction_look.hpp"
+#include "client/health/diagnosis.hpp"
 #include "cluster/health/compaction_findings.hpp"
+#include "wire/json_layout.hpp"
 
 namespace lance::client::cli {
 
@@ -60,22 +62,40 @@ void add_sizes_to_advice(std::vector<wire::finding>& findings, const connection_
   }
 }
 
-exit_code show_health(context& shared, const cluster_picture& picture, bool whole) {
+// Scripts read the findings from stdout, so the further problems are notices.
+void show_warnings(context& shared, const diagnosis& seen, const cluster_picture& picture) {
+  bool first = true;
+  for (const auto& each : seen.problems) {
+    if (each.severity == problem_severity::advice ||
+        std::ranges::count(picture.findings, each.kind, &wire::finding::kind) > 0)
+      continue;
+    if (std::exchange(first, false))
+      shared.notice(printable_in_line(seen.sentence));
+    shared.notice(printable_in_line(each.title + ". " + each.cause + " " + each.remedy));
+    for (const auto& [label, command] : each.commands)
+      shared.notice(printable_in_line("  " + label + ": " + command));
+  }
+}
+
+exit_code show_health(context& shared, const cluster_picture& picture, deadline until) {
   const bool wrong = cluster::degraded(picture.findings);
-  if (!wrong && !whole)
+  if (!wrong && !picture.notice.empty())
     return exit_code::unavailable; // the notice has said why
+  auto servers = shared.connection();
+  servers.until = deadline::earlier(until, deadline::after(health_wait));
+  const auto seen = diagnose(servers, picture);
   if (shared.json) {
-    shared.io.out.put(
-        nlohmann::json{{"healthy", !wrong},
-                       {"findings", nlohmann::json::parse(wire::encode(picture.findings))}}
-            .dump() +
-        "\n");
+    auto object = wire::json_writer::value_of(seen);
+    object["findings"] = nlohmann::json::parse(wire::encode(picture.findings));
+    shared.io.out.put(printable_json(wire::dump(object)) + "\n");
   } else {
     const auto nodes = picture.status.node_count;
     shared.io.out.put(printable(wrong ? "degraded\n" + lines_of(without_advice(picture.findings))
                                       : "healthy: " + std::to_string(nodes) +
                                             (nodes == 1 ? " node\n" : " nodes\n")));
     shared.io.out.put(printable(lines_of(urgent_advice(picture.findings))));
+    shared.io.out.flush();
+    show_warnings(shared, seen, picture);
   }
   return wrong ? exit_code::failed : exit_code::done;
 }
@@ -161,7 +181,7 @@ void add_cluster_health(CLI::App& cluster, const CLI::App& app, context& shared)
       else if (!*stop)
         add_sizes_to_advice(picture->findings, shared.connection(), until.half());
       return *stop ? show_stop(shared, *picture, node_id{**stop})
-                   : show_health(shared, *picture, notice.empty());
+                   : show_health(shared, *picture, until);
     };
   });
 }

@@ -9,7 +9,6 @@
 #include "client/admin/admin.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/cluster_text.hpp"
-#include "client/cli/output/tee_copies.hpp"
 #include "cluster/health/judge.hpp"
 
 namespace lance::client::cli {
@@ -18,13 +17,6 @@ namespace {
 
 /// How long a look waits for a leader election. After it the status has no leader.
 constexpr std::chrono::milliseconds election_wait{3000};
-
-connection_options within(connection_options servers, deadline until) {
-  const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(until.left());
-  servers.request_timeout = std::clamp(left, std::chrono::milliseconds{1}, servers.request_timeout);
-  servers.connect_timeout = std::min(servers.connect_timeout, servers.request_timeout);
-  return servers;
-}
 
 // --- what servers do not tell that do not judge -------------------------------------------------
 
@@ -97,9 +89,9 @@ void judge_here(cluster_picture& picture, const connection_options& servers) {
   picture.stops = std::move(report.stops);
 }
 
-void take_judgement(cluster_picture& picture) {
-  const auto& [status, cluster, findings, stops] = picture;
-  picture.findings = cluster ? *cluster->findings : *status.findings;
+void take_stops(cluster_picture& picture) {
+  const auto& status = picture.status;
+  const auto& cluster = picture.cluster;
   if (status.stop)
     picture.stops[status.node] = *status.stop;
   if (cluster)
@@ -108,46 +100,27 @@ void take_judgement(cluster_picture& picture) {
         picture.stops[node.id] = *node.stop;
 }
 
-// Tees that wait are a problem of the topic that they copy.
-void add_waiting_tees(std::vector<wire::finding>& to, std::vector<wire::tee_info> tees) {
-  std::erase_if(tees, [](const auto& tee) { return tee.state != wire::tee_state::retrying; });
-  for (const auto& copy : copies_of(std::move(tees)))
-    to.push_back({.kind = "tee_waits",
-                  .problem = "tee " + show_ids(ids_of(copy)) + " does not copy topic '" +
-                             copy[0].topic + "' to " + printable_in_line(copy[0].to),
-                  .remedy = printable_in_line(copy[0].problem),
-                  .concerns = {copy[0].topic}});
-}
-
 } // namespace
 
 outcome<cluster_picture> look_at_cluster(const connection_options& servers, deadline until,
                                          bool logs, std::string& notice) {
-  const auto status = admin{within(servers, until)}.cluster_status();
-  if (!status)
-    return tl::unexpected{status.error()};
-  cluster_picture picture{*status};
-  if (!status->standalone) {
-    auto brief = within(servers, until);
-    if (!status->leader)
-      brief.request_timeout = std::min(brief.request_timeout, election_wait);
-    admin server{brief};
-    auto told = server.describe_cluster({.logs = logs});
-    if (told && !told->findings && !logs) // it is judged here, which takes all of it
-      told = server.describe_cluster();
-    if (told)
-      picture.cluster = std::move(*told);
-    else if (told.error().code != errc::unsupported) // what one node knows helps most then
-      notice =
-          "cannot get the state of the whole cluster, only of this node: " + to_text(told.error());
-  }
-  if (picture.cluster ? picture.cluster->findings.has_value() : status->findings.has_value())
-    take_judgement(picture);
+  auto bounded = servers;
+  bounded.until = deadline::earlier(servers.until, until);
+  auto found = ask_findings(bounded, logs, election_wait);
+  if (!found)
+    return tl::unexpected{found.error()};
+  cluster_picture picture{std::move(*found)};
+  notice = picture.notice;
+  if (picture.judged)
+    take_stops(picture);
   else
-    judge_here(picture, within(servers, until));
+    judge_here(picture, bounded);
   if (notice.empty())
-    add_waiting_tees(picture.findings,
-                     admin{within(servers, until)}.list_tees().value_or(wire::tee_list{}).tees);
+    for (auto& each : waiting_tees(bounded)) {
+      each.problem = printable_in_line(each.problem);
+      each.remedy = printable_in_line(each.remedy);
+      picture.findings.push_back(std::move(each));
+    }
   return picture;
 }
 

@@ -3,18 +3,14 @@
 
 #include <string>
 
-#include "client/net/connector.hpp"
+#include "client/health/survey.hpp"
 #include "wire/cluster_commands.hpp"
 
 namespace lance::client::cli {
 
-struct cluster_picture {
-  wire::cluster_status status;
-  /// None: the node runs alone, or no leader answers.
-  std::optional<wire::cluster_description> cluster = std::nullopt;
-  /// As the servers say, or, if they are older, by the same judgement here.
-  std::vector<wire::finding> findings = {};
-  /// The same for each node, as far as it can be known.
+/// The findings of servers that are too old to judge are made here, by the same judgement.
+struct cluster_picture : cluster_findings {
+  /// The map says for each node whether it may be stopped, as far as that can be known.
   std::map<node_id, wire::stop_answer> stops = {};
 };
 

@@ -58,7 +58,7 @@ TEST_CASE("tees that copy the partitions of a topic are one") {
   tees[1].state = wire::tee_state::retrying;
   tees[1].problem = "no answer";
   tees[2].passed_over = {{byte_offset{0}, byte_offset{9}, record_number{4}, 16}};
-  const auto copies = cli::copies_of(tees);
+  const auto copies = copies_of(tees);
   REQUIRE(copies.size() == 3);
   CHECK(
       cli::to_text(copies[0]) ==
@@ -76,7 +76,7 @@ TEST_CASE("tees are named together by their numbers") {
   CHECK(cli::parse_ids("9,3-5,4") == ids{3, 4, 5, 9});
   for (const auto* wrong : {"", "0", "3-", "-3", "5-3", "3,", "3 4", "a", "1-4294967295"})
     CHECK_FALSE(cli::parse_ids(wrong));
-  CHECK(cli::show_ids({9, 3, 5, 4}) == "3-5,9");
+  CHECK(show_ids({9, 3, 5, 4}) == "3-5,9");
 }
 
 TEST_CASE("a key prefix that is not UTF-8 is wrong usage") {

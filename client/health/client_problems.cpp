@@ -1,0 +1,249 @@
+#include "client/health/client_problems.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "client/records/text.hpp"
+#include "client/records/units.hpp"
+#include "runtime/shell_word.hpp"
+#include "wire/control_json.hpp"
+
+namespace lance::client {
+
+namespace {
+
+/// A flood of different refusals must not push the other problems off the page.
+constexpr std::size_t problems_per_kind_max = 5;
+
+// Returns whether an event goes on, rather than being the retries of one moment.
+bool persists(const wire::occurrences& times, std::uint64_t now_ms) noexcept {
+  if (times.count < 3 || times.last_ms < times.first_ms + 10'000)
+    return false;
+  const auto interval_ms = (times.last_ms - times.first_ms) / (times.count - 1);
+  return interval_ms <= 30'000 && now_ms <= times.last_ms + 15'000 + interval_ms;
+}
+
+struct refusal_wording {
+  std::string_view reason;
+  std::string_view title; ///< The title follows the client's name.
+  std::string_view remedy;
+};
+
+constexpr std::array<refusal_wording, 13> refusal_wordings{{
+    {"wrong_password", "logs in with a wrong password",
+     "Give the client the user's current password or token (sasl.password, sasl.jaas.config)."},
+    {"unknown_user", "logs in as an unknown user",
+     "Correct the user name of the client, or create the user."},
+    {"unknown_token", "logs in with a wrong or revoked token", "Give the client a valid token."},
+    {"expired_token", "logs in with an expired token",
+     "Revoke the token, create it again, and give it to the client."},
+    {"no_login", "does not log in",
+     "Give the client a token, or set its security.protocol to SASL_SSL or SASL_PLAINTEXT."},
+    {"login_failed", "cannot log in",
+     "Correct security.protocol and sasl.mechanism of the client."},
+    {"too_many_connections", "has too many connections",
+     "Let the client reuse its connections, or raise the limit in the section [quota]."},
+    {"node_full", "finds no free connection",
+     "Stop the client that holds the most connections, or raise network.max_connections."},
+    {"tls_not_enabled", "uses TLS on a port without it",
+     "Switch TLS off in the client, or set tls.cert and tls.key on the nodes."},
+    {"tls_plaintext", "connects without TLS",
+     "Switch TLS on in the client: security.protocol SSL or SASL_SSL, or --tls-ca."},
+    {"tls_refused", "rejects the certificate of the node",
+     "Check that the node's certificate is valid for its host name, and that the client trusts its "
+     "authority."},
+    {"tls_expired", "has an expired certificate",
+     "Renew the client's certificate, and restart the client."},
+    {"tls_", "fails in the TLS handshake",
+     "Check the client's TLS version, and that an authority in tls.ca has signed its certificate."},
+}};
+
+void add_login_command(problem& to, const wire::client_refusal& refusal) {
+  if (refusal.reason == "wrong_password" && valid_utf8(as_bytes(refusal.user))) {
+    std::string users = "users=[{name=";
+    append_json_string(users, refusal.user);
+    to.commands.push_back(
+        {"Or set the user's password to the exported $PASSWORD",
+         "lnc apply - <<< " + runtime::shell_word(users + ",password_env=\"PASSWORD\"}]")});
+  } else if (refusal.reason.ends_with("_token") || refusal.reason == "unknown_user") {
+    to.commands.push_back({"List the users and tokens", "lnc token list --cluster"});
+  } else if (refusal.reason == "too_many_connections" || refusal.reason == "node_full") {
+    to.commands.push_back({"Show the connections of each client", "lnc client list"});
+  }
+}
+
+std::optional<problem> refusal_problem(const wire::client_refusal& refusal, std::uint64_t now_ms) {
+  const auto* wording = std::ranges::find_if(
+      refusal_wordings, [&](const auto& each) { return refusal.reason.starts_with(each.reason); });
+  // Port scans, probes of load balancers and a typing error at the console wake no operator.
+  const bool casual = refusal.client_id == "console" || refusal.reason == "no_login" ||
+                      refusal.reason == "tls_plaintext";
+  if (wording == refusal_wordings.end() || refusal.reason == "tls_timed_out" ||
+      refusal.reason == "tls_truncated" || (casual && !persists(refusal.times, now_ms)))
+    return std::nullopt;
+  const auto name = refusal.client_id.empty() ? refusal.address : refusal.client_id;
+  problem made{.kind = refusal.reason.starts_with("tls_") ? "tls_refused" : "login_refused",
+               .title = "Client " + name + " " + std::string{wording->title},
+               .cause = show_count(refusal.times.count, "attempt") + " from " + refusal.address +
+                        (refusal.user.empty() ? "" : " as user " + refusal.user) + " failed: " +
+                        (refusal.message.empty() ? refusal.reason : refusal.message) + ".",
+               .remedy = std::string{wording->remedy},
+               .commands = {{"Show the refused clients",
+                             lnc_line("client refused",
+                                      refusal.user.empty() ? refusal.address : refusal.user)}},
+               .since_ms = refusal.times.first_ms,
+               .nodes = refusal.nodes,
+               .clients = {{name}}};
+  add_login_command(made, refusal);
+  return made;
+}
+
+// A client with a token and a certificate has several identities, and each can be given a right.
+std::string first_identity(const wire::client_key& client) {
+  return client.identity.substr(0, client.identity.find_first_of(" ,"));
+}
+
+void word_denial(problem& to, const wire::client_info& client) {
+  const auto& error = client.last_error;
+  const auto identity = first_identity(client.key);
+  to.kind = "client_denied";
+  to.title +=
+      " is denied access" + (error.name.empty() ? "" : " to " + error.resource + " " + error.name);
+  to.cause = "No rule or ACL allows " + identity + " to " +
+             (error.operation.empty() ? "send " + error.request : error.operation + " it") +
+             ", or an ACL denies it.";
+  to.remedy = "If the client should have the right, grant it, or delete the ACL that denies it.";
+  to.commands = {{"Show the rules and ACLs", "lnc acl list --cluster"}};
+  // The client chooses the name, and `*` in an ACL would grant the right on all names.
+  if (error.operation.empty() || error.name.empty() || error.name == "*" || identity == "anonymous")
+    return;
+  const auto principal = "User:" + identity.substr(identity.starts_with("token:") ? 6 : 0);
+  auto words = runtime::shell_word(error.operation) + " " + runtime::shell_word(error.resource);
+  std::ranges::replace(words, '_', '-');
+  to.commands.insert(
+      to.commands.begin(),
+      {"Grant the right",
+       lnc_line("acl add " + runtime::shell_word(principal) + " " + words, error.name)});
+}
+
+std::optional<problem> error_problem(const wire::client_info& client, std::uint64_t now_ms,
+                                     bool degraded) {
+  const auto& error = client.last_error;
+  if (error.times.last_ms + client_trouble_secs * std::uint64_t{1000} < now_ms)
+    return std::nullopt;
+  const auto name = short_name_of(client.key);
+  const bool topic = error.resource == "topic" && wire::valid_topic_name(error.name);
+  const bool lasts = persists(error.times, now_ms);
+  problem made{.title = "Client " + name,
+               .cause = show_count(error.times.count, error.request + " request") + " from " +
+                        client.key.address + " failed with " + error.code +
+                        (error.message.empty() ? "" : ": " + error.message) + ".",
+               .commands = {{"Show the clients with errors", "lnc client list --errors"}},
+               .since_ms = error.times.first_ms,
+               .clients = {{name}}};
+  const auto suggest = [&](const char* label, std::string command) {
+    made.commands.insert(made.commands.begin(), {label, std::move(command)});
+  };
+  if (error.code.ends_with("AUTHORIZATION_FAILED") || error.code == "NOT_AUTHORIZED") {
+    if (!lasts && (error.name.empty() || error.resource == "cluster"))
+      return std::nullopt; // Tools try requests on the cluster, and do without their answers.
+    word_denial(made, client);
+  } else if (error.code.ends_with("TOO_LARGE") && topic) {
+    made.kind = "record_too_large";
+    made.title += " sends records that are too large for topic " + error.name;
+    made.remedy = "Send smaller records or batches, or raise the limit of the topic. "
+                  "network.max_frame_bytes holds in any case.";
+    suggest("Raise the limit",
+            lnc_line("topic set", error.name, "--setting max.message.bytes=16777216"));
+  } else if (lasts && topic &&
+             (error.code == "UNKNOWN_TOPIC_OR_PARTITION" || error.code == "TOPIC_NOT_FOUND")) {
+    made.kind = "topic_missing";
+    made.title += " asks for topic " + error.name + ", which does not exist";
+    made.remedy = "Correct the topic and partition in the client, or create the topic.";
+    suggest("Create the topic", lnc_line("topic create", error.name));
+  } else if (lasts && !degraded && error.code != "THROTTLED") {
+    made.kind = "client_fails";
+    made.title += " keeps failing with " + error.code;
+    made.remedy = "Look into the log of the client.";
+  } else {
+    return std::nullopt;
+  }
+  if (topic || (error.resource == "group" && !error.name.empty()))
+    (topic ? made.topics : made.groups).names = {error.name};
+  return made;
+}
+
+problem throttle_problem(const wire::client_info& client) {
+  const auto name = short_name_of(client.key);
+  const bool writes = client.writes.traffic.bytes_per_s >= client.reads.traffic.bytes_per_s;
+  const auto& flow = writes ? client.writes : client.reads;
+  const auto holder = first_identity(client.key);
+  const auto mebibytes = std::to_string(2 * flow.traffic.bytes_per_s / MiB + 1);
+  problem made{.kind = "client_throttled",
+               .title = "Client " + name + " is throttled by a quota",
+               .cause = "A quota has delayed " + show_count(client.throttled.count, "request") +
+                        " from " + client.key.address + ". The client " +
+                        (writes ? "writes " : "reads ") + show_bytes(flow.traffic.bytes_per_s) +
+                        "/s.",
+               .remedy = "If the client needs more, raise its quota.",
+               .commands = {{"Show the quotas", "lnc quota list"},
+                            {"Raise the quota",
+                             lnc_line("quota set", holder,
+                                      (writes ? "--ingest " : "--fetch ") + mebibytes + "MiB")}},
+               .since_ms = client.throttled.first_ms,
+               .clients = {{name}}};
+  if (holder == "anonymous") { // The cluster stores quotas only with authentication.
+    made.remedy = "If the client needs more, raise the limit in the section [quota] of the nodes.";
+    made.commands = {{"On a node, show the limits", "lance --print-config | grep bytes_per_s"}};
+  }
+  for (const auto& topic : flow.topics)
+    made.topics.names.push_back(topic.name);
+  return made;
+}
+
+// The list joins the problems that have the same kind and key.
+class joined_problems {
+ public:
+  void add(const std::string& key, std::optional<problem> found) {
+    if (!found)
+      return;
+    auto& places = places_[found->kind];
+    if (const auto known = places.find(key); known != places.end()) {
+      auto& first = problems_[known->second];
+      first.clients.names.push_back(found->clients.names.front());
+      first.since_ms = std::min(first.since_ms, found->since_ms);
+    } else if (places.size() < problems_per_kind_max) {
+      places.emplace(key, problems_.size());
+      problems_.push_back(std::move(*found));
+    }
+  }
+  [[nodiscard]] std::vector<problem> take() { return std::move(problems_); }
+
+ private:
+  std::map<std::string, std::map<std::string, std::size_t>> places_;
+  std::vector<problem> problems_;
+};
+
+} // namespace
+
+std::string short_name_of(const wire::client_key& client) {
+  if (!client.client_id.empty())
+    return client.client_id;
+  return client.identity == "anonymous" ? client.address : client.identity;
+}
+
+std::vector<problem> client_problems(const wire::client_report& report, bool degraded) {
+  joined_problems found;
+  for (const auto& each : report.refusals)
+    found.add(each.reason + " " + each.user, refusal_problem(each, report.now_ms));
+  for (const auto& each : report.clients) {
+    found.add(each.last_error.code + " " + each.key.identity + " " + each.last_error.name,
+              error_problem(each, report.now_ms, degraded));
+    if (persists(each.throttled, report.now_ms))
+      found.add(each.key.identity, throttle_problem(each));
+  }
+  return found.take();
+}
+
+} // namespace lance::client

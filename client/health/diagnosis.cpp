@@ -1,0 +1,160 @@
+#include "client/health/diagnosis.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <iterator>
+#include <set>
+
+#include "client/health/client_problems.hpp"
+#include "client/health/group_problems.hpp"
+#include "client/health/node_problems.hpp"
+#include "client/records/units.hpp"
+
+namespace lance::client {
+
+namespace {
+
+constexpr std::size_t shown_problems_max = 50;
+constexpr std::size_t shown_transactions_max = 5;
+
+// A finding has only the id of a transaction, and the coordinator also knows its topics.
+void detail_transactions(diagnosis& to, const std::vector<wire::transaction_info>& open) {
+  std::vector<problem> detailed;
+  for (const auto& each : open)
+    if (each.state == wire::transaction_state::ongoing && detailed.size() < shown_transactions_max)
+      detailed.push_back(transaction_problem(each, to.time_ms));
+  if (!detailed.empty())
+    std::erase_if(to.problems, [](const auto& each) { return each.kind == "transaction_open"; });
+  std::ranges::move(detailed, std::back_inserter(to.problems));
+}
+
+void add_group_problems(diagnosis& to, const std::vector<wire::transaction_info>& open) {
+  std::vector<const wire::group_symptoms*> groups;
+  groups.reserve(to.symptoms.groups.size());
+  for (const auto& [name, group] : to.symptoms.groups)
+    groups.push_back(&group);
+  std::ranges::stable_sort(groups, {}, [](const auto* each) { return each->status; });
+  for (const auto* group : groups)
+    if (auto found = group_problem(*group, open, to.time_ms))
+      to.problems.push_back(std::move(*found));
+}
+
+wire::client_report ask_clients(admin& servers, const wire::client_query& query, diagnosis& to) {
+  auto listed = list_clients(servers, query);
+  if (listed)
+    return std::move(static_cast<wire::client_report&>(*listed));
+  to.symptoms.notices.push_back("The clients could not be listed: " + to_text(listed.error()));
+  return {};
+}
+
+void add_affected(problem& to, const cluster_symptoms& all, const wire::client_report& report) {
+  const std::set<std::string> topics{to.topics.names.begin(), to.topics.names.end()};
+  const auto hits = [&](const std::string& topic) {
+    if (topics.empty())
+      to.topics.names.push_back(topic);
+    return topics.empty() || topics.contains(topic);
+  };
+  const auto uses = [&](const wire::client_flow& flow) {
+    return std::ranges::count_if(flow.topics, hits, &wire::client_topic::name) > 0;
+  };
+  const bool readers = to.reach == problem_reach::readers || to.reach == problem_reach::topic_users;
+  for (const auto& [name, group] : all.groups)
+    if (readers && std::ranges::count_if(group.topics, hits) > 0)
+      to.groups.names.push_back(name);
+  for (const auto& each : report.clients) {
+    const bool elsewhere = to.reach == problem_reach::node_writers &&
+                           std::ranges::find_first_of(each.nodes, to.nodes) == each.nodes.end();
+    if (elsewhere || (each.connections == 0 && each.last_ms < to.since_ms))
+      continue;
+    if ((readers && uses(each.reads)) ||
+        (to.reach != problem_reach::readers &&
+         (uses(each.writes) || topics.contains(each.last_error.name))))
+      to.clients.names.push_back(short_name_of(each.key));
+  }
+}
+
+// All groups and clients are asked for only while a problem needs them.
+void find_affected(admin& servers, diagnosis& to) {
+  std::set<std::string> topics;
+  bool all_topics = false;
+  bool groups_needed = false;
+  for (const auto& each : to.problems)
+    if (each.reach != problem_reach::named) {
+      topics.insert(each.topics.names.begin(), each.topics.names.end());
+      all_topics = all_topics || each.topics.names.empty();
+      groups_needed = groups_needed || each.reach == problem_reach::readers ||
+                      each.reach == problem_reach::topic_users;
+    }
+  if (topics.empty() && !all_topics)
+    return;
+  wire::client_query query;
+  if (!all_topics && topics.size() <= wire::queried_topics_max)
+    query.topics.assign(topics.begin(), topics.end());
+  const auto clients = ask_clients(servers, query, to);
+  const auto groups =
+      groups_needed ? ask_symptoms(servers, {.all_groups = true}) : cluster_symptoms{};
+  for (auto& each : to.problems)
+    if (each.reach != problem_reach::named)
+      add_affected(each, groups, clients);
+}
+
+void sum_up(diagnosis& to, const cluster_findings& found, bool degraded) {
+  const auto urgent = static_cast<std::size_t>(std::ranges::count_if(
+      to.problems, [](const auto& each) { return each.severity != problem_severity::advice; }));
+  to.healthy = !degraded && found.notice.empty();
+  to.state = degraded ? "degraded" : !to.healthy ? "unknown" : urgent > 0 ? "warning" : "healthy";
+  const auto nodes = found.status.node_count;
+  if (degraded)
+    to.sentence = nodes == 1 ? "The node is degraded" : "The cluster is degraded";
+  else if (!to.healthy)
+    to.sentence = "The state of the cluster is unknown";
+  else if (urgent > 0)
+    to.sentence = nodes == 1 ? "The node is up" : "The cluster is up";
+  else
+    to.sentence = nodes == 1 ? "The node is healthy"
+                             : "The cluster is healthy, with " + show_count(nodes, "node");
+  if (urgent > 0) {
+    auto first = to.problems.front().title;
+    first[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(first[0])));
+    to.sentence += (degraded ? ": " : ", but ") + first;
+  }
+  to.sentence += urgent > 1 ? " (and " + show_count(urgent - 1, "more problem") + ")." : ".";
+}
+
+} // namespace
+
+diagnosis diagnose(const connection_options& servers, const cluster_findings& found) {
+  admin server{servers};
+  diagnosis made{.symptoms = ask_symptoms(server, {})};
+  made.time_ms = runtime::real_clock{}.wall_ns() / ms_in_ns;
+  if (!found.notice.empty())
+    made.symptoms.notices.push_back("The node " + found.notice);
+  const bool degraded = std::ranges::any_of(found.findings, &wire::finding::degraded);
+  const bool reports = !made.symptoms.nodes.empty();
+  made.problems = node_problems(found, made.symptoms, made.time_ms);
+  std::vector<wire::transaction_info> open;
+  if (std::ranges::any_of(found.findings,
+                          [](const auto& each) { return each.kind.starts_with("transaction_"); }))
+    open = ask_long_transactions(servers, made.symptoms.notices);
+  detail_transactions(made, open);
+  if (reports) {
+    const auto troubled = ask_clients(server, {.troubled_secs = client_trouble_secs}, made);
+    std::ranges::move(client_problems(troubled, degraded), std::back_inserter(made.problems));
+  }
+  add_group_problems(made, open);
+  // A nearly full disk can last for weeks, and is the cause of no other problem yet.
+  std::ranges::stable_sort(made.problems, {}, [](const auto& each) {
+    return std::pair{each.severity, each.kind == "disk_low"};
+  });
+  sum_up(made, found, degraded);
+  made.omitted_problems = made.problems.size() - std::min(made.problems.size(), shown_problems_max);
+  made.problems.resize(made.problems.size() - made.omitted_problems);
+  if (reports)
+    find_affected(server, made);
+  for (auto& each : made.problems)
+    for (auto* names : {&each.topics, &each.groups, &each.clients})
+      names->shorten();
+  return made;
+}
+
+} // namespace lance::client

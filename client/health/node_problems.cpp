@@ -1,0 +1,350 @@
+#include "client/health/node_problems.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+
+#include "client/records/units.hpp"
+#include "runtime/shell_word.hpp"
+#include "wire/topic_names.hpp"
+
+namespace lance::client {
+
+namespace {
+
+/// The alert rule for Prometheus warns as early.
+constexpr std::uint64_t certificate_notice_secs = 14 * std::uint64_t{86'400};
+
+std::string node_words(const std::vector<node_id>& nodes) {
+  std::string text = nodes.size() == 1 ? "node " : "nodes ";
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    text += (i == 0 ? "" : i + 1 == nodes.size() ? " and " : ", ") + std::to_string(nodes[i].value);
+  return text;
+}
+
+std::string capitalized(std::string text) {
+  if (!text.empty() && !text.starts_with("lnc "))
+    text[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(text[0])));
+  return text;
+}
+
+std::vector<node_id> nodes_among(const std::vector<std::string>& concerns) {
+  constexpr std::string_view prefix = "node ";
+  std::vector<node_id> nodes;
+  for (const auto& each : concerns)
+    if (node_id node{};
+        each.starts_with(prefix) &&
+        std::from_chars(each.data() + prefix.size(), each.data() + each.size(), node.value).ec ==
+            std::errc{})
+      nodes.push_back(node);
+  return nodes;
+}
+
+// In a title, `@` stands for the nodes, topics or partitions of the finding.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 23> finding_titles{{
+    {"disk_full", "The disk of @ is full"},
+    {"no_majority", "The cluster has no majority without @"},
+    {"no_leader", "There is no leader for @"},
+    {"node_offline", "@ is offline"},
+    {"node_drained", "@ is drained and offline"},
+    {"node_missing", "@ has never connected"},
+    {"node_unready", "@ is not ready"},
+    {"not_joined", "@ belongs to no cluster yet"},
+    {"stalled", "Requests stall on @"},
+    {"corrupted", "Data of @ is corrupted"},
+    {"read_only", "No records can be written to @"},
+    {"records_missing", "Records of @ are missing"},
+    {"replica_incomplete", "A replica of @ is not complete yet"},
+    {"replica_lags", "A replica of @ lags"},
+    {"few_replicas", "There are too few replicas of @"},
+    {"one_disk", "There is only one replica of @"},
+    {"two_replicas", "There are only two replicas of @"},
+    {"compaction_blocked", "Compaction of @ is blocked"},
+    {"compaction_off", "Compaction of @ is off"},
+    {"tombstones_held", "Tombstones stay in @"},
+    {"transaction_stuck", "A transaction cannot end, and readers wait"},
+    {"transaction_open", "A transaction is still open, and readers wait"},
+    {"tee_waits", "A tee cannot copy @"},
+}};
+
+std::string title_of(const wire::finding& finding, const std::vector<node_id>& nodes) {
+  const auto* known =
+      std::ranges::find(finding_titles, finding.kind, [](const auto& each) { return each.first; });
+  std::string title{known == finding_titles.end() ? "" : known->second};
+  const auto at = title.find('@');
+  if (title.empty() || (at != std::string::npos && finding.concerns.empty()))
+    return capitalized(finding.problem.substr(0, finding.problem.find(':')));
+  if (at != std::string::npos)
+    title.replace(at, 1,
+                  nodes.empty() ? and_more(finding.concerns.front(), finding.count)
+                                : node_words(nodes));
+  return capitalized(title);
+}
+
+class node_advisor {
+ public:
+  node_advisor(const cluster_findings& found, const cluster_symptoms& symptoms,
+               std::uint64_t now_ms)
+      : found_(found), symptoms_(symptoms.nodes), now_ms_(now_ms) {}
+
+  [[nodiscard]] problem from_finding(const wire::finding& finding) const {
+    const auto& kind = finding.kind;
+    const bool transaction = kind.starts_with("transaction_");
+    problem made{.kind = kind,
+                 .severity = finding.degraded ? problem_severity::critical
+                             : transaction    ? problem_severity::warning
+                                              : problem_severity::advice,
+                 .cause = capitalized(finding.problem) + ".",
+                 .remedy = capitalized(finding.remedy),
+                 .nodes = transaction ? std::vector<node_id>{} : nodes_among(finding.concerns),
+                 .topics = {finding.topics}};
+    made.title = title_of(finding, made.nodes);
+    if (kind == "tee_waits") { // The finding has the tee's last error in place of a remedy.
+      made.cause += " " + made.remedy;
+      made.remedy = "Repair the target, or the network to it. The tee continues automatically.";
+    }
+    if (finding.age_secs)
+      made.since_ms = now_ms_ - *finding.age_secs * 1000;
+    auto& topics = made.topics.names;
+    if (topics.empty() && made.nodes.empty() && !transaction)
+      for (const auto& concern : finding.concerns)
+        topics.push_back(concern.substr(0, concern.find('/')));
+    add_commands(made, topics.empty() ? "" : topics.front());
+    const bool internal = std::ranges::any_of(topics, wire::is_internal_log_name);
+    const bool unspecific = topics.empty() && !found_.cluster;
+    const auto dropped = std::erase_if(topics, [](const auto& name) {
+      return !wire::valid_topic_name(name) || wire::is_internal_log_name(name) ||
+             name == default_topic;
+    });
+    made.topics.total = finding.topic_count - std::min<std::size_t>(finding.topic_count, dropped);
+    if (finding.degraded && !transaction && kind != "tee_waits" &&
+        (!topics.empty() || internal || unspecific))
+      made.reach = kind == "disk_full" || kind == "read_only" ? problem_reach::writers
+                                                              : problem_reach::topic_users;
+    return made;
+  }
+
+  void add_certificates(std::vector<problem>& to, bool expired) const {
+    problem made{.kind = expired ? "certificate_expired" : "certificate_expires",
+                 .severity = expired ? problem_severity::warning : problem_severity::advice,
+                 .reach = expired ? problem_reach::topic_users : problem_reach::named};
+    for (const auto& [node, each] : symptoms_)
+      if (each.certificate && each.certificate->expired == expired &&
+          (expired || each.certificate->secs < certificate_notice_secs))
+        made.nodes.push_back(node);
+    if (made.nodes.empty())
+      return;
+    const auto& first = *symptoms_.at(made.nodes.front()).certificate;
+    const auto end_secs = expired ? now_ms_ / 1000 - first.secs : now_ms_ / 1000 + first.secs;
+    made.title = "The certificate of " + node_words(made.nodes) +
+                 (expired ? " has expired" : " expires soon");
+    made.cause = std::string{"The TLS certificate "} + (expired ? "was" : "is") + " valid until " +
+                 show_time(end_secs).substr(0, 16).replace(10, 1, " ") +
+                 " UTC. After that, clients and other nodes reject new connections.";
+    made.remedy = "Replace the file of tls.cert by a renewed certificate, and that of tls.key if "
+                  "the key is new. The node uses them within a second, without a restart.";
+    made.since_ms = (end_secs - (expired ? 0 : certificate_notice_secs)) * 1000;
+    const auto where = "On " + node_words({made.nodes.front()});
+    if (!first.file.empty() && pod_of(made.nodes.front()).empty())
+      made.commands = {{where + ", with the renewed certificate",
+                        "cp renewed.crt " + runtime::shell_word(first.file)},
+                       {where + ", check its end",
+                        "openssl x509 -noout -enddate -in " + runtime::shell_word(first.file)}};
+    else
+      made.commands = {doctor_command(made.nodes.front())};
+    to.push_back(std::move(made));
+  }
+
+  void add_low_disks(std::vector<problem>& to) const {
+    for (const auto& [node, each] : symptoms_) {
+      const auto is_full = [&id = node](const problem& known) {
+        return known.kind == "disk_full" && std::ranges::count(known.nodes, id) > 0;
+      };
+      if (!each.disk.low_for_ms || std::ranges::any_of(to, is_full))
+        continue;
+      to.push_back({.kind = "disk_low",
+                    .title = "The disk of " + node_words({node}) + " is nearly full",
+                    .cause = "At disk.stop_writes the node will reject records.",
+                    .since_ms = now_ms_ - *each.disk.low_for_ms,
+                    .nodes = {node}});
+      explain_disk(to.back());
+    }
+  }
+
+  void add_slow_acks(std::vector<problem>& to) const {
+    problem made{.kind = "slow_acks", .since_ms = now_ms_, .reach = problem_reach::node_writers};
+    wire::ack_symptoms worst;
+    for (const auto& [node, each] : symptoms_)
+      if (each.acks.slow_for_ms > 0) {
+        made.nodes.push_back(node);
+        made.since_ms = std::min(*made.since_ms, now_ms_ - each.acks.slow_for_ms);
+        worst = each.acks.ack_us >= worst.ack_us ? each.acks : worst;
+      }
+    if (made.nodes.empty())
+      return;
+    made.title = "Acknowledgements are slow on " + node_words(made.nodes);
+    made.cause = "Producers wait " + show_latency(worst.ack_us * us_in_ns) + " (p99 " +
+                 show_latency(worst.ack_p99_us * us_in_ns) + "), ";
+    explain_slow_acks(made, worst);
+    to.push_back(std::move(made));
+  }
+
+ private:
+  // A batch may wait for the flush before its own, so a disk explains several times its duration.
+  void explain_slow_acks(problem& to, const wire::ack_symptoms& worst) const {
+    const bool only_tail = worst.ack_us * 20 < worst.ack_p99_us;
+    std::vector<node_id> slow_disks;
+    std::uint64_t disk_us = 0;
+    for (const auto& [node, each] : symptoms_)
+      if (const auto us = only_tail ? each.acks.disk_p99_us : each.acks.disk_us;
+          us * 5 >= (only_tail ? worst.ack_p99_us : worst.ack_us)) {
+        slow_disks.push_back(node);
+        disk_us = std::max(disk_us, us);
+      }
+    if (!slow_disks.empty()) {
+      to.cause += "because the disk of " + node_words(slow_disks) +
+                  " is slow: a write and flush take " + show_latency(disk_us * us_in_ns) + ".";
+      to.remedy = "Stop other programs that use the disk, or replace it.";
+    } else if (!found_.status.standalone && worst.replication_us * 2 >= worst.ack_us) {
+      to.cause += "mostly for other replicas, although the disks are fast.";
+      to.remedy = "Check the network between the nodes, and their CPUs.";
+    } else {
+      to.cause += "mostly in queues, although the disks are fast.";
+      to.remedy = "Check the CPU of the node and io.linger_us, or limit the busiest producer.";
+    }
+    to.commands = {doctor_command((slow_disks.empty() ? to.nodes : slow_disks).front()),
+                   {"Show who writes most", "lnc client list"}};
+  }
+
+  void explain_disk(problem& to) const {
+    to.remedy = "Shorten the retention of the largest topic, delete a topic or other files, or "
+                "enlarge the disk. The node needs no restart.";
+    to.commands = {{"Show the sizes of the topics", "lnc topic list"}};
+    const auto known = symptoms_.find(to.nodes.front());
+    if (known == symptoms_.end())
+      return;
+    const auto& disk = known->second.disk;
+    to.cause +=
+        " " + show_bytes(disk.free_bytes) + " of " + show_bytes(disk.total_bytes) + " are free.";
+    if (disk.largest_partitions > 0) {
+      to.cause += " The largest topic is " + disk.largest_topic + ", with " +
+                  show_bytes(disk.largest_bytes) + ".";
+      const auto half =
+          std::max<std::uint64_t>(1, disk.largest_bytes / disk.largest_partitions / 2 / MiB);
+      to.commands.insert(to.commands.begin(),
+                         {"Delete the older half of " + disk.largest_topic,
+                          lnc_line("topic set", disk.largest_topic,
+                                   "--max-bytes " + std::to_string(half) + "MiB")});
+    }
+    const auto used = disk.total_bytes - std::min(disk.total_bytes, disk.free_bytes);
+    if (disk.data_dir.empty() || disk.topics_bytes * 4 >= used)
+      return;
+    to.cause += " Other files than topics take " + show_bytes(used - disk.topics_bytes) + ".";
+    to.commands.insert(to.commands.begin(),
+                       {"On " + node_words({known->first}) + ", find the other files",
+                        "du -xh -d 2 \"$(stat -c %m " + runtime::shell_word(disk.data_dir) +
+                            ")\" | sort -h | tail"});
+  }
+
+  void add_commands(problem& to, const std::string& topic) const {
+    const auto& kind = to.kind;
+    const bool named = wire::valid_topic_name(topic);
+    if (kind == "disk_full" && !to.nodes.empty()) {
+      to.cause = "Producers are rejected there until space is freed.";
+      return explain_disk(to);
+    }
+    if (kind == "no_leader" || kind == "tombstones_held")
+      to.nodes = offline_nodes();
+    if (!to.nodes.empty() && kind != "upgrade_not_finished")
+      add_node_commands(to);
+    if (kind == "upgrade_not_finished")
+      to.commands.push_back(
+          {"Finish the upgrade (there is no way back)", "lnc cluster upgrade --finish"});
+    else if (kind.starts_with("transaction_"))
+      to.commands.push_back({"Show the transactions", "lnc transaction list"});
+    else if (kind == "tee_waits")
+      to.commands.push_back({"Show the tees and their errors", "lnc tee list"});
+    else if (kind == "read_only" && named)
+      to.commands.push_back({"When the disk works again", lnc_line("topic unfence", topic)});
+    else if (kind == "compaction_off" && named)
+      to.commands.push_back(
+          {"Keep only the newest values", lnc_line("topic set", topic, "--compact")});
+    else if ((kind == "one_disk" || kind == "two_replicas") && named &&
+             found_.status.node_count >= 3)
+      to.commands.push_back(
+          {"Keep three replicas", lnc_line("topic set", topic, "--replicas 3 --mode L2")});
+    else if (named && to.commands.empty() && !wire::is_internal_log_name(topic))
+      to.commands.push_back({"Show its partitions", lnc_line("topic describe", topic)});
+    else
+      to.commands.push_back({"Show the nodes and partitions", "lnc cluster status"});
+  }
+
+  void add_node_commands(problem& to) const {
+    const auto node = to.nodes.front();
+    const auto id = std::to_string(node.value);
+    const auto pod = pod_of(node);
+    if (to.kind == "node_drained")
+      to.commands.push_back({"If it will not return", "lnc cluster remove " + id});
+    else if (to.kind == "stalled" || to.kind == "node_unready" || to.kind == "not_joined")
+      to.commands.push_back(doctor_command(node));
+    else if (pod.empty())
+      to.commands.push_back({"On " + node_words(to.nodes), "systemctl start lance"});
+    else
+      to.commands.push_back({"Show why its pod does not run", "kubectl describe pod " + pod});
+    if (to.kind == "node_offline")
+      to.commands.push_back({"If it will not return", "lnc cluster drain " + id + " --wait"});
+  }
+
+  [[nodiscard]] suggested_command doctor_command(node_id node) const {
+    const auto pod = pod_of(node);
+    return {"On " + node_words({node}) + ", check the machine",
+            (pod.empty() ? "" : "kubectl exec " + pod + " -- ") + "lance doctor"};
+  }
+
+  [[nodiscard]] std::vector<node_id> offline_nodes() const {
+    std::vector<node_id> nodes;
+    for (const auto& [id, state] : found_.status.peer_states)
+      if (state != wire::peer_state::connected)
+        nodes.emplace_back(id);
+    return nodes;
+  }
+
+  // Returns `POD -n NAMESPACE` if the node's address has the form POD.SERVICE.NAMESPACE.svc.
+  [[nodiscard]] std::string pod_of(node_id node) const {
+    if (!found_.cluster)
+      return {};
+    const auto row = std::ranges::find(found_.cluster->nodes, node, &wire::cluster_node::id);
+    if (row == found_.cluster->nodes.end())
+      return {};
+    const auto name = row->peer.substr(0, row->peer.find(".svc"));
+    if (name == row->peer || std::ranges::count(name, '.') != 2)
+      return {};
+    return runtime::shell_word(name.substr(0, name.find('.'))) + " -n " +
+           runtime::shell_word(name.substr(name.rfind('.') + 1));
+  }
+
+  const cluster_findings& found_;
+  const std::map<node_id, wire::node_symptoms>& symptoms_;
+  const std::uint64_t now_ms_;
+};
+
+} // namespace
+
+std::vector<problem> node_problems(const cluster_findings& found, const cluster_symptoms& symptoms,
+                                   std::uint64_t now_ms) {
+  const node_advisor advisor{found, symptoms, now_ms};
+  std::vector<problem> problems;
+  advisor.add_certificates(problems, true);
+  // An expired certificate also keeps nodes apart, so it must precede the findings on them.
+  if (!problems.empty() && found.status.healthy_nodes < found.status.node_count &&
+      std::ranges::any_of(found.findings, &wire::finding::degraded))
+    problems.front().severity = problem_severity::critical;
+  advisor.add_slow_acks(problems);
+  for (const auto& each : found.findings)
+    problems.push_back(advisor.from_finding(each));
+  advisor.add_low_disks(problems);
+  advisor.add_certificates(problems, false);
+  return problems;
+}
+
+} // namespace lance::client

@@ -1,0 +1,15 @@
+// Makes problems of the servers' findings, and of what nodes measure of their disks,
+// acknowledgements and certificates. The function is pure, for any thread.
+#pragma once
+
+#include "client/health/problem.hpp"
+#include "client/health/survey.hpp"
+
+namespace lance::client {
+
+/// Within each severity, a cause precedes its consequences.
+[[nodiscard]] std::vector<problem> node_problems(const cluster_findings& found,
+                                                 const cluster_symptoms& symptoms,
+                                                 std::uint64_t now_ms);
+
+} // namespace lance::client

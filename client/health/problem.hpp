@@ -1,0 +1,88 @@
+// A problem tells the person on call what is wrong, since when, who is hit and which command
+// helps. docs/api/now.md explains the members. The functions are pure, for any thread.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/types.hpp"
+
+namespace lance::client {
+
+enum class problem_severity : std::uint8_t { critical, warning, advice };
+[[nodiscard]] constexpr std::array<std::string_view, 3> words_of(problem_severity) noexcept {
+  return {"critical", "warning", "advice"};
+}
+
+struct suggested_command {
+  std::string label{};
+  std::string command{}; ///< The line is quoted for the shell.
+  static void layout(auto& self, auto& io) {
+    io("label", self.label);
+    io("command", self.command);
+  }
+};
+
+struct affected_names {
+  std::vector<std::string> names{};
+  std::size_t total = 0; ///< The count includes the names that the list leaves out.
+
+  /// Removes repeated names, counts the others, and keeps the first ten.
+  void shorten();
+  static void layout(auto& self, auto& io) {
+    io("names", self.names);
+    io("total", self.total);
+  }
+};
+
+/// The reach says who is hit by a problem, besides those that the problem names.
+enum class problem_reach : std::uint8_t {
+  named,
+  readers,      ///< The readers of the problem's topics are hit.
+  writers,      ///< The writers of the problem's topics are hit, or all if it has none.
+  topic_users,  ///< The readers and writers of the problem's topics are hit, or all if it has none.
+  node_writers, ///< The clients that write through the problem's nodes are hit.
+};
+
+struct problem {
+  std::string kind{};
+  problem_severity severity = problem_severity::warning;
+  std::string title{}; ///< The title is a short clause that begins with a common word.
+  std::string cause{};
+  std::string remedy{};
+  std::vector<suggested_command> commands{};
+  std::optional<std::uint64_t> since_ms{};
+  std::vector<node_id> nodes{};
+  affected_names topics{};
+  affected_names groups{};
+  affected_names clients{};
+  problem_reach reach = problem_reach::named;
+  static void layout(auto& self, auto& io) {
+    io("kind", self.kind);
+    io("severity", self.severity);
+    io("title", self.title);
+    io("cause", self.cause);
+    io("remedy", self.remedy);
+    io("commands", self.commands);
+    io("since_ms", self.since_ms);
+    io("nodes", self.nodes);
+    io("topics", self.topics);
+    io("groups", self.groups);
+    io("clients", self.clients);
+  }
+};
+
+/// Returns `lnc VERB NAME OPTIONS`, with the name quoted, and behind `--` if it looks like an
+/// option.
+[[nodiscard]] std::string lnc_line(std::string_view verb, std::string_view name,
+                                   const std::string& options = {});
+/// Returns `-t TOPIC`, in a form that also works if the topic looks like an option.
+[[nodiscard]] std::string topic_option(std::string_view topic);
+/// Returns the first name, followed by `and 2 more` if `count` says so.
+[[nodiscard]] std::string and_more(const std::string& first, std::size_t count);
+
+} // namespace lance::client

@@ -1,0 +1,86 @@
+#include <catch2/catch.hpp>
+
+#include "client/health/client_problems.hpp"
+#include "client/health/group_problems.hpp"
+#include "client/health/node_problems.hpp"
+
+using namespace lance;
+
+TEST_CASE("problems: a group is held only by a transaction that began before it stopped") {
+  const wire::group_symptoms group{
+      .name = "-a b", .status = wire::group_health::stuck, .stuck = {{"orders", 2, 41, 60'000}}};
+  std::vector<wire::transaction_info> open{
+      {.id = "pay", .age_ms = 20'000, .topics = {{"orders", {2}}}}};
+  CHECK(client::group_problem(group, open, 100'000)->commands.at(1).command ==
+        "lnc group skip -t orders --partition 2 --record 41 --kick -- '-a b'");
+  open[0].age_ms = 62'000;
+  CHECK(client::group_problem(group, open, 100'000)->commands.at(0).command ==
+        "lnc transaction abort pay");
+}
+
+TEST_CASE("problems: slow acknowledgements are blamed on the follower with the slow disk") {
+  client::cluster_findings found;
+  found.cluster.emplace().nodes = {
+      {.id = node_id{2}, .peer = "lance-1.peers.shop.svc.cluster.local:1993"}};
+  client::cluster_symptoms seen;
+  seen.nodes[node_id{1}].acks = {20'000, 300'000, 400'000, 500, 900, 290'000};
+  CHECK_THAT(client::node_problems(found, seen, 100'000).at(0).cause,
+             Catch::Contains("for other replicas"));
+  seen.nodes[node_id{2}].acks.disk_us = 200'000;
+  const auto slow = client::node_problems(found, seen, 100'000).at(0);
+  CHECK_THAT(slow.cause, Catch::Contains("the disk of node 2 is slow"));
+  CHECK(slow.commands.at(0).command == "kubectl exec lance-1 -n shop -- lance doctor");
+  CHECK(slow.since_ms == 80'000U);
+}
+
+TEST_CASE("problems: a finding of a newer server keeps its words, and gets a command") {
+  const auto found =
+      client::node_problems({.findings = {{"moon", "full moon: tonight", "wait"}}}, {}, 0);
+  CHECK(found.at(0).title == "Full moon");
+  CHECK(found.at(0).commands.at(0).command == "lnc cluster status");
+}
+
+TEST_CASE("problems: passing errors of clients are left out, and floods are bounded") {
+  wire::client_report report{.now_ms = 100'000};
+  const wire::occurrences burst{9, 98'000, 99'000};
+  report.refusals = {{.reason = "tls_plaintext", .times = burst},
+                     {.client_id = "console", .reason = "wrong_password", .times = burst}};
+  report.clients = {{.throttled = burst, .last_error = {.code = "NOT_LEADER", .times = burst}}};
+  CHECK(client::client_problems(report, false).empty());
+  report.clients[0].last_error.times.first_ms = 70'000;
+  CHECK(client::client_problems(report, false).at(0).kind == "client_fails");
+  CHECK(client::client_problems(report, true).empty());
+  for (int user = 0; user < 100; ++user)
+    report.refusals.push_back(
+        {.user = std::to_string(user), .reason = "unknown_user", .times = burst});
+  CHECK(client::client_problems(report, true).size() == 5);
+}
+
+TEST_CASE("problems: a denied client cannot have a right on all groups suggested") {
+  const wire::client_report report{
+      .clients = {
+          {.key = {.identity = "token:a"},
+           .last_error = {"GROUP_AUTHORIZATION_FAILED", "JoinGroup", "group", "*", "read"}}}};
+  CHECK(client::client_problems(report, false).at(0).commands.at(0).command ==
+        "lnc acl list --cluster");
+}
+
+TEST_CASE("symptoms: a report with any changed byte is rejected, or can be shown") {
+  const auto intact = encode(wire::node_symptoms{
+      .groups =
+          {{.name = "g", .status = wire::group_health::stuck, .stuck = {{"t"}}, .stuck_count = 1}},
+      .disk = {.low_for_ms = 1, .largest_topic = "t", .largest_partitions = 1},
+      .certificate = wire::certificate_symptoms{"f", true, 5}});
+  CHECK(encode(wire::decode_node_symptoms(as_bytes(intact)).value()) == intact);
+  for (std::size_t at = 0; at < intact.size(); ++at)
+    for (const char other : {'0', '9', '"'})
+      if (const auto read =
+              wire::decode_node_symptoms(as_bytes(std::string{intact}.replace(at, 1, 1, other)))) {
+        auto found = client::node_problems({}, {.nodes = {{node_id{1}, *read}}}, 100'000);
+        for (const auto& group : read->groups)
+          if (const auto one = client::group_problem(group, {}, 100'000))
+            found.push_back(*one);
+        for (const auto& each : found)
+          REQUIRE_FALSE(each.commands.empty());
+      }
+}
