@@ -1,0 +1,279 @@
+"""Brings about the incidents that the console has to name, with real nodes and clients.
+
+    with NIGHTS["poison_record"](bindir, 3) as night:
+        ...
+
+Each function below starts one incident on a stage, and returns what the console should say of it."""
+
+import contextlib
+import dataclasses
+import functools
+import json
+import os
+import shutil
+import socket
+import time
+from collections.abc import Callable
+
+from stage import Stage, harness, kafka, order
+
+NIGHTS = {}
+EIGHT = ["lagging_group", "poison_record", "no_leader", "full_disk", "slow_acks",
+         "expired_certificate", "wrong_password", "open_transaction"]
+POISON = b'{"order": 41, "amount": <b>NaN</b>'
+
+
+@dataclasses.dataclass
+class Night:
+    """`cause` is a part of the problem's title or cause, and `command` a part of one of its commands.
+    `hits` has one name each for topics, groups and clients. `cure` gets that command, and ends the
+    incident."""
+    kind: str
+    cause: str
+    command: str
+    hits: dict = dataclasses.field(default_factory=dict)
+    cure: Callable[[str], object] | None = None
+    began: float = dataclasses.field(default_factory=time.monotonic)
+    stage: Stage | None = None
+
+    @property
+    def brokers(self):
+        return list(self.stage.cluster)
+
+    @property
+    def url(self):
+        return "http://%s:%d/" % self.brokers[0].address("http")
+
+    @property
+    def login(self):
+        return self.stage.login
+
+
+def night(**needs):
+    """Registers an incident in NIGHTS, with the options of its stage."""
+    @contextlib.contextmanager
+    def staged(incident, programs, nodes):
+        harness.set_bindir(programs)
+        with Stage(nodes, **needs) as stage:
+            yield dataclasses.replace(incident(stage), stage=stage)
+
+    def register(incident):
+        NIGHTS[incident.__name__] = functools.partial(staged, incident)
+        return incident
+
+    return register
+
+
+def shop(stage, *options):
+    """Creates the topic `orders`, and returns when `checkout` writes it and `billing` reads it."""
+    stage.lnc("topic", "create", "orders", "--partitions", "3", *options)
+    stage.keep_writing("orders")
+    stage.keep_reading("billing", "orders")
+    if not harness.wait_until(lambda: stage.api.get("groups", topic="orders")["total"], 20, 1):
+        raise AssertionError("the group billing does not begin to read")
+    return {"topics": "orders", "groups": "billing", "clients": "checkout"}
+
+
+@night()
+def lagging_group(stage):
+    stage.lnc("topic", "create", "clicks", "--partitions", "3")
+    stage.keep_writing("clicks")
+    stage.keep_reading("analytics", "clicks", per_second=4)
+    return Night("group_lags", "more slowly than the producers write", "group describe analytics",
+                 {"topics": "clicks", "groups": "analytics", "clients": "analytics-1"})
+
+
+@night()
+def poison_record(stage, group="billing", topic="orders", at=41, **settings):
+    """The consumer ends on a record that is no JSON, and is restarted."""
+    stage.lnc("topic", "create", topic, "--partitions", "3")
+    stage.write(topic, [POISON if number == at else order(number) for number in range(500)], 2)
+    running = []
+    stage.callback(lambda: running and running.pop().close())
+
+    def step():
+        if not running:
+            running.append(stage.consumer(group, topic, enable_auto_offset_store=False, **settings))
+        try:
+            for message in running[0].consume(500, 0.5):
+                if not message.error():
+                    json.loads(message.value())
+                    running[0].store_offsets(message)
+        except (ValueError, kafka().KafkaException):
+            running.pop().close()
+
+    stage.repeat(step, 1)
+    return Night("group_stuck", f"stuck on record {at} of {topic}/2",
+                 f"-t {topic} --partition 2 --record {at}", {"topics": topic, "groups": group}, stage.paste)
+
+
+@night(traced=True)
+def no_leader(stage):
+    """A single node leads all partitions, so there a failed flush takes the partition away."""
+    shop(stage, "--replicas", "1")
+    hits = {"topics": "orders", "clients": "checkout"}
+    if len(stage.cluster.nodes) == 1:
+        repair = stage.disturb_flushes("error=EIO")
+        harness.wait_until(lambda: stage.cluster[1].metrics().value("lance_fenced_logs"), every=0.2)
+        repair()
+        return Night("read_only", "a write to the disk failed", "topic unfence", hits)
+    stage.cluster.kill([3])
+    return Night("no_leader", "node 3 offline", "systemctl start lance", hits | {"groups": "billing"},
+                 lambda _: stage.cluster.start([3]))
+
+
+@night(small_disk=True)
+def full_disk(stage):
+    shop(stage)
+    stage.lnc("topic", "create", "logs")
+    stage.write("logs", [os.urandom(900_000)] * 160)
+    space = shutil.disk_usage(stage.disk)
+    with open(os.path.join(stage.disk, "core"), "wb") as file:
+        os.posix_fallocate(file.fileno(), 0, space.free - space.total // 30)
+    return Night("disk_full", "The largest topic is logs", "topic set logs --max-bytes",
+                 {"topics": "orders", "clients": "checkout"}, stage.paste)
+
+
+@night(traced=True)
+def slow_acks(stage):
+    shop(stage)
+    repair = stage.disturb_flushes("delay_exit=200ms")
+    return Night("slow_acks", "because the disk of node", "lance doctor",
+                 {"topics": "orders", "clients": "checkout"}, lambda _: repair())
+
+
+@night(tls=True)
+def expired_certificate(stage):
+    """A node takes no certificate that has expired already, so the new one lasts for some seconds."""
+    hits = shop(stage)
+    made, end = stage.certificates, time.time() + 10
+    made.make("brief", "ca", begin="20200101000000Z", end=time.strftime("%Y%m%d%H%M%SZ", time.gmtime(end)),
+              into="node")
+    time.sleep(max(0, end + 1 - time.time()))
+    stage.keep_writing("orders", "shipping")
+
+    def renew(command):
+        made.make("renewed", "ca")
+        shutil.copy(made.path("renewed.crt"), stage.root)
+        shutil.copy(made.path("renewed.key"), made.path("node.key"))
+        stage.paste(command)
+
+    return Night("certificate_expired", "has expired", "cp renewed.crt", hits, renew)
+
+
+@night(auth=True)
+def wrong_password(stage):
+    stage.keep_writing("orders", "invoices-2", sasl_username="invoices", sasl_password="last year's")
+    return Night("login_refused", "wrong password", "client refused invoices", {"clients": "invoices-2"})
+
+
+@night()
+def open_transaction(stage):
+    stage.lnc("topic", "create", "payments")
+    stage.write("payments", [order(0)])
+    stage.keep_reading("ledger", "payments")
+    producer = stage.producer("pay", transactional_id="pay-1", transaction_timeout_ms=900_000)
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce("payments", order(1))
+    producer.flush(60)
+    stage.keep_writing("payments")
+    return Night("transaction_open", "pay-1 is still open", "transaction abort pay-1",
+                 {"topics": "payments", "groups": "ledger", "clients": "ledger-1"}, stage.paste)
+
+
+@night()
+def hanging_consumer(stage):
+    """The consumer stays a member, and never returns from its eighth record."""
+    stage.lnc("topic", "create", "mails")
+    stage.write("mails", map(order, range(20)))
+    consumer = stage.consumer("mailer", "mails", enable_auto_commit=False, group_protocol="consumer")
+    stage.callback(consumer.close)
+    consumer.commit(consumer.consume(7, 60)[-1], asynchronous=False)
+    return Night("group_stuck", "Consumer mailer-1 at", "--offset record:7",
+                 {"topics": "mails", "groups": "mailer", "clients": "mailer-1"})
+
+
+@night()
+def stopped_group(stage):
+    stage.lnc("topic", "create", "public-events")
+    stage.write("public-events", map(order, range(30)))
+    read = ["consume", "-t", "public-events", "--group", "public-archive", "--offset", "earliest",
+            "--commit", "--count"]
+    stage.lnc(*read, "10")
+    return Night("group_stopped", "lags by 20 records and has no consumer", "group describe public-archive",
+                 {"topics": "public-events", "groups": "public-archive"}, lambda _: stage.lnc(*read, "20"))
+
+
+@night()
+def rebalance_storm(stage):
+    stage.lnc("topic", "create", "products", "--partitions", "2")
+    stage.keep_reading("search", "products", group_protocol="consumer")
+
+    def visit():
+        with contextlib.closing(stage.consumer("search", "products", group_protocol="consumer")) as guest:
+            guest.poll(2)
+
+    stage.repeat(visit, 1)
+    return Night("group_rebalances", "search keeps rebalancing", "group describe search", {"groups": "search"})
+
+
+@night(auth=True)
+def denied_client(stage):
+    stage.lnc("topic", "create", "public-audit")
+    stage.keep_writing("public-audit", "invoices-1", sasl_username="invoices", sasl_password=stage.invoices)
+    return Night("client_denied", "denied access to topic public-audit",
+                 "acl add User:invoices write topic public-audit", {"clients": "invoices-1"})
+
+
+@night(auth=True)
+def throttled_client(stage):
+    stage.lnc("topic", "create", "imports")
+    stage.lnc("quota", "set", "client:importer", "--ingest", "20KiB")
+    stage.keep_writing("imports", "importer", padding=5000, batch_size=20_000)
+    return Night("client_throttled", "importer is throttled", "quota set",
+                 {"topics": "imports", "clients": "importer"}, stage.paste)
+
+
+@night()
+def large_records(stage):
+    stage.lnc("topic", "create", "photos", "--setting", "max.message.bytes=1000")
+    stage.keep_writing("photos", "uploader", padding=2000)
+    return Night("record_too_large", "too large for topic photos", "topic set photos",
+                 {"topics": "photos", "clients": "uploader"})
+
+
+@night()
+def missing_topic(stage):
+    stage.keep_reading("returns", "retruns")
+    return Night("topic_missing", "retruns, which does not exist", "topic create retruns",
+                 {"clients": "returns-1"}, stage.paste)
+
+
+@night()
+def failing_tee(stage):
+    """The tee's target is a port that the test holds without listening."""
+    closed = stage.enter_context(socket.socket())
+    closed.bind(("127.0.0.1", 0))
+    stage.lnc("topic", "create", "orders")
+    stage.write("orders", [order(0)])
+    stage.lnc("tee", "create", "orders", "--to", "tcp://%s:%d" % closed.getsockname())
+    stage.keep_writing("orders")
+    return Night("tee_waits", "cannot copy orders", "tee list", {"topics": "orders"})
+
+
+@night()
+def node_down(stage):
+    """The incident needs three nodes."""
+    hits = shop(stage)
+    stage.cluster.kill([2])
+    return Night("node_offline", "Node 2 is offline", "systemctl start lance", hits,
+                 lambda _: stage.cluster.start([2]))
+
+
+@night()
+def lost_majority(stage):
+    """The incident needs three nodes."""
+    stage.cluster.kill([2, 3])
+    return Night("no_majority", "no majority without nodes 2 and 3", "systemctl start lance", {},
+                 lambda _: stage.cluster.start([2, 3]))
