@@ -32,7 +32,7 @@ LOOKED_AT_SECONDS = 1.5  # then the reader of a command that never ends presses 
 MISTAKES = re.compile(r"command not found|No such file or directory|syntax error|No such process")
 COMMANDS = re.compile(r"^ *(lnc|lance|systemctl|apt|kubectl|openssl|curl|cmake|\./dev) ", re.MULTILINE)
 PAGES = ("README.md", "docs/tools.md", "docs/operation.md", "docs/security.md", "docs/configuration.md",
-         "docs/monitoring.md", "docs/client.md", "docs/kubernetes.md", "docs/kafka.md")
+         "docs/monitoring.md", "docs/client.md", "docs/kafka.md")
 
 HOSTS = ("10.0.0.1", "10.0.0.2", "10.0.0.3")  # of the manual's clusters
 # The places of an installation are below the test's directory.
@@ -42,7 +42,6 @@ PLACES = re.compile(r"/(etc/lance|var/lib/lance|backups)\b")
 BUILDS = "builds for minutes; other tests use the result"
 PACKAGES = "installs packages"
 SYSTEMD = "needs systemd: packages_test.py"
-KUBERNETES = "needs Kubernetes: pods_test.py runs processes like pods"
 ELSEWHERE = (
     ("README.md", "./dev", BUILDS),
     ("README.md", "apt install", PACKAGES),
@@ -63,8 +62,6 @@ ELSEWHERE = (
     ("docs/operation.md", "lnc --server 127.0.0.1:1992 consume", "needs the older server"),
     ("docs/client.md", "apt install", PACKAGES),
     ("docs/client.md", "cmake", "installs the library: install_test.py"),
-    ("docs/kubernetes.md", "docker", KUBERNETES),
-    ("docs/kubernetes.md", "kubectl", KUBERNETES),
 )
 # Exit codes that are right, where 0 is not the only one.
 ENDS_WITH = (
@@ -342,7 +339,7 @@ class Pages(Test):
                 "systemctl start lance": nodes[1].start}, LANCE_SERVER=nodes.servers)
 
     def test_what_needs_nothing(self):
-        for name in ("docs/monitoring.md", "docs/client.md", "docs/kubernetes.md", "docs/kafka.md"):
+        for name in ("docs/monitoring.md", "docs/client.md", "docs/kafka.md"):
             self.run_page(name)
 
 
