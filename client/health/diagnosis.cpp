@@ -9,6 +9,7 @@
 #include "client/health/group_problems.hpp"
 #include "client/health/node_problems.hpp"
 #include "client/records/units.hpp"
+#include "wire/byte_layout.hpp"
 
 namespace lance::client {
 
@@ -39,10 +40,21 @@ void add_group_problems(diagnosis& to, const std::vector<wire::transaction_info>
       to.problems.push_back(std::move(*found));
 }
 
-wire::client_report ask_clients(admin& servers, const wire::client_query& query, diagnosis& to) {
-  auto listed = list_clients(servers, query);
+// A node that has not answered the first request would delay each further one as long.
+std::vector<node_id> responsive_nodes(const diagnosis& seen) {
+  std::vector<node_id> nodes;
+  nodes.reserve(seen.symptoms.nodes.size());
+  for (const auto& [node, symptoms] : seen.symptoms.nodes)
+    nodes.push_back(node);
+  return nodes;
+}
+
+cluster_clients ask_clients(admin& servers, const wire::client_query& query, diagnosis& to) {
+  auto listed = ask_nodes(servers, {.kind = std::string{wire::clients_report_kind},
+                                    .query = std::string{as_text(wire::to_bytes(query))},
+                                    .nodes = responsive_nodes(to)});
   if (listed)
-    return std::move(static_cast<wire::client_report&>(*listed));
+    return merge_client_reports(std::move(*listed), query);
   to.symptoms.notices.push_back("The clients could not be listed: " + to_text(listed.error()));
   return {};
 }
@@ -88,11 +100,13 @@ void find_affected(admin& servers, diagnosis& to) {
   if (topics.empty() && !all_topics)
     return;
   wire::client_query query;
-  if (!all_topics && topics.size() <= wire::queried_topics_max)
+  if (!all_topics && std::ranges::all_of(topics, wire::valid_topic_name) &&
+      topics.size() <= wire::queried_topics_max)
     query.topics.assign(topics.begin(), topics.end());
   const auto clients = ask_clients(servers, query, to);
-  const auto groups =
-      groups_needed ? ask_symptoms(servers, {.all_groups = true}) : cluster_symptoms{};
+  const auto groups = groups_needed
+                          ? ask_symptoms(servers, {.all_groups = true}, responsive_nodes(to))
+                          : cluster_symptoms{};
   for (auto& each : to.problems)
     if (each.reach != problem_reach::named)
       add_affected(each, groups, clients);
