@@ -4,6 +4,7 @@
 
 #include "actors/console/command_words.hpp"
 #include "actors/console/parameters.hpp"
+#include "actors/console/refresh_time.hpp"
 #include "client/consumer/record_scan.hpp"
 #include "client/records/json_line.hpp"
 #include "client/records/text.hpp"
@@ -167,6 +168,7 @@ json scan_state_json(client::record_scan& scan) {
              {"live_cursor", client::encode_cursor(scan.end_cursor())},
              {"scanned", distance(scan.scanned())},
              {"remaining", distance(scan.remaining())},
+             {"refresh_ms", refresh_ms_for(cursor.places.size())},
              {"unavailable", json::array()}};
   for (const auto& each : scan.troubles())
     state["unavailable"].push_back({{"partition", each.partition}, {"reason", each.why.sentence}});

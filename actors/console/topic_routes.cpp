@@ -6,6 +6,7 @@
 #include "actors/console/command_words.hpp"
 #include "actors/console/history_routes.hpp"
 #include "actors/console/parameters.hpp"
+#include "actors/console/refresh_time.hpp"
 #include "client/admin/retention.hpp"
 #include "cluster/health/judge.hpp"
 #include "wire/known_settings.hpp"
@@ -79,17 +80,21 @@ response get_topics(const request& asked) {
     });
   std::ranges::sort(*topics, {}, &wire::topic_info::name);
   const auto rates = topic_rates(asked);
+  std::uint64_t partitions = 0;
   auto rows = json::array();
   for (const auto& each : rows_of_page(*topics, offset, limit)) {
     const auto topic = node.until.passed()
                            ? client::refuse(errc::timed_out, "the cluster did not answer in time")
                            : server.describe_topic(each.name);
     rows.push_back(topic ? topic_summary(*topic, rates) : topic_head(each, rates));
-    if (!topic)
+    if (topic)
+      partitions += topic->partitions.size();
+    else
       rows.back()["problem"] = topic.error().sentence;
   }
   return json_answer({{"total", topics->size()},
                       {"offset", offset},
+                      {"refresh_ms", refresh_ms_for(partitions)},
                       {"topics", std::move(rows)},
                       {"command", asked.command({"topic", "list"})}});
 }
@@ -160,6 +165,7 @@ response get_topic(const request& asked) {
                       {"settings", topic_settings_json(topic->topic.policy.settings)},
                       {"total", topic->partitions.size()},
                       {"offset", offset},
+                      {"refresh_ms", refresh_ms_for(topic->partitions.size() + places.logs.size())},
                       {"partitions", std::move(rows)},
                       {"command", asked.command(with_name({"topic", "describe"}, name))}});
 }

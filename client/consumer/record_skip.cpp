@@ -94,13 +94,12 @@ outcome<> commit_skip(const connection_options& options, const skip_request& wan
           !gone && gone.error().code != errc::unknown_member)
         return gone;
     }
-    if (removed.size() > before && !until.passed())
-      continue;
-    if (until.left() <= 5 * skip_retry_pause)
+    if (removed.size() == before)
+      std::this_thread::sleep_for(skip_retry_pause);
+    if (until.passed())
       return refuse(errc::timed_out,
                     "the members that were removed have not released the partition yet, which "
                     "takes up to half of their session timeout: try again");
-    std::this_thread::sleep_for(skip_retry_pause);
   }
 }
 
