@@ -233,7 +233,7 @@ http_answer site::run(const route& to, const http_message& asked, request& made,
     return given.error();
   made.query = std::move(given->query);
   made.body = std::move(given->body);
-  made.node.until = client::deadline::after(site_patience).or_when(stopped_);
+  made.node.until = client::deadline::after(site_patience);
   response answer;
   try {
     answer = to.handler(made);
@@ -248,10 +248,15 @@ http_answer site::run(const route& to, const http_message& asked, request& made,
 // The options have no dialer while the node starts or stops.
 client::connection_options site::connect_as(std::shared_ptr<const delegated_caller> who) const {
   auto dial = with_.state.draining ? nullptr : with_.dial_as(std::move(who));
-  auto options =
-      to_own_node(dial ? ending(std::move(dial), end_, stopped_) : nullptr, site_patience);
-  options.until = options.until.or_when(stopped_);
-  return options;
+  if (dial)
+    dial = [this, inner = ending(std::move(dial), end_, stopped_)](const client::endpoint& where,
+                                                                   client::deadline until) {
+      auto line = inner(where, until);
+      if (!line && stopped_)
+        line.error().retriable = false; // A handler that retried would delay the node's exit.
+      return line;
+    };
+  return to_own_node(std::move(dial), site_patience);
 }
 
 // A pasted command names its server, so that it cannot change the cluster of another context.

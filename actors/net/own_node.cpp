@@ -19,7 +19,9 @@ class ending_line final : public client::transport {
       : line_(std::move(line)), end_(end) {}
   result<std::size_t> send(std::span<const byte_view> parts) override { return line_->send(parts); }
   result<std::size_t> receive(byte_span into) override { return line_->receive(into); }
-  result<client::readiness> wait(client::interest in, deadline until, int) override {
+  result<client::readiness> wait(client::interest in, deadline until, int wake) override {
+    if (wake >= 0) // A producer's thread is woken, and stopped, by its owner.
+      return line_->wait(in, until, wake);
     auto ready = line_->wait(in, until, end_.descriptor());
     if (ready && ready->woken)
       return fail(errc::closed);
