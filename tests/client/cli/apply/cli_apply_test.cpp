@@ -1,0 +1,161 @@
+// The tests cover the file of `lnc apply`, and the changes that follow from it.
+#include <random>
+
+#include <catch2/catch.hpp>
+
+#include "client/cli/apply/apply_plan.hpp"
+
+namespace lance::client::cli::apply_tests {
+
+const std::string example = R"([[topics]]
+name = "orders.v1"
+partitions = 6.0
+mode = "L2"
+max_bytes = 1000001
+settings = { cleanup.policy = "compact,delete", "retention.ms" = 6.048e+08 }
+[[topics]]
+name = "forever"
+settings.retention.ms = 9223372036854775807
+[[users]]
+name = "shop"
+[[acls]]
+principal = "User:a \"b\"\u007f\n"
+operations = ["Read", "DESCRIBE_CONFIGS"]
+resource = "TransactionalId"
+name = "grüße"
+pattern = "prefixed"
+host = "::1"
+permission = "deny"
+[[rules]]
+identity = "token:shop"
+rights = ["all", "create"]
+topics = ['a\*', "b*"]
+[[quotas]]
+identity = "*"
+fetch = "10 MB"
+)";
+const std::set<std::string> every_kind{"topics", "settings", "users", "acls", "rules", "quotas"};
+
+manifest parsed(const std::string& text) {
+  auto read = parse_manifest(text, "f");
+  if (!read)
+    FAIL(read.error().what);
+  return std::move(*read);
+}
+
+std::string changes(const std::string& wanted, const std::string& current,
+                    const std::set<std::string>& prune = {}) {
+  const auto plan = plan_apply(parsed(wanted), parsed(current), prune, "token:root");
+  if (!plan)
+    return plan.error().what;
+  std::string text;
+  for (const auto& each : *plan) {
+    text += "+~-"[static_cast<int>(each.action)] + each.name;
+    for (const auto& detail : each.details)
+      text += " " + detail;
+    text += each.loss.empty() ? ";" : "!;";
+  }
+  return text;
+}
+
+std::string topic_with(const std::string& lines) {
+  return "[[topics]]\nname = 't'\n" + lines + "\n";
+}
+
+TEST_CASE("apply: reads the spellings of Helm and Kafka") {
+  const auto read = parsed("\xef\xbb\xbf" + example);
+  CHECK(read.topics.at("orders.v1").policy ==
+        wire::topic_policy{.partitions = 6,
+                           .mode = ack_mode::l2,
+                           .max_age_secs = 604'800,
+                           .max_bytes = 1'000'001,
+                           .settings = {{"cleanup.policy", "compact,delete"}}});
+  CHECK(read.acls.rbegin()->first.operation == wire::acl_operation::describe_configs);
+  CHECK(read.quotas.at("*").limits.fetch == 10'000'000U);
+}
+
+TEST_CASE("apply: names the line and the cause of each mistake") {
+  const auto check = [](const std::string& text, const std::string& expected) {
+    const auto read = parse_manifest(text, "f");
+    CHECK((read ? "" : read.error().what.substr(0, expected.size())) == expected);
+  };
+  check("# YAML\ntopics:\n", "f:2: invalid TOML");
+  check("\n[topics]\n", "f:2: begin each entry with [[topics]]");
+  check("[[topic]]", "f:1: unknown key 'topic'; did you mean topics?");
+  check("\n[[topics]]", "f:2: the entry needs the key 'name'");
+  check(topic_with("replica = 3\nmode = 1"),
+        "f:3: unknown key 'replica'; did you mean replicas?\nf:4");
+  check(topic_with("partitions = 1.5"), "f:3: partitions has to be a whole number from 1 to 1024");
+  check(topic_with("max_age = 604800000"), "f:3: max_age has to be 0 or a duration with its unit");
+  check(topic_with("max_age = '1d'\nsettings.retention.ms = 1"), "f:4: retention.ms repeats");
+  check(topic_with("settings.cleanup.policy = 'x'"), "f:3: setting 'cleanup.policy': the value");
+  check(topic_with("") + topic_with(""), "f:4: 't' is already in line 1");
+  check("[[users]]\nname = 'a'\npassword = 'b'", "f:3: the file takes no passwords");
+  check("[[acls]]\nresource = 'cluster'\noperations = 'any'\nprincipal = 'User:a'",
+        "f:3: operations");
+  check("[[acls]]\nresource = 'cluster'\noperations = 'all'\nprincipal = 'a'", "f:4: a principal");
+  check("[[rules]]\nrights = 'all'\nidentity = 'a'\ntopics = '*'", "f:3: an identity is");
+  check("[[quotas]]\nidentity = '*'", "f:2: a quota needs");
+}
+
+TEST_CASE("apply: a mutated file is refused with its name, or survives an export unchanged") {
+  std::mt19937 random{1};
+  int accepted = 0;
+  for (int round = 0; round < 3'000; ++round) {
+    auto text = example;
+    for (int edits = round % 4; edits > 0; --edits) {
+      const auto piece = example.substr(random() % example.size(), random() % 4);
+      text.replace(random() % text.size(), random() % 4, piece);
+    }
+    CAPTURE(text);
+    if (const auto read = parse_manifest(text, "f"); !read) {
+      REQUIRE(read.error().what.starts_with("f:"));
+    } else if (round == 0 || text != example) {
+      REQUIRE(changes(manifest_text(*read), text, every_kind).empty());
+      REQUIRE(changes(text, manifest_text(*read), every_kind).empty());
+      ++accepted;
+    }
+  }
+  CHECK(accepted > 50);
+}
+
+TEST_CASE("apply: deletes only the kinds that --prune names") {
+  CHECK(changes("", example).empty());
+  CHECK(changes("", example, {"users", "quotas"}) == "-shop;-*;");
+  CHECK(changes("", example, {"topics"}).starts_with("f: the file has no topics"));
+  CHECK(changes("topics = []", example, {"topics"}) == "-forever!;-orders.v1!;");
+  const auto current =
+      topic_with("compact = true\nsettings = {cleanup.policy = 'compact', flush.ms = 1}");
+  CHECK(changes(topic_with(""), current).empty());
+  CHECK(changes(topic_with("compact = true"), current, {"settings"}) ==
+        "~t settings.\"flush.ms\" = \"1\" -> default;");
+}
+
+TEST_CASE("apply: marks the changes of a topic that delete data") {
+  const auto deletes = [](const char* wanted, const char* current) {
+    return changes(topic_with(wanted), topic_with(current)).ends_with("!;");
+  };
+  CHECK(deletes("max_age = '1d'", "max_age = '2d'"));
+  CHECK(deletes("max_bytes = '1GB'", "max_bytes = 0"));
+  CHECK(deletes("replicas = 1", "replicas = 3"));
+  CHECK(deletes("compact = true", ""));
+  CHECK(deletes("settings.cleanup.policy = 'compact'", ""));
+  CHECK(deletes("settings.cleanup.policy = ''", "settings.cleanup.policy = 'compact'"));
+  CHECK_FALSE(deletes("max_age = 0\nreplicas = 3", "max_age = '2d'\nreplicas = 1"));
+  CHECK_FALSE(deletes("compact = false\nsettings.cleanup.policy = 'compact'", ""));
+  CHECK(changes(topic_with("partitions = 2"), topic_with("partitions = 3"))
+            .starts_with("f:1: topic 't': the topic has 3 partitions"));
+}
+
+TEST_CASE("apply: the caller's rights and denials come before grants, and leave after them") {
+  const std::string acls = R"(acls = [
+    {principal = "User:a", operations = "read", resource = "topic", name = "t"},
+    {principal = "User:b", operations = "read", resource = "topic", name = "t", permission = "deny"},
+    {principal = "User:root", operations = "all", resource = "cluster"}])";
+  CHECK(changes(acls, "") ==
+        "+User:root all cluster kafka-cluster;+User:b read topic t --deny;+User:a read topic t;");
+  CHECK(changes("", acls, {"acls"}) ==
+        "-User:a read topic t;-User:b read topic t --deny;-User:root all cluster kafka-cluster;");
+}
+
+} // namespace lance::client::cli::apply_tests
