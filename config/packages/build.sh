@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# `./dev package`: leaves the packages, the tarball and the Python wheel in build/packages. README.md beside
-# this file says what is in them and why they are built like this. With --check it only says whether it can
-# build here.
+# `./dev package`: leaves the packages, the tarball, the Python wheel, the image and the chart in
+# build/packages. README.md beside this file says what is in them and why they are built like this. With
+# --check it only says whether it can build here.
 set -euo pipefail
 here=$(dirname "$(readlink -f "$0")")
 cd "$here/../.."
@@ -163,9 +163,17 @@ tarball_and_wheel() {
   python3 -B "$here/wheel.py" "$version" "$root" "$out"
 }
 
+image_and_chart() {
+  say "image and chart"
+  rm -f "$out"/*.oci.tar "$out"/*.tgz
+  python3 -B k8s/package.py "$work/shared" "$out" --version "$version"
+}
+
 build
 debian_packages 12
 debian_packages 13
 tarball_and_wheel
+image_and_chart
 say "packages"
-find "$out" -maxdepth 2 \( -name '*.deb' -o -name '*.tar.gz' -o -name '*.whl' \) -printf '%P  %s bytes\n' | sort
+find "$out" -maxdepth 2 \( -name '*.deb' -o -name '*.tar.gz' -o -name '*.whl' -o -name '*.oci.tar' \
+  -o -name '*.tgz' \) -printf '%P  %s bytes\n' | sort

@@ -18,7 +18,8 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 # The first has the version; the others name images and packages of it.
 PLACES = ("CMakeLists.txt", "k8s/Dockerfile", "k8s/overlays/single/kustomization.yaml",
-          "k8s/overlays/three/kustomization.yaml", "docs/kubernetes.md")
+          "k8s/overlays/three/kustomization.yaml", "k8s/chart/Chart.yaml", "k8s/lance-cluster.yaml",
+          "docs/kubernetes.md")
 PROJECT = re.compile(r"(?m)^project\(lance VERSION (\d+\.\d+\.\d+) ")
 NUMBERS = re.compile(r"(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)")
 UNRELEASED = "## [Unreleased]\n"

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import zipfile
 
 SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(SOURCE, "tests", "system"))
@@ -329,6 +330,28 @@ class Tarball(Stories):
         archive = machine.take(one("lance-*.tar.gz"))
         self.check_first_commands(
             machine, f"tar -C /opt --strip-components=1 -xf {archive} && export PATH=/opt/bin:$PATH\n")
+
+
+class Licenses(unittest.TestCase):
+    def test_each_server_has_the_plot_library_and_its_license(self):
+        def from_tar(archive, ending):
+            return subprocess.run(["tar", "-xO", "--wildcards", "*" + ending], input=archive, check=True,
+                                  capture_output=True).stdout
+
+        def check(server, licenses):
+            self.assertTrue(library in server)
+            self.assertTrue(b"---- libjs-dygraphs" in licenses)
+
+        with open("/usr/share/javascript/dygraphs/dygraph.min.js", "rb") as file:
+            library = file.read()
+        for words, licenses in ((["dpkg-deb", "--fsys-tarfile", one("debian-12/lance_*.deb")], "/copyright"),
+                                (["dpkg-deb", "--fsys-tarfile", one("debian-13/lance_*.deb")], "/copyright"),
+                                (["zcat", one("lance-*.tar.gz")], "/COPYRIGHT")):
+            archive = subprocess.run(words, check=True, capture_output=True).stdout
+            check(from_tar(archive, "/bin/lance"), from_tar(archive, licenses))
+        with zipfile.ZipFile(one("lance_broker-*.whl")) as archive:
+            check(archive.read("lance_broker/programs/bin/lance"),
+                  archive.read(next(name for name in archive.namelist() if name.endswith("/COPYRIGHT"))))
 
 
 class Wheel(Stories):

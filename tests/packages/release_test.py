@@ -137,6 +137,7 @@ class Release(unittest.TestCase):
         self.assertEqual(named["lance"], "2.0.0")
         self.assertRegex(named["libcaf-dev"], r"^0\.17\.")
         self.assertIn("libstdc++6", named)
+        self.assertIn("libjs-dygraphs", named)
         for each in listed["packages"]:
             self.assertRegex(each["SPDXID"], r"^SPDXRef-[A-Za-z0-9.-]+$")
 
