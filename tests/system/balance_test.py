@@ -1,0 +1,161 @@
+"""`lnc cluster balance` fills new nodes and empties leaving ones, and no record is lost.
+
+    balance_test.py <bindir> [TestClass[.test_name] ...]"""
+
+import collections
+import concurrent.futures
+import json
+import subprocess
+import threading
+import time
+
+import clusters
+import harness
+
+UNAVAILABLE = 5
+
+
+class Balancing(clusters.Test):
+    def begin(self, count, founders, environment=lambda number: {}):
+        self.cluster = clusters.Cluster(count, clusters.PATIENT, each=lambda number: {"env": environment(number)})
+        self.addCleanup(self.cluster.kill)
+        for node in self.cluster:
+            node.peers = node.peers[:founders]
+            node.configure(alone=False)
+        self.cluster.start(range(1, founders + 1))
+
+    def balance(self, *words, code=0):
+        return self.lnc("cluster", "balance", "--timeout=2m", *words, code=code, timeout=1_500)
+
+    def plan(self, *words):
+        return self.balance("--dry-run", "--json", *words).json_lines()[0]
+
+    def logs(self):
+        return harness.wait_until(lambda: (self.cluster.status() or {}).get("cluster"), every=0.2)["logs"]
+
+    def placements(self):
+        return [log["replicas"] for log in self.logs()]
+
+    def produce(self, topic, values):
+        self.lnc("produce", "-t", topic, "--from-json", "--timeout=2m", timeout=300,
+                 stdin="".join(json.dumps({"key": value[:20], "value": value}) + "\n" for value in values).encode())
+        return values
+
+    def consume(self, topic, *words):
+        return sorted(self.lnc("consume", "-t", topic, "--timeout=2m", *words, timeout=300).lines())
+
+    def assert_even(self, nodes):
+        logs = self.logs()
+        for counts in (collections.Counter(node for log in logs for node in log["voters"] + log["learners"]),
+                       collections.Counter(log["replicas"][0] for log in logs)):
+            self.assertEqual(sorted(counts), nodes)
+            self.assertLessEqual(max(counts.values()) - min(counts.values()), 1, counts)
+        self.assertEqual(self.plan()["moves"], [])
+
+    def remove(self, numbers):
+        self.cluster.kill(numbers)
+        for number in numbers:
+            del self.cluster.nodes[number]
+            self.assertTrue(harness.wait_until(
+                lambda number=number: self.lnc("cluster", "remove", number, code=None).code == 0, every=0.2))
+
+
+class Scaling(Balancing):
+    PARTITIONS = 20
+
+    def test_three_to_five_to_three_nodes(self):
+        self.begin(5, 3)
+        self.lnc("apply", "-", "--timeout=2m", timeout=300, stdin=(
+            f'topics = [{{name = "wide", partitions = {self.PARTITIONS}}}, '
+            '{name = "single", partitions = 5, replicas = 1}]').encode())
+        written = self.produce("wide", [f"old-{n}" for n in range(5 * self.PARTITIONS)])
+        single = sorted(self.produce("single", [str(n) for n in range(100)]))
+        self.assertEqual(self.consume("single", "--group", "readers", "--commit"), single)
+        self.cluster.add(4)
+        self.cluster.add(5)
+        before = self.placements()
+        self.assertIn("needs --yes", self.balance(code=1).errors)
+        self.assertEqual(self.placements(), before)
+
+        stop = threading.Event()
+
+        def keep_producing():
+            while not stop.wait(0.5):
+                written.extend(self.produce("wide", [f"new-{len(written) + n}" for n in range(20)]))
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            producer = pool.submit(keep_producing)
+            try:
+                self.kill_a_run_after_its_first_move(before)
+                self.balance("--yes", "--interval=0")
+                self.assert_even([1, 2, 3, 4, 5])
+                self.balance("--yes", "--interval=0", "--drain=1,5")
+            finally:
+                stop.set()
+            producer.result()
+        self.remove([1, 5])
+        self.assert_even([2, 3, 4])
+        self.cluster.stop([2])  # The internal logs need a majority of the three remaining nodes only.
+        self.assertEqual(self.consume("wide"), sorted(written))
+        self.cluster.start([2])
+        self.assertEqual(self.consume("single"), single)
+        self.assertEqual(self.consume("single", "--group", "readers"), [])
+
+    def kill_a_run_after_its_first_move(self, before):
+        words = [harness.program("lnc"), "-s", self.cluster.servers, "cluster", "balance", "-y", "--interval=1h"]
+        with subprocess.Popen(words, stdout=subprocess.DEVNULL) as run:
+            try:
+                self.assertTrue(harness.wait_until(lambda: self.placements() != before, every=0.2))
+            finally:
+                run.kill()
+
+
+class ThousandPartitions(Scaling):
+    PARTITIONS = 1_000
+
+
+class Limits(Balancing):
+    def test_a_last_replica_is_never_deleted(self):
+        self.begin(3, 3)
+        self.lnc("topic", "create", "triple")
+        self.lnc("topic", "create", "single", "--partitions=3", "--replicas=1")
+        self.lnc("cluster", "move", "single/0", "3", "--wait")
+        values = sorted(self.produce("triple", self.produce("single", [str(n) for n in range(50)])))
+        before = self.placements()
+        self.assertIn("more replicas: triple;", self.balance("-y", "--drain=3", code=1).errors)
+        forced = ("-y", "--allow-fewer-replicas")
+        self.assertIn("no node would remain", self.balance(*forced, "--drain=1,2,3", code=1).errors)
+        self.cluster.stop([3])
+        self.assertTrue(harness.wait_until(lambda: "node 3 is not connected" in self.lnc(
+            "cluster", "balance", "--dry-run", "--timeout=1s", code=None).errors))
+        self.assertIn("single/0", self.balance(*forced, "--drain=3", code=UNAVAILABLE).errors)
+        self.assertEqual(self.placements(), before)
+        self.cluster.start([3])
+        self.balance(*forced, "--drain=2,3")
+        self.remove([2, 3])
+        self.assertEqual((self.consume("single"), self.consume("triple")), (values, values))
+
+    def test_zones_large_partitions_and_nodes_that_are_down(self):
+        self.begin(5, 3, lambda number: {"LANCE_CLUSTER_RACK": "aabcc"[number - 1],
+                                         "LANCE_CLUSTER_MOVE_MIN_BYTES_PER_S": "1MiB"})
+        self.lnc("topic", "create", "large")
+        values = sorted(self.produce("large", [f"{n:<9999}." for n in range(1_200)]))
+        self.cluster.add(4)
+        began = time.monotonic()
+        self.lnc("cluster", "move", "large/0", "1,2,4", "--wait")
+        # The rate doubles at most four times in a second, so no machine copies the 12 MB sooner.
+        self.assertGreater(time.monotonic() - began, 0.75)
+        self.assertAlmostEqual(sum(move["bytes"] for move in self.plan()["moves"]), 12e6, delta=1e6)
+        self.balance("--yes")
+        for log in self.logs():
+            self.assertEqual(sorted("aabcc"[node - 1] for node in log["voters"]), ["a", "b", "c"])
+        self.lnc("cluster", "add", 5, self.cluster[5].peer_address)  # Node 5 never starts.
+        self.cluster.stop([4])
+        self.balance("--yes", "--drain=4,5")
+        self.remove([4, 5])
+        self.assert_even([1, 2, 3])
+        self.assertEqual(self.consume("large"), values)
+
+
+if __name__ == "__main__":
+    harness.main()
