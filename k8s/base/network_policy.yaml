@@ -1,6 +1,6 @@
-# Clients: pods of this namespace. The nodes' port: nodes. Metrics: namespaces labelled for it. The HTTP
-# port: nobody; the kubelet's probes come from the pod's own machine, which is always let in. Nodes reach
-# nodes and names: a tee to anywhere else needs a rule of its own, in your overlay.
+# The policy admits clients of this namespace and of labelled ones, nodes to the nodes' port, and labelled
+# namespaces to the metrics. The kubelet's probes come from the pod's own machine, which is always admitted.
+# Nodes reach only each other and DNS, so a tee to another place needs a rule in your overlay.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -17,6 +17,9 @@ spec:
         - port: clients
       from:
         - podSelector: {}
+        - namespaceSelector:
+            matchLabels:
+              lance.clients: "true"
     - ports:
         - port: nodes
       from:

@@ -13,7 +13,8 @@ spec:
     type: RollingUpdate
   # A node that came back is ready when its replicas have caught up; before that the next one does not go.
   # Kubernetes before 1.34 ignores these seconds with parallel pods, and needs only the probe.
-  minReadySeconds: 10
+  # DNS caches give clients the previous address of a pod for 30 s.
+  minReadySeconds: 30
   selector:
     matchLabels:
       app.kubernetes.io/name: lance

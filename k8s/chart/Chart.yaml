@@ -1,0 +1,8 @@
+apiVersion: v2
+name: lance
+description: LANCE, a clustered log broker for Kafka's clients
+type: application
+version: 0.4.0
+appVersion: 0.4.0
+kubeVersion: ">=1.30.0-0"
+keywords: [kafka, broker, streaming]

@@ -1,0 +1,59 @@
+{{/* The template prints lance.toml. Keys that version 0.3.0 does not know appear only when they are set. */}}
+{{- define "lance.config" -}}
+{{- $name := include "lance.name" . -}}
+{{/* At most three nodes found the cluster and the Job adds the others, so scaling restarts no pod. */}}
+{{- $peers := list -}}
+{{- range until (int (min 3 .Values.nodes)) -}}
+{{- $peers = append $peers (printf "%s-%d.%s:1993" $name . $name) -}}
+{{- end -}}
+{{- $config := dict
+  "node" (dict "data_dir" "/var/lib/lance")
+  "network" (dict "bind" "0.0.0.0:1992" "peer_bind" "0.0.0.0:1993")
+  "kafka" (dict "bind" "0.0.0.0:9092" "alone" (include "lance.externalAddress" .))
+  "http" (dict "bind" "0.0.0.0:8080")
+  "metrics" (dict "bind" "0.0.0.0:9090")
+  "replication" (dict "peers" $peers)
+  "log" (dict "format" "json")
+  "cluster" dict -}}
+{{- if .Values.tls.enabled -}}
+{{- $_ := set $config "tls" (dict "cert" "/etc/lance-tls/tls.crt" "key" "/etc/lance-tls/tls.key" "ca" "/etc/lance-tls/ca.crt") -}}
+{{- if .Values.tls.allowPlaintext -}}
+{{- $_ := set $config.tls "allow_plaintext" true -}}
+{{- $_ := set $config.cluster "allow_plaintext" true -}}
+{{- end -}}
+{{- else -}}
+{{- $_ := set $config.cluster "insecure" true -}}
+{{- end -}}
+{{- if .Values.auth.enabled -}}
+{{- $_ := set $config "auth" (dict "enabled" true "token_file" "/etc/lance-admin/tokens" "acl" "/etc/lance/acl") -}}
+{{- end -}}
+{{- with .Values.console -}}
+{{- $console := .enabled | ternary dict (dict "enabled" false) -}}
+{{- $ingress := .ingress.enabled | ternary .ingress (dict "host" "" "path" "") -}}
+{{- range $key, $value := dict "read_only" .readOnly "hide_payloads" .hidePayloads "trusted_proxies" (join "," .trustedProxies) "hosts" $ingress.host "path_prefix" (trimSuffix "/" $ingress.path) -}}
+{{- if $value }}{{ $_ := set $console $key $value }}{{ end -}}
+{{- end -}}
+{{- $_ := set $config "console" $console -}}
+{{- end -}}
+{{- range $section, $keys := mergeOverwrite $config .Values.config -}}
+{{- if $keys }}
+[{{ $section }}]
+{{- range $key, $value := $keys }}
+{{ $key }} = {{ toRawJson $value }}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* The template prints the file of `lnc apply`, or nothing if the values name no resources. */}}
+{{- define "lance.resources" -}}
+{{- $users := list -}}
+{{- range .Values.users -}}
+{{- $users = append $users (dict "name" .name "password_file" (printf "/etc/lance-client/users/%s" .name)) -}}
+{{- end -}}
+{{- $file := dict -}}
+{{- range $kind, $entries := set (pick .Values "topics" "acls" "rules" "quotas") "users" $users -}}
+{{- if or $entries (has $kind $.Values.apply.prune) }}{{ $_ := set $file $kind $entries }}{{ end -}}
+{{- end -}}
+{{- if $file }}{{ toToml $file }}{{ end -}}
+{{- end }}

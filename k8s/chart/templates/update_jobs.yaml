@@ -1,0 +1,37 @@
+{{- $name := include "lance.name" . -}}
+{{- $pods := list -}}
+{{- range until 9 }}{{ $pods = append $pods (printf "%s-%d" $name .) }}{{ end -}}
+
+{{ include "lance.job" (dict "root" . "program" "prepare" "hook" "pre-install,pre-upgrade,pre-rollback" "weight" 20
+  "rules" (list (dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $pods "verbs" (list "get")))
+  "env" (dict "MOVE_INTERVAL" .Values.update.moveInterval "NODES" .Values.nodes "TLS" (include "lance.tlsMode" .) "ALLOW_FEWER_REPLICAS" .Values.update.allowFewerReplicas)
+  "sources" (include "lance.credentials" (dict "root" . "optional" true) | fromYamlArray)) }}
+
+{{- $sources := include "lance.credentials" (dict "root" . "optional" false) | fromYamlArray -}}
+{{- range .Values.users -}}
+{{- $item := dict "key" (dig "existingSecret" "key" "password" .) "path" (printf "users/%s" .name) -}}
+{{- $sources = append $sources (dict "secret" (dict "name" (include "lance.userSecret" (list $ .)) "items" (list $item))) -}}
+{{- end -}}
+{{- $args := list -}}
+{{- with include "lance.resources" . -}}
+{{- $sources = append $sources (dict "configMap" (dict "name" (printf "%s-resources" $name))) -}}
+{{- $args = list "/etc/lance-client/resources.toml" -}}
+{{- with $.Values.apply.prune }}{{ $args = concat $args (list "--prune" (join "," .)) }}{{ end -}}
+{{- if $.Values.apply.allowDeletion }}{{ $args = append $args "--yes" }}{{ end }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-resources
+  labels: {{- include "lance.labels" $ | nindent 4 }}
+data:
+  resources.toml: | {{- trim . | nindent 4 }}
+{{- end }}
+
+{{- include "lance.job" (dict "root" . "program" "update" "hook" "post-install,post-upgrade,post-rollback" "weight" 30
+  "rules" (list
+    (dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $pods "verbs" (list "get" "delete"))
+    (dict "apiGroups" (list "") "resources" (list "pods/eviction") "resourceNames" $pods "verbs" (list "create"))
+    (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $name) "verbs" (list "get")))
+  "env" (dict "MOVE_INTERVAL" .Values.update.moveInterval "PAUSE_SECONDS" .Values.update.pauseSeconds "SCALE_DOWN" true "BALANCE" .Values.update.balance "FINISH_UPGRADE" .Values.finishUpgrade)
+  "args" $args "sources" $sources) }}

@@ -1,0 +1,169 @@
+# The name of the StatefulSet begins all other names. The default is the release's name if that
+# contains "lance", and RELEASE-lance otherwise. An installed cluster cannot be renamed.
+fullnameOverride: ""
+# nameOverride takes the place of "lance" in the default name.
+nameOverride: ""
+clusterDomain: cluster.local
+
+image:
+  repository: lance
+  # The default tag is the chart's version. A digest takes precedence over the tag.
+  tag: ""
+  digest: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# A cluster has 1 to 9 nodes. An upgrade adds, fills, drains and removes them.
+nodes: 3
+
+storage:
+  size: 20Gi
+  # An empty name selects the default StorageClass.
+  className: ""
+
+# A node chooses its threads and buffers from the limits.
+resources:
+  requests: {cpu: "1", memory: 1Gi}
+  limits: {cpu: "2", memory: 1Gi}
+
+placement:
+  # With "required" no two pods share a machine; "preferred" suits a cluster of one machine.
+  antiAffinity: required
+  nodeSelector: {}
+  nodeAffinity: {}
+  tolerations: []
+  priorityClassName: ""
+
+# Pods and the replicas of each partition are spread over zones.
+zones:
+  label: topology.kubernetes.io/zone
+  whenUnsatisfiable: ScheduleAnyway
+  # Kubernetes 1.35 copies the standard label to pods. With fromNode, an init container reads any
+  # label from the machine in any version, and the chart creates a ClusterRole that may get nodes.
+  fromNode: false
+
+# TLS protects clients and the links between nodes. Without existingSecret and certManager, a Job
+# creates an authority and a certificate.
+tls:
+  enabled: true
+  # Clients and nodes may also connect without TLS, while TLS is switched on or off.
+  allowPlaintext: false
+  # The Secret has the keys tls.crt, tls.key and ca.crt.
+  existingSecret: ""
+  certManager:
+    enabled: false
+    # The issuer must fill ca.crt. An example is {name: company-ca, kind: ClusterIssuer}.
+    issuerRef: {}
+  # The certificate also gets these DNS names and IP addresses.
+  extraNames: []
+
+auth:
+  enabled: true
+  # Clients without credentials may produce, consume and create topics, while they get credentials.
+  allowAnonymous: false
+  # The Secret has the token "admin" as "password", and the file of `lnc token create` as "tokens".
+  # Without a name, a Job creates NAME-admin.
+  existingSecret: ""
+
+# Kafka's clients outside of Kubernetes reach all partitions through one address.
+external:
+  # The type is ClusterIP (for a port-forward), NodePort or LoadBalancer.
+  type: ClusterIP
+  # Clients connect to this host and port. With NodePort, the port is the node port.
+  host: localhost
+  port: 9092
+  annotations: {}
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  externalTrafficPolicy: Cluster
+  # A node port or load balancer is refused unless TLS and authentication are required, or this is set.
+  allowInsecure: false
+
+# `lnc apply` gets these lists after each install and upgrade, and they have the keys of its file.
+topics: []
+# A user is {name: shop}, whose password a Job puts into the Secret NAME-user-shop,
+# or {name: shop, existingSecret: {name: my-secret, key: password}}.
+users: []
+acls: []
+rules: []
+quotas: []
+apply:
+  # What the lists do not name is deleted, for these kinds: topics, settings, users, acls, rules, quotas.
+  prune: []
+  # Pruning and other changes that can delete records, such as a shorter retention, need this consent.
+  allowDeletion: false
+
+update:
+  # An upgrade fails when one step, such as the permission to stop a node, waits for this long.
+  patienceSeconds: 180
+  # Clients get this time to find a replaced pod before the next one stops.
+  pauseSeconds: 5
+  # Each upgrade ends with `lnc cluster balance`.
+  balance: true
+  # The value is the --interval of `lnc cluster balance`, such as 100ms. An empty one leaves its default.
+  moveInterval: ""
+  # A scale-down may leave topics with fewer replicas than they want.
+  allowFewerReplicas: false
+
+# When all nodes run this version, the cluster takes its data formats, and cannot go back.
+finishUpgrade: ""
+
+console:
+  enabled: true
+  readOnly: false
+  hidePayloads: false
+  # Nodes believe the X-Forwarded headers of these networks, such as those of an ingress controller.
+  trustedProxies: []
+  ingress:
+    enabled: false
+    className: ""
+    host: ""
+    path: /
+    tlsSecret: ""
+    annotations: {}
+
+monitoring:
+  # A ServiceMonitor and a PrometheusRule need the Prometheus operator.
+  serviceMonitor: false
+  # Prometheus also reads a few series for each partition.
+  partitions: true
+  labels: {}
+  # The alert rules come from a file: --set-file monitoring.rules=config/alerts.yml
+  rules: ""
+
+networkPolicy:
+  enabled: true
+  # The lists have peers of a NetworkPolicy. Where authentication is required, an empty list of clients
+  # admits all namespaces; otherwise it admits this one and those with the label lance.clients=true.
+  clients: []
+  metrics:
+    - namespaceSelector: {matchLabels: {lance.metrics: "true"}}
+  console:
+    - namespaceSelector: {matchLabels: {lance.console: "true"}}
+  # Tees to other clusters and services need further egress rules.
+  extraEgress: []
+
+# Further settings of lance.toml go here by section, such as {kafka: {num_partitions: 6}}.
+config: {}
+
+podLabels: {}
+podAnnotations: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1992
+  runAsGroup: 1992
+  fsGroup: 1992
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+# OpenShift assigns the user and the groups. The chart omits them where it finds OpenShift's API,
+# and with this value.
+openshift: false
+
+jobs:
+  # The Jobs run in the image of the nodes. Nodes of version 0.3.0 need a newer image here.
+  image: ""
+  podLabels: {}
+  podAnnotations: {}
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+    limits: {cpu: "1", memory: 256Mi}

@@ -1,0 +1,171 @@
+"""The script writes the OCI image and the packed chart, without a container runtime and without Helm.
+
+The image has the programs, the Jobs of the chart, and the tools and libraries that both need. Tools
+and libraries are copied from this Debian. The same files give the same bytes.
+"""
+
+import argparse
+import gzip
+import hashlib
+import io
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+# The Jobs need most of these tools. `kubectl cp` needs tar, and operators need ls, df and du.
+TOOLS = "bash cat curl df du env id jq ls mktemp openssl rm sh sleep tar tr".split()
+SYSTEM_PATH = "/usr/bin:/bin"
+MEDIA_TYPE = "application/vnd.oci.image."
+USER = 1992
+
+# An entry of an archive is a file to copy, the content of a file, or the target of a symbolic link.
+Files = dict[str, Path | bytes | str]
+
+
+def output_of(*words: str | Path) -> str:
+    return subprocess.run(words, capture_output=True, text=True, check=False).stdout
+
+
+def archive(files: Files, folders: bool = True) -> bytes:
+    parents = {str(parent) for name in files for parent in Path(name).parents[:-1] if folders}
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w") as tar:
+        for name in sorted(parents | set(files)):
+            entry, source, content = tarfile.TarInfo(name), files.get(name), b""
+            entry.mtime = int(os.environ.get("SOURCE_DATE_EPOCH", "0"))
+            if source is None:
+                entry.type, entry.mode = tarfile.DIRTYPE, 0o1777 if name == "tmp" else 0o755
+                if name == "var/lib/lance":
+                    entry.uid = entry.gid = USER
+            elif isinstance(source, str):
+                entry.type, entry.linkname = tarfile.SYMTYPE, source
+            elif isinstance(source, Path):
+                content = source.read_bytes()
+                entry.mode = 0o755 if source.stat().st_mode & 0o100 else 0o644
+            else:
+                content = source
+            entry.size = len(content)
+            tar.addfile(entry, io.BytesIO(content))
+    return packed.getvalue()
+
+
+def libraries_of(programs: list[Path]) -> Files:
+    linked = output_of("ldd", *programs)
+    if missing := re.findall(r"(\S+) => not found", linked):
+        sys.exit(f"package: these libraries are missing: {' '.join(missing)}")
+    return {"usr/" + path: Path("/usr", path)
+            for path in re.findall(r"\s/(?:usr/)?(lib\S+) \(0x", linked)}
+
+
+def package_records(files: Files) -> Files:
+    """The function returns the licences of the Debian packages, and their versions for scanners."""
+    paths = [str(path.resolve()) for path in files.values() if isinstance(path, Path)]
+    owners = output_of("dpkg-query", "--search", *paths, *(p.removeprefix("/usr") for p in paths))
+    packages = set(re.findall(r"(?m)^([a-z0-9.+-]+)(?::\w+)?: /", owners)) | {"ca-certificates"}
+    records: Files = {"var/lib/dpkg/status":
+                      output_of("dpkg-query", "--status", *sorted(packages)).encode()}
+    compiled_in = (HERE.parent / "config/packages/libraries").read_text().split()
+    licences = [Path("/usr/share/doc", name, "copyright") for name in (*packages, *compiled_in)]
+    for path in (*licences, *Path("/usr/share/common-licenses").iterdir()):
+        records[str(path)[1:]] = path
+    return records
+
+
+def system_files(programs: list[Path]) -> Files:
+    tools = [Path(shutil.which(name, path=SYSTEM_PATH) or sys.exit(f"package: install {name} first"))
+             for name in TOOLS]
+    files: Files = {f"usr/bin/{tool.name}": tool for tool in tools}
+    files |= libraries_of(tools + programs)
+    # The machine's own bundle may trust private authorities, so the image gets only Debian's.
+    authorities = sorted(Path("/usr/share/ca-certificates/mozilla").iterdir())
+    return files | package_records(files) | {
+        "bin": "usr/bin", "lib": "usr/lib", "lib64": "usr/lib64", "tmp/.keep": b"",
+        "etc/os-release": Path("/etc/os-release"),
+        "etc/debian_version": Path("/etc/debian_version"),
+        "etc/passwd": f"root:x:0:0::/:/bin/sh\nlance:x:{USER}:{USER}::/:/bin/sh\n".encode(),
+        "etc/group": f"root:x:0:\nlance:x:{USER}:\n".encode(),
+        "etc/nsswitch.conf": b"hosts: files dns\n",
+        "etc/ssl/certs/ca-certificates.crt": b"\n".join(each.read_bytes() for each in authorities),
+        "usr/lib/ssl/cert.pem": "/etc/ssl/certs/ca-certificates.crt",
+        "usr/lib/ssl/openssl.cnf": Path("/etc/ssl/openssl.cnf")}
+
+
+def digest_of(content: bytes) -> str:
+    return "sha256:" + hashlib.sha256(content).hexdigest()
+
+
+def image(name: str, layers: list[Files], config: dict[str, object], level: int = 6) -> bytes:
+    """The function returns an OCI archive, which also has the manifest that `docker load` reads."""
+    files: Files = {}
+
+    def blob(kind: str, content: bytes) -> dict[str, object]:
+        files["blobs/" + digest_of(content).replace(":", "/")] = content
+        return {"mediaType": MEDIA_TYPE + kind, "digest": digest_of(content), "size": len(content)}
+
+    def encoded(value: object) -> bytes:
+        return json.dumps(value).encode()
+
+    platform = {"os": "linux", "architecture": output_of("dpkg", "--print-architecture").strip()}
+    tars = [archive(layer) for layer in layers]
+    rootfs = {"type": "layers", "diff_ids": [digest_of(tar) for tar in tars]}
+    manifest = {
+        "schemaVersion": 2, "mediaType": MEDIA_TYPE + "manifest.v1+json",
+        "config": blob("config.v1+json", encoded({**platform, "config": config, "rootfs": rootfs})),
+        "layers": [blob("layer.v1.tar+gzip", gzip.compress(tar, level, mtime=0)) for tar in tars]}
+    config_path, *layer_paths = files
+    files["manifest.json"] = encoded([{"Config": config_path, "RepoTags": [name],
+                                       "Layers": layer_paths}])
+    entry = {**blob("manifest.v1+json", encoded(manifest)), "platform": platform,
+             "annotations": {"io.containerd.image.name": f"docker.io/library/{name}",
+                             "org.opencontainers.image.ref.name": name.partition(":")[2]}}
+    files["index.json"] = encoded({"schemaVersion": 2, "manifests": [entry]})
+    files["oci-layout"] = encoded({"imageLayoutVersion": "1.0.0"})
+    return archive(files)
+
+
+def version_of(programs: Path) -> str:
+    return output_of(programs / "lance", "--version").split()[1]
+
+
+def lance_image(programs: Path, level: int = 6) -> bytes:
+    binaries, version = [programs / "lance", programs / "lnc"], version_of(programs)
+    own: Files = {f"usr/bin/{path.name}": path for path in binaries}
+    own |= {f"usr/share/lance/jobs/{path.name}": path for path in (HERE / "jobs").iterdir()}
+    own |= {"usr/share/doc/lance/LICENSE": HERE.parent / "LICENSE", "var/lib/lance/.keep": b""}
+    return image(f"lance:{version}", [system_files(binaries), own], {
+        "User": f"{USER}:{USER}", "Entrypoint": ["/usr/bin/lance"], "Env": [f"PATH={SYSTEM_PATH}"],
+        "WorkingDir": "/var/lib/lance",
+        "Labels": {"org.opencontainers.image.title": "LANCE",
+                   "org.opencontainers.image.version": version}}, level)
+
+
+def packed_chart() -> bytes:
+    chart = HERE / "chart"
+    files: Files = {f"lance/{path.relative_to(chart)}": path
+                    for path in chart.rglob("*") if path.is_file()}
+    return gzip.compress(archive(files, folders=False), mtime=0)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("programs", type=Path, help="directory with lance and lnc")
+    parser.add_argument("output", type=Path, help="directory for both files")
+    parser.add_argument("--version", help="version in the file names; default: that of lance")
+    chosen = parser.parse_args()
+    programs = chosen.programs.resolve()
+    if not all((programs / name).is_file() for name in ("lance", "lnc")):
+        parser.error(f"{programs} does not have both lance and lnc")
+    name = f"lance-{chosen.version or version_of(programs)}"
+    chosen.output.mkdir(parents=True, exist_ok=True)
+    (chosen.output / f"{name}-{os.uname().machine}.oci.tar").write_bytes(lance_image(programs))
+    (chosen.output / f"{name}.tgz").write_bytes(packed_chart())
+
+
+if __name__ == "__main__":
+    main()
