@@ -2,5 +2,7 @@
 if(COMMAND lance_system_test)
   find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
   lance_system_test("kubernetes manifests" SCRIPT manifests_test.py)
+  lance_system_test("kubernetes chart" SCRIPT chart_test.py)
+  lance_system_test("kubernetes jobs" SCRIPT jobs_test.py)
   lance_system_test("pods" SCRIPT pods_test.py)
 endif()

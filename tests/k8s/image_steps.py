@@ -78,6 +78,8 @@ class Stage:
                     self.path("../source.tar"), input=files)
                 run("tar", "-C", self.path(target), "-xf", self.path("../source.tar"))
                 os.unlink(self.path("../source.tar"))
+            elif each.endswith("/"):
+                shutil.copytree(os.path.join(source, each.lstrip("/")), self.path(target), dirs_exist_ok=True)
             else:
                 shutil.copy2(os.path.join(source, each.lstrip("/")), self.path(target))
 

@@ -1,5 +1,6 @@
 """What the manifests say: by the official schemas, by our policy, and against the files beside them."""
 
+import functools
 import json
 import os
 import re
@@ -14,16 +15,17 @@ import harness
 SCHEMAS = os.path.join(rendered.TOOLS, "python")
 
 
-def with_components():
-    """What somebody makes who takes everything: three nodes and all components."""
+def with_components(names=("monitoring", "io-uring", "safe-updates", "auth", "external"), more=""):
+    """The function renders an operator's own overlay: three nodes with these components."""
     directory = os.path.realpath(harness.temp_dir())
     k8s = os.path.relpath(os.path.join(rendered.ROOT, "k8s"), directory)
     with open(os.path.join(directory, "kustomization.yaml"), "w", encoding="ascii") as file:
         file.write(f"resources: [{k8s}/overlays/three]\n"
-                   f"components: [{k8s}/components/monitoring, {k8s}/components/io-uring]\n")
+                   f"components: {[f'{k8s}/components/{name}' for name in names]}\n{more}")
     return rendered.directory(directory)
 
 
+@functools.cache
 def everything():
     return [(name, rendered.overlay(name)) for name in rendered.OVERLAYS] + [("components", with_components())]
 
@@ -63,6 +65,16 @@ class Schemas(harness.Test):
     VERSIONS = 2  # the newest ones that the validator knows
 
     def test_every_object_is_one_of_kubernetes(self):
+        self.validate(everything())
+
+    def test_every_object_of_the_chart_is_one_of_kubernetes_or_of_the_prometheus_operator(self):
+        objects = rendered.chart(*rendered.ALL_VALUES)
+        self.validate([("defaults", rendered.chart()),
+                       ("all values", [each for each in objects if each["kind"] != "Certificate"])])
+        for kind in ("ServiceMonitor", "PrometheusRule"):
+            self.judge(rendered.one(objects, kind), fetched(f"{kind.lower()}s-crd.json"))
+
+    def validate(self, renderings):
         sys.path.append(SCHEMAS)
         try:
             import kubernetes_validate
@@ -73,8 +85,12 @@ class Schemas(harness.Test):
                         for version in all_versions()})
         newest = [f"{major}.{minor}" for major, minor in known[-self.VERSIONS:]]
         print("      against Kubernetes", " and ".join(newest))
-        for overlay, objects in everything():
+        seen = []
+        for overlay, objects in renderings:
             for made in objects:
+                if made in seen:
+                    continue
+                seen.append(made)
                 if made["apiVersion"].startswith("monitoring.coreos.com/"):
                     continue  # judged below
                 for version in newest:
@@ -210,7 +226,7 @@ class Policy(harness.Test):
         text = rendered.configuration(objects)
         mounts = [mount["mountPath"] for mount in rendered.pod(objects)["containers"][0]["volumeMounts"]]
         named = re.findall(r'"(/[^"]+)"', text)
-        self.assertEqual(len(named), 4 if name == "tls" else 1)
+        self.assertEqual(len(named), 4 if name.startswith("tls") else 1)
         for path in named:
             self.assertTrue([mount for mount in mounts if (path + "/").startswith(mount + "/")], path)
 
@@ -233,6 +249,34 @@ class Policy(harness.Test):
                          .values())
         for endpoint in monitor["endpoints"]:
             self.assertIn(endpoint["port"], [port["name"] for port in watched["spec"]["ports"]])
+
+    def test_the_job_of_safe_updates_has_the_image_of_the_nodes_and_the_rights_of_the_charts(self):
+        objects = with_components(["safe-updates"], "images: [{name: lance, newName: mine}]")
+        self.assertEqual(rendered.one(objects, "StatefulSet")["spec"]["updateStrategy"], {"type": "OnDelete"})
+        job = rendered.one(objects, "Job", "lance-update")["spec"]["template"]["spec"]
+        self.assertEqual(job["containers"][0]["image"], rendered.pod(objects)["containers"][0]["image"])
+        self.assertEqual(rendered.one(objects, "Role", "lance-update")["rules"],
+                         rendered.one(rendered.chart(), "Role", "lance-update")["rules"])
+
+    def test_outside_clients_and_labelled_namespaces_are_admitted(self):
+        clients, *_, outside = rendered.one(with_components(), "NetworkPolicy")["spec"]["ingress"]
+        self.assertIn({"namespaceSelector": {"matchLabels": {"lance.clients": "true"}}}, clients["from"])
+        self.assertEqual(outside, {"ports": [{"port": "external"}]})
+
+    def test_openshift_chooses_the_user(self):
+        self.assertEqual(set(rendered.pod(with_components(["openshift"]))["securityContext"]),
+                         {"runAsNonRoot", "fsGroupChangePolicy", "seccompProfile"})
+
+    def test_selectors_and_peers_follow_a_prefix(self):
+        objects = with_components(["monitoring", "external", "renamed"], "namePrefix: eu-")
+        self.assertEqual(set(re.findall(r'"app.kubernetes.io/name": "(.*?)"', json.dumps(objects))),
+                         {"eu-lance"})
+        defined = set()
+        pod = rendered.one(objects, "StatefulSet", "eu-lance")["spec"]["template"]["spec"]
+        for variable in pod["containers"][0]["env"]:
+            self.assertLessEqual(set(re.findall(r"\$\((\w+)\)", variable.get("value", ""))), defined)
+            defined.add(variable["name"])
+        self.assertIn("LANCE_REPLICATION_PEERS", defined)
 
     def test_the_profile_is_the_default_one_and_three_calls(self):
         with open(seccomp_profile.PROFILE, encoding="ascii") as file:
@@ -272,7 +316,7 @@ class Image(harness.Test):
                               check=False).stdout
         needed = {line.split(":")[0] for line in told.splitlines()}
         self.assertEqual(len(told.splitlines()), len(libraries), told)
-        self.assertEqual(needed - {"libc6", "libgcc-s1"}, installed - {"ca-certificates"})
+        self.assertEqual(needed - {"libc6", "libgcc-s1"}, installed - {"ca-certificates", "curl", "jq", "openssl"})
 
     def test_a_linter_has_nothing_to_say(self):
         linter = rendered.tool("hadolint")

@@ -10,7 +10,10 @@ import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TOOLS = os.path.join(ROOT, "build", "tools")
-OVERLAYS = ("single", "three", "tls")
+OVERLAYS = ("single", "three", "tls", "tls-optional")
+CHART = os.path.join(ROOT, "k8s", "chart")
+ALL_VALUES = ("--values", os.path.join(ROOT, "tests", "k8s", "all_values.yaml"),
+              "--set-file", "monitoring.rules=" + os.path.join(ROOT, "config", "alerts.yml"))
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 
@@ -47,6 +50,21 @@ def directory(path):
 
 def overlay(name):
     return directory(os.path.join(ROOT, "k8s", "overlays", name))
+
+
+def helm(*words):
+    if not tool("helm"):
+        raise unittest.SkipTest("helm is missing: ./dev test fetches it where it can be had")
+    return subprocess.run([tool("helm"), *words], capture_output=True, text=True, timeout=120, check=False)
+
+
+@functools.cache
+def chart(*options, release="lance", source=CHART):
+    """The function returns the objects that the chart renders to, in the namespace shop."""
+    done = helm("template", release, source, "--namespace", "shop", *options)
+    if done.returncode != 0:
+        raise AssertionError(f"the chart does not render:\n{done.stderr}")
+    return list(filter(None, yaml().safe_load_all(done.stdout)))
 
 
 def one(objects, kind, name="lance"):

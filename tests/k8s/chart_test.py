@@ -1,0 +1,186 @@
+"""The tests lint and render the chart, and unpack the image. real_cluster.py installs both."""
+
+import gzip
+import io
+import json
+import os
+import subprocess
+import tarfile
+import tomllib
+from pathlib import Path
+
+import rendered
+import certificates
+import harness
+from rendered import ALL_VALUES, chart, one
+from sandbox import COMMANDS, MANUAL, ROOT, package
+
+
+def pod_templates(objects):
+    return [each if each["kind"] == "Pod" else each["spec"]["template"] for each in objects
+            if each["kind"] in ("Pod", "Job", "StatefulSet")]
+
+
+def node_file(objects, name):
+    return one(objects, "StatefulSet")["spec"]["template"]["metadata"]["annotations"][f"lance/{name}"]
+
+
+class Chart(harness.Test):
+    def test_lint(self):
+        for values in ((), ALL_VALUES):
+            done = rendered.helm("lint", "--strict", rendered.CHART, *values)
+            self.assertEqual(done.returncode, 0, done)
+
+    def test_the_single_file_is_the_chart(self):
+        objects = list(rendered.yaml().safe_load_all((ROOT / "k8s/lance-cluster.yaml").read_text()))
+        self.assertCountEqual(objects, chart("--skip-tests"), "run k8s/render.sh")
+
+    def test_the_packed_chart_renders_the_same(self):
+        packed = Path(harness.temp_dir(), "lance.tgz")
+        packed.write_bytes(package.packed_chart())
+        self.assertEqual(chart(source=packed), chart())
+
+    def test_the_chart_has_the_version_of_the_programs(self):
+        about = rendered.yaml().safe_load((ROOT / "k8s/chart/Chart.yaml").read_text())
+        self.assertEqual({about["version"], about["appVersion"]},
+                         {package.version_of(Path(harness.program("lance")).parent)})
+
+    def test_wrong_values_are_refused_with_their_name(self):
+        for values, named in (
+                ("nodes=10", "nodes"), ("replicas=3", "replicas"), ("storage.size=20GB", "size"),
+                ("users[0].name=a,users[0].password=b", "password"), ("users[0].name=admin", "taken"),
+                ("users[0].name=a,auth.enabled=false", "auth.enabled"),
+                ("external.host=kafka:9092", "host"), ("external.type=NodePort", "external.port"),
+                ("external.type=LoadBalancer,tls.allowPlaintext=true", "allowInsecure"),
+                ("external.type=LoadBalancer,auth.allowAnonymous=true", "allowInsecure"),
+                ("tls.certManager.enabled=true", "issuerRef"), ("fullnameOverride=a.b", "lowercase"),
+                ("tls.certManager.enabled=true,tls.existingSecret=a", "either"),
+                ("apply.prune={topics}", "allowDeletion"),
+                ("config.tls.require_client_cert=true", "Jobs"),
+                ("console.ingress.enabled=true", "trustedProxies")):
+            with self.subTest(values), self.assertRaisesRegex(AssertionError, named):
+                chart("--set", values)
+
+    def test_defaults_require_tls_and_authentication(self):
+        config = tomllib.loads(node_file(chart(), "config"))
+        self.assertEqual(set(config["tls"]), {"cert", "key", "ca"})
+        self.assertTrue(config["auth"]["enabled"])
+        self.assertNotIn("cluster", config)
+        self.assertEqual(node_file(chart(), "acl").splitlines()[1:], ["token:admin all *"])
+
+    def test_no_rendering_has_a_secret_or_a_privilege(self):
+        objects = chart() + chart(*ALL_VALUES)
+        self.assertNotIn("Secret", [each["kind"] for each in objects])
+        for pod in (each["spec"] for each in pod_templates(objects)):
+            self.assertTrue(pod["securityContext"]["runAsNonRoot"])
+            self.assertEqual(pod["securityContext"]["seccompProfile"], {"type": "RuntimeDefault"})
+            for container in pod["containers"] + pod.get("initContainers", []):
+                self.assertEqual(container["securityContext"], {
+                    "allowPrivilegeEscalation": False, "privileged": False,
+                    "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}})
+        unnamed = [rule for each in chart() if each["kind"] == "Role" for rule in each["rules"]
+                   if not rule.get("resourceNames")]
+        self.assertEqual(unnamed, [{"apiGroups": [""], "resources": ["secrets"], "verbs": ["create"]}])
+
+    def test_openshift_chooses_the_user(self):
+        for options in (("--set", "openshift=true"), ("--api-versions", "security.openshift.io/v1")):
+            self.assertNotRegex(json.dumps(chart(*options)), '"(runAsUser|runAsGroup|fsGroup)"')
+
+    def test_two_releases_share_no_name_and_no_pod(self):
+        objects = chart(*ALL_VALUES) + chart(*ALL_VALUES, release="eu")
+        self.assertEqual(len({(each["kind"], each["metadata"]["name"]) for each in objects}),
+                         len(objects))
+        for name in ("lance", "eu-lance"):
+            selector = one(objects, "Service", name)["spec"]["selector"].items()
+            self.assertEqual([pod for pod in pod_templates(objects)
+                              if selector <= pod["metadata"]["labels"].items()],
+                             [one(objects, "StatefulSet", name)["spec"]["template"]])
+
+    def test_scaling_and_resources_restart_no_pod(self):
+        changed = chart("--set", "nodes=9,users[0].name=a,topics[0].name=t,finishUpgrade=1.0.0")
+        self.assertEqual(one(changed, "StatefulSet")["spec"],
+                         one(chart(), "StatefulSet")["spec"] | {"replicas": 9})
+
+    def test_the_network_policy_opens_only_what_is_protected(self):
+        def sources(port, *options):
+            rules = one(chart(*options), "NetworkPolicy", "lance-nodes")["spec"]["ingress"]
+            return [source for rule in rules if {"port": port} in rule["ports"]
+                    for source in rule.get("from", ["anywhere"])]
+
+        self.assertIn({"namespaceSelector": {}}, sources(1992))
+        self.assertNotIn({"namespaceSelector": {}}, sources(1992, "--set", "auth.enabled=false"))
+        self.assertNotIn({"namespaceSelector": {}}, sources(1992, *ALL_VALUES))
+        self.assertNotIn("anywhere", sources(9092))
+        self.assertIn("anywhere", sources(9092, *ALL_VALUES))
+        self.assertEqual(sources(1993, *ALL_VALUES),
+                         [{"podSelector": one(chart(), "StatefulSet")["spec"]["selector"]}])
+
+    def test_the_certificate_has_every_name_that_clients_use(self):
+        spec = one(chart(*ALL_VALUES), "Certificate")["spec"]
+        self.assertLessEqual({"lance-client", "lance-client.shop", "lance-client.shop.svc",
+                              "lance-client.shop.svc.cluster.local", "lance-8.shop.svc",
+                              "lance-8.lance", "kafka.example.com"}, set(spec["dnsNames"]))
+        self.assertEqual(spec["ipAddresses"], ["127.0.0.1", "192.0.2.9"])
+
+    def test_the_server_accepts_the_configuration(self):
+        folder = Path(harness.temp_dir())
+        made = certificates.Certificates(str(folder))
+        made.authority("ca")
+        made.make("tls", "ca", "DNS:lance-0.lance")
+        harness.lnc("token", "create", "admin", "--file", str(folder / "tokens"))
+        for options in ((), ALL_VALUES, ("--set", "tls.allowPlaintext=true,auth.allowAnonymous=true"),
+                        ("--set", "nodes=1,tls.enabled=false,auth.enabled=false,console.enabled=false")):
+            config = node_file(chart(*options), "config")
+            for mount in ("/etc/lance-tls", "/etc/lance-admin", "/etc/lance", "/var/lib"):
+                config = config.replace(f'"{mount}', f'"{folder}')
+            (folder / "lance.toml").write_text(config)
+            (folder / "acl").write_text(node_file(chart(*options), "acl"))
+            done = subprocess.run([harness.program("lance"), "--config", folder / "lance.toml",
+                                   "--check"], capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, 0, done)
+
+    def test_lnc_accepts_the_resources(self):
+        file = Path(harness.temp_dir(), "resources.toml")
+        file.write_text(one(chart(*ALL_VALUES), "ConfigMap")["data"][file.name])
+        self.assertEqual(set(tomllib.loads(file.read_text())),
+                         {"topics", "users", "acls", "rules", "quotas"})
+        outcome = harness.lnc("apply", "--check", str(file))
+        self.assertEqual(outcome.code, 0, outcome)
+
+    def test_the_real_cluster_runs_every_block_of_the_manual(self):
+        self.assertEqual(MANUAL.count("```sh"), len(COMMANDS))
+        stories = (ROOT / "tests/k8s/stories.py").read_text()
+        self.assertEqual([step for step in COMMANDS if f'manual("{step}")' not in stories
+                          and f'under_load("{step}")' not in stories], [])
+
+
+class Image(harness.Test):
+    def test_digests_are_right_and_the_programs_run_in_the_unpacked_image(self):
+        packed = package.lance_image(Path(harness.program("lance")).parent, level=0)
+        root = harness.temp_dir()
+        with tarfile.open(fileobj=io.BytesIO(packed)) as tar:
+            def blob(descriptor):
+                content = tar.extractfile("blobs/" + descriptor["digest"].replace(":", "/")).read()
+                self.assertEqual((package.digest_of(content), len(content)),
+                                 (descriptor["digest"], descriptor["size"]))
+                return content
+
+            manifest = json.loads(blob(json.load(tar.extractfile("index.json"))["manifests"][0]))
+            config = json.loads(blob(manifest["config"]))
+            for layer, digest in zip(manifest["layers"], config["rootfs"]["diff_ids"], strict=True):
+                content = gzip.decompress(blob(layer))
+                self.assertEqual(package.digest_of(content), digest)
+                subprocess.run(["tar", "-x", "-C", root], input=content, check=True)
+        if os.geteuid() != 0:
+            self.skipTest("only root can enter the image")
+        os.chmod(root, 0o755)
+        done = subprocess.run(
+            ["chroot", "--userspec", config["config"]["User"], root, "/bin/bash", "-ec",
+             "for each in lance lnc curl jq; do $each --version; done; openssl version; mktemp; "
+             "test -x /usr/share/lance/jobs/update"], env={"PATH": "/usr/sbin:/usr/bin"},
+            capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done)
+
+
+if __name__ == "__main__":
+    harness.main()
