@@ -23,12 +23,19 @@ import { timelinePage } from "./pages/timeline.js";
 import { topicClientsPage, topicGroupsPage, topicPage, topicSettingsPage } from "./pages/topic.js";
 import { topicsPage } from "./pages/topics.js";
 
-/** Each entry of the menu leads to the first of its pages. @type {Record<string, Record<string, (params: Params) => Child>>} */
+/**
+ * Each entry of the menu leads to the first of its pages.
+ * @type {Record<string, Record<string, (params: Params) => Child>>}
+ */
 const MENU = {
   Now: { "": nowPage },
   Topics: {
-    topics: topicsPage, topic: topicPage, records: recordsPage, "topic/clients": topicClientsPage,
-    "topic/groups": topicGroupsPage, "topic/settings": topicSettingsPage,
+    topics: topicsPage,
+    topic: topicPage,
+    records: recordsPage,
+    "topic/clients": topicClientsPage,
+    "topic/groups": topicGroupsPage,
+    "topic/settings": topicSettingsPage,
   },
   Groups: { groups: groupsPage, group: groupPage },
   Clients: { clients: clientsPage, refused: refusedPage },
@@ -41,35 +48,63 @@ const timeZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 const focusContent = () => root.querySelector("main")?.focus({ preventScroll: true });
 
 function account() {
-  const { identity, authentication, changes_refusal } = session.data ?? {};
+  const { identity, authentication, expires_ms, changes_refusal } = session.data ?? {};
   const state = remember("logout", () => ({ failure: "" }));
-  return h("div.row.account.small", {},
+  return h(
+    "div.row.account.small",
+    {},
     changes_refusal && h("span", { title: changes_refusal }, "Read-only"),
     state.failure && h("span", { role: "alert" }, `You are still logged in. ${state.failure}`),
-    authentication && [h("bdi", {}, identity), button("Log out", async () => {
-      state.failure = await logOut();
-      redraw();
-    })]);
+    authentication && [
+      h("bdi", {}, identity),
+      expires_ms &&
+        button("Log out", async () => {
+          state.failure = await logOut();
+          redraw();
+        }),
+    ],
+  );
 }
 
 /** @param {boolean} admitted @param {string} [current] */
 function bar(admitted, current) {
-  return h("header.bar", {},
+  return h(
+    "header.bar",
+    {},
     button("Skip to the content", focusContent, { class: "unseen" }),
-    h("a.row.brand", { href: href("") }, h("img", { src: "console/icon.svg", alt: "", width: 24, height: 24 }), "LANCE"),
+    h(
+      "a.row.brand",
+      { href: href("") },
+      h("img", { src: "console/icon.svg", alt: "", width: 24, height: 24 }),
+      "LANCE",
+    ),
     admitted && [
-      h("nav", { "aria-label": "Main" }, Object.entries(MENU).map(([label, pages]) =>
-        h("a", { href: href(Object.keys(pages)[0]), "aria-current": label === current && "page" }, label))),
+      h(
+        "nav",
+        { "aria-label": "Main" },
+        Object.entries(MENU).map(([label, pages]) =>
+          h(
+            "a",
+            { href: href(Object.keys(pages)[0]), "aria-current": label === current && "page" },
+            label,
+          ),
+        ),
+      ),
       account(),
-    ]);
+    ],
+  );
 }
 
 function footer() {
   const { node, version, changes_refusal } = session.data ?? {};
-  return h("footer.muted.small", {},
+  return h(
+    "footer.muted.small",
+    {},
     changes_refusal && h("p", {}, prose(changes_refusal)),
-    version && `LANCE ${version} on node ${node} · `, `Times are in ${timeZone} · Plots by dygraphs, `,
-    h("a", { href: "console/dygraph-license.txt" }, "MIT licence"));
+    version && `LANCE ${version} on node ${node} · `,
+    `Times are in ${timeZone} · Plots by dygraphs, `,
+    h("a", { href: "console/dygraph-license.txt" }, "MIT licence"),
+  );
 }
 
 /** Warns that the page shows data that could not be refreshed. */
@@ -77,9 +112,17 @@ function staleBanner() {
   const stale = stalePoll();
   if (!stale?.failure) return null;
   const { status, message } = stale.failure;
-  const advice = status ? "The console keeps trying." : "Any other node of the cluster serves the console too.";
-  return h("div.offline", {},
-    notice("bad", `${message.replace(/\.$/, "")}. The page has data from ${clock(stale.answeredAt)}. ${advice}`));
+  const advice = status
+    ? "The console keeps trying."
+    : "Any other node of the cluster serves the console too.";
+  return h(
+    "div.offline",
+    {},
+    notice(
+      "bad",
+      `${message.replace(/\.$/, "")}. The page has data from ${clock(stale.answeredAt)}. ${advice}`,
+    ),
+  );
 }
 
 function draw() {
@@ -111,7 +154,7 @@ addEventListener("hashchange", () => {
   focusContent();
 });
 addEventListener("keydown", (event) => {
-  const search = root.querySelector("input[type=search], input[name=contains]");
+  const search = root.querySelector("input[type=search], input[name=text]");
   if (event.key !== "/" || event.target instanceof HTMLInputElement) return;
   if (!(search instanceof HTMLElement)) return;
   event.preventDefault();

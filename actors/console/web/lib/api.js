@@ -23,7 +23,11 @@ export class Failure extends Error {
   }
 }
 
-/** Appends the parameters that have a value. @param {string} path @param {Query} query */
+/**
+ * Appends the parameters that have a value.
+ * @param {string} path
+ * @param {Query} query
+ */
 export function withQuery(path, query) {
   const pairs = Object.entries(query)
     .filter(([, value]) => value != null && value !== "" && value !== false)

@@ -14,19 +14,17 @@ import { table } from "./table.js";
 
 /**
  * @typedef {{done: boolean, description: string, warnings?: string[], command: string,
- *   refusal?: string, members?: unknown[],
- *   moves?: {partition: number, from_record?: Integer, to_record?: Integer}[]}} Preview
- *
+ *   refusal?: string, moves?: {partition: number, from_record?: Integer, to_record?: Integer}[]}}
+ *   Preview
  * @typedef {object} Change
  * @property {string} title
  * @property {string} verb The verb labels the button that makes the change.
  * @property {string} path
  * @property {(values: Values) => object | null} body The body is null while input is missing.
- * @property {(values: Values, preview?: Preview) => Child} [fields]
+ * @property {(values: Values) => Child} [fields]
  * @property {(values: Values) => boolean} [confirmed]
  * @property {boolean} [destructive]
  * @property {() => void} [afterwards] The function runs when the dialog closes after the change.
- *
  * @typedef {{change: Change, values: Values, answer: Answer<Preview>, timer?: number,
  *   phase: "previewing" | "previewed" | "sending" | "sent"}} Dialog
  */
@@ -75,8 +73,12 @@ function edit(dialog, values) {
 
 /** @param {Dialog} dialog */
 function isReady({ change, values, answer, phase }) {
-  return phase === "previewed" && answer.data && !answer.data.refusal &&
-    (change.confirmed?.(values) ?? true);
+  return (
+    phase === "previewed" &&
+    answer.data &&
+    !answer.data.refusal &&
+    (change.confirmed?.(values) ?? true)
+  );
 }
 
 /** @param {Dialog} dialog */
@@ -92,23 +94,35 @@ async function submit(dialog) {
   redraw();
 }
 
-/** Describes a button that opens the dialog. @param {string} label @param {Change} change */
+/**
+ * Describes a button that opens the dialog.
+ * @param {string} label
+ * @param {Change} change
+ */
 export function changeButton(label, change, style = "") {
   const refusal = session.data?.changes_refusal;
-  return button(label, () => {
-    /** @type {Dialog} */
-    const dialog = { change, values: {}, answer: {}, phase: "previewing" };
-    current().open = dialog;
-    schedulePreview(dialog, 0);
-    redraw();
-  }, { class: style, disabled: Boolean(refusal), title: refusal, "aria-haspopup": "dialog" });
+  return button(
+    label,
+    () => {
+      /** @type {Dialog} */
+      const dialog = { change, values: {}, answer: {}, phase: "previewing" };
+      current().open = dialog;
+      schedulePreview(dialog, 0);
+      redraw();
+    },
+    { class: style, disabled: Boolean(refusal), title: refusal, "aria-haspopup": "dialog" },
+  );
 }
 
 /** @param {Dialog} dialog */
 function outcome({ answer: { data, failure }, phase }) {
   if (failure) {
-    return [notice("bad", failure.message), phase === "sent" && failure.transient &&
-      notice("warn", "The change may have been made. Check this before you repeat it.")];
+    return [
+      notice("bad", failure.message),
+      phase === "sent" &&
+        failure.transient &&
+        notice("warn", "The change may have been made. Check this before you repeat it."),
+    ];
   }
   if (!data) return h("p.muted", {}, "What the change does, and its command, will appear here.");
   return [
@@ -116,11 +130,12 @@ function outcome({ answer: { data, failure }, phase }) {
     h("p", {}, prose(data.description)),
     warnings(data.warnings),
     data.refusal && notice("bad", data.refusal),
-    data.moves?.[0] && table("Offsets", data.moves, (move) => move.partition, [
-      ["Partition", (move) => move.partition],
-      ["From record", (move) => move.from_record ?? "none", "number"],
-      ["To record", (move) => move.to_record ?? "unknown", "number"],
-    ]),
+    data.moves?.[0] &&
+      table("Offsets", data.moves, (move) => move.partition, [
+        ["Partition", (move) => move.partition],
+        ["From record", (move) => move.from_record ?? "none", "number"],
+        ["To record", (move) => move.to_record ?? "unknown", "number"],
+      ]),
     h("p.muted.small", {}, "The same change in a terminal"),
     command(data.command),
   ];
@@ -138,7 +153,9 @@ export function changeDialog() {
   if (!dialog) return null;
   const { change, values, answer, phase } = dialog;
   const done = answer.data?.done;
-  remember("dialog is modal", () => queueMicrotask(() => document.querySelector("dialog")?.showModal()));
+  remember("dialog is modal", () =>
+    queueMicrotask(() => document.querySelector("dialog")?.showModal()),
+  );
   const onclose = () => {
     cancelPreview(dialog);
     state.open = null;
@@ -147,17 +164,33 @@ export function changeDialog() {
     redraw();
   };
   const oncancel = () => phase !== "sending"; // Escape must not hide the outcome of a change.
-  return h("dialog", { "aria-labelledby": "dialog-title", onclose, oncancel },
-    h("form.stack", {
-      oninput: withValues((typed) => edit(dialog, typed)),
-      onsubmit: withValues(() => submit(dialog)),
-    },
-    h("h2", { id: "dialog-title" }, change.title),
-    !done && change.fields &&
-      h("div.fields", { inert: phase === "sending" }, change.fields(values, answer.data)),
-    h("div.stack", { "aria-live": "polite" }, outcome(dialog)),
-    h("div.row.buttons", {},
-      button(phase === "sent" ? "Close" : "Cancel", closeDialog, { disabled: phase === "sending" }),
-      !done && h(change.destructive ? "button.primary.danger" : "button.primary",
-        { disabled: !isReady(dialog) }, change.verb))));
+  return h(
+    "dialog",
+    { "aria-labelledby": "dialog-title", onclose, oncancel },
+    h(
+      "form.stack",
+      {
+        oninput: withValues((typed) => edit(dialog, typed)),
+        onsubmit: withValues(() => submit(dialog)),
+      },
+      h("h2", { id: "dialog-title" }, change.title),
+      !done &&
+        change.fields &&
+        h("div.fields", { inert: phase === "sending" }, change.fields(values)),
+      h("div.stack", { "aria-live": "polite" }, outcome(dialog)),
+      h(
+        "div.row.buttons",
+        {},
+        button(phase === "sent" ? "Close" : "Cancel", closeDialog, {
+          disabled: phase === "sending",
+        }),
+        !done &&
+          h(
+            change.destructive ? "button.primary.danger" : "button.primary",
+            { disabled: !isReady(dialog) },
+            change.verb,
+          ),
+      ),
+    ),
+  );
 }

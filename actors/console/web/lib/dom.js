@@ -17,7 +17,9 @@ const rendered = new WeakMap();
 
 /**
  * Describes an element. The selector is a tag with classes, such as "p.muted.small".
- * @param {string} selector @param {Props} props @param {Children} children
+ * @param {string} selector
+ * @param {Props} props
+ * @param {Children} children
  * @returns {Description}
  */
 export function h(selector, props = {}, ...children) {
@@ -28,7 +30,8 @@ export function h(selector, props = {}, ...children) {
 /**
  * Names each child by its key or position. An absent child keeps its position, so a notice that
  * appears does not replace the elements after it.
- * @param {Children} children @param {Map<string, Description | string>} slots
+ * @param {Children} children
+ * @param {Map<string, Description | string>} slots
  */
 function slotsOf(children, prefix = "", slots = new Map()) {
   children.forEach((child, index) => {
@@ -58,7 +61,12 @@ function setProps(element, previous, props) {
   }
 }
 
-/** @param {Node} node @param {string} slot @param {Description | string} child @param {Range} [selected] */
+/**
+ * @param {Node} node
+ * @param {string} slot
+ * @param {Description | string} child
+ * @param {Range} [selected]
+ */
 function update(node, slot, child, selected) {
   if (typeof child === "string") {
     if (!node.nodeValue || (node.nodeValue !== child && !selected?.intersectsNode(node))) {
@@ -69,7 +77,8 @@ function update(node, slot, child, selected) {
     setProps(node, rendered.get(node)?.props ?? {}, child.props);
     rendered.set(node, { slot, props: child.props });
     const draw = child.props.draw;
-    if (draw) queueMicrotask(() => draw(node)); // A plot needs the size of the finished page.
+    if (draw)
+      queueMicrotask(() => draw(node)); // A plot needs the size of the finished page.
     else patchChildren(node, child.children, selected);
   }
 }
@@ -86,19 +95,25 @@ function patchChildren(parent, children, selected) {
   }
   let next = parent.firstChild;
   for (const [slot, child] of slots) {
-    const node = kept.get(slot) ??
+    const node =
+      kept.get(slot) ??
       (typeof child === "string" ? new Text() : document.createElement(child.tag));
     update(node, slot, child, selected);
     // A node that moves loses focus and selection, so its siblings move around such a node.
-    if (node === next || node.contains(document.activeElement) ||
-        node.contains(selected?.startContainer ?? null)) next = node.nextSibling;
+    if (
+      node === next ||
+      node.contains(document.activeElement) ||
+      node.contains(selected?.startContainer ?? null)
+    )
+      next = node.nextSibling;
     else parent.insertBefore(node, next);
   }
 }
 
 /**
  * Gives the parent the described children. Text keeps its value while it is selected.
- * @param {Element} parent @param {Children} children
+ * @param {Element} parent
+ * @param {Children} children
  */
 export function patch(parent, children) {
   const selection = getSelection();

@@ -52,7 +52,11 @@ export const age = known((ms) => {
   return duration(Math.max(1, Math.round(ms / unit)) * unit);
 });
 
-/** Returns the local time in the layout of ISO 8601, or its part. @param {number} from @param {number} to */
+/**
+ * Returns the local time in the layout of ISO 8601, or its part.
+ * @param {number} from
+ * @param {number} to
+ */
 function localTime(from, to) {
   return known((ms) => {
     const shifted = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
@@ -68,12 +72,18 @@ export const clock = localTime(11, 19);
 export const instant = localTime(0, 23);
 export const moment = known((ms) => (day(ms) === day(Date.now()) ? clock : localTime(0, 19))(ms));
 
-/** Turns an identifier such as "no_leader" into words. @param {string} name */
+/**
+ * Turns an identifier such as "no_leader" into words.
+ * @param {string} name
+ */
 export function words(name) {
   return name.replaceAll("_", " ");
 }
 
-/** Capitalises a first word, unless it is part of a name such as "orders/0". @param {string} text */
+/**
+ * Capitalises a first word, unless it is part of a name such as "orders/0".
+ * @param {string} text
+ */
 export function sentence(text) {
   return text.replace(/^(?!lnc |lance )[a-z](?=[a-z]*(:? |$))/, (first) => first.toUpperCase());
 }

@@ -15,8 +15,9 @@ const REFRESH_MS = { hour: 10_000, day: 60_000 };
 export const range = () => (route().params.range === "day" ? "day" : "hour");
 
 export function rangeSwitch() {
-  return segments("Time range", { hour: "Last hour", day: "Last day" }, range(),
-    (chosen) => setParams({ range: chosen, offset: null }));
+  return segments("Time range", { hour: "Last hour", day: "Last day" }, range(), (chosen) =>
+    setParams({ range: chosen, offset: null }),
+  );
 }
 
 /** @param {string} path @param {Query} query */

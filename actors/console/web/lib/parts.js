@@ -26,9 +26,15 @@ export function badge(tone, text) {
   return h(`span.badge.${tone}`, {}, text);
 }
 
-/** Sets the words between backticks as code. @param {string} text @returns {Children} */
+/**
+ * Sets the words between backticks as code.
+ * @param {string} text
+ * @returns {Children}
+ */
 export function prose(text) {
-  return sentence(text).split(/`([^`]+)`/).map((part, at) => (at % 2 ? h("code", {}, part) : part));
+  return sentence(text)
+    .split(/`([^`]+)`/)
+    .map((part, at) => (at % 2 ? h("code", {}, part) : part));
 }
 
 /** @param {Tone} tone @param {string} text */
@@ -49,16 +55,27 @@ export function empty(title, ...more) {
 /**
  * Shows the data of an answer, or why there is none.
  * @template T
- * @param {Answer<T>} answer @param {(data: T) => Child} view @returns {Child}
+ * @param {Answer<T>} answer
+ * @param {(data: T) => Child} view
+ * @returns {Child}
  */
 export function loaded({ data, failure }, view) {
-  if (data) return view(data);
+  try {
+    if (data) return view(data);
+  } catch (error) {
+    // After an upgrade, a node may send JSON that the open page does not expect.
+    reportError(error);
+    return empty("The console cannot show this answer", `Reload the page. ${error}`);
+  }
   if (!failure) return h("div.card.empty.loading", {}, "Loading…");
   const title = { 400: "Invalid request", 403: "Not permitted", 404: "Not found" }[failure.status];
   return empty(title ?? "Not available", h("p", { role: "status" }, prose(failure.message)));
 }
 
-/** Shows a command for the terminal, with a button that copies it. @param {string} text */
+/**
+ * Shows a command for the terminal, with a button that copies it.
+ * @param {string} text
+ */
 export function command(text) {
   const state = remember(`command ${text}`, () => ({ label: "Copy" }));
   const show = (/** @type {string} */ label) => {
@@ -75,11 +92,18 @@ export function command(text) {
   };
   // Each word is a box, because a line break inside "--partition" would mislead a reader.
   const boxes = text.split(/(\s+)/).map((word, at) => (at % 2 ? word : h("span", {}, word)));
-  return h("div.command", { key: text }, h("code", {}, boxes),
-    h("button", { type: "button", "aria-live": "polite", onclick }, state.label));
+  return h(
+    "div.command",
+    { key: text },
+    h("code", {}, boxes),
+    h("button", { type: "button", "aria-live": "polite", onclick }, state.label),
+  );
 }
 
-/** Names the command that prints the data of a page. @param {string} text */
+/**
+ * Names the command that prints the data of a page.
+ * @param {string} text
+ */
 export function terminalHint(text) {
   return h("div.row.hint", {}, h("span.muted.small", {}, "In a terminal"), command(text));
 }
@@ -93,27 +117,44 @@ export const topicLink = (/** @type {string} */ name) => link("topic", { name },
 export const groupLink = (/** @type {string} */ name) => link("group", { name }, name);
 export const clientLink = (/** @type {string} */ q) => link("clients", { q }, q);
 
-/** Separates items by commas, and counts those that are left out. @param {Children} items @returns {Child} */
+/**
+ * Separates items by commas, and counts those that are left out.
+ * @param {Children} items
+ * @returns {Child}
+ */
 export function listed(items, total = items.length) {
   if (!items.length) return total ? count(total) : UNKNOWN;
-  return [items.map((item, at) => [at > 0 && ", ", item]),
-    total > items.length && h("span.muted", {}, ` and ${count(total - items.length)} more`)];
+  return [
+    items.map((item, at) => [at > 0 && ", ", item]),
+    total > items.length && h("span.muted", {}, ` and ${count(total - items.length)} more`),
+  ];
 }
 
-/** Puts a second, fainter line below a value. @param {Child} main @param {Child} detail */
+/**
+ * Puts a second, fainter line below a value.
+ * @param {Child} main
+ * @param {Child} detail
+ */
 export function twoLines(main, detail) {
   return [h("div", {}, main), h("div.muted.small", {}, detail)];
 }
 
-/** Shows the main figures of a page in one strip. @param {Record<string, Child>} values */
+/**
+ * Shows the main figures of a page in one strip.
+ * @param {Record<string, Child>} values
+ */
 export function figures(values) {
   return h("dl.card.figures", {}, definitions(values));
 }
 
-/** Describes the items of a `dl`, without those that are false. @param {Record<string, Child>} values */
+/**
+ * Describes the items of a `dl`, without those that are false.
+ * @param {Record<string, Child>} values
+ */
 export function definitions(values) {
-  return Object.entries(values).map(([name, value]) =>
-    value !== false && h("div", {}, h("dt", {}, name), h("dd", {}, value)));
+  return Object.entries(values).map(
+    ([name, value]) => value !== false && h("div", {}, h("dt", {}, name), h("dd", {}, value)),
+  );
 }
 
 /** @param {string} label @param {() => void} onclick @param {Props} props */
@@ -123,31 +164,57 @@ export function button(label, onclick, props = {}) {
 
 /**
  * Describes buttons of which one is pressed.
- * @param {string} name @param {Record<string, string>} labels @param {string} current
+ * @param {string} name
+ * @param {Record<string, string>} labels
+ * @param {string} current
  * @param {(value: string) => void} choose
  */
 export function segments(name, labels, current, choose) {
-  return h("div.segments", { role: "group", "aria-label": name },
+  return h(
+    "div.segments",
+    { role: "group", "aria-label": name },
     Object.entries(labels).map(([value, label]) =>
-      button(label, () => choose(value), { "aria-pressed": String(value === current) })));
+      button(label, () => choose(value), { "aria-pressed": String(value === current) }),
+    ),
+  );
 }
 
 /** @param {string} label @param {string} name @param {Props} props */
 export function field(label, name, props = {}) {
   const literal = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };
-  return h("label", { key: name }, h("span", {}, label), h("input", { name, ...literal, ...props }));
+  return h(
+    "label",
+    { key: name },
+    h("span", {}, label),
+    h("input", { name, ...literal, ...props }),
+  );
 }
 
-/** @param {string} label @param {string} name @param {[string, string][]} options @param {string} [initial] */
+/**
+ * @param {string} label
+ * @param {string} name
+ * @param {[string, string][]} options
+ * @param {string} [initial]
+ */
 export function choice(label, name, options, initial) {
-  return h("label", { key: name }, h("span", {}, label),
-    h("select", { name, "aria-label": label }, options.map(([value, text]) =>
-      h("option", { value, selected: value === initial }, text))));
+  return h(
+    "label",
+    { key: name },
+    h("span", {}, label),
+    h(
+      "select",
+      { name, "aria-label": label },
+      options.map(([value, text]) => h("option", { value, selected: value === initial }, text)),
+    ),
+  );
 }
 
 /** @typedef {Record<string, string>} Values */
 
-/** Returns an event handler for a form, which passes on the fields' values. @param {(values: Values) => void} take */
+/**
+ * Returns an event handler for a form, which passes on the fields' values.
+ * @param {(values: Values) => void} take
+ */
 export function withValues(take) {
   return (/** @type {Event & {currentTarget: HTMLFormElement}} */ event) => {
     event.preventDefault();

@@ -1,6 +1,9 @@
 // The functions turn a key, value or header of a record into text, indented JSON or a hex dump.
 
-/** @typedef {{bytes: number, text?: string, base64?: string, truncated?: boolean, hidden?: boolean}} Payload */
+/**
+ * @typedef {{bytes: number, text?: string, base64?: string, truncated?: boolean, hidden?: boolean}}
+ *   Payload
+ */
 
 const HEX_ROW_BYTES = 16;
 const DEEPEST_INDENT = 20; // Unbounded indents would make deeply nested JSON quadratic in size.
@@ -18,9 +21,15 @@ const hex = (value, digits) => value.toString(16).padStart(digits, "0");
 /** @param {Uint8Array} bytes */
 const hexPairs = (bytes) => Array.from(bytes, (byte) => hex(byte, 2)).join(" ");
 
-/** Escapes the characters that are invisible or reverse the text around them. @param {string} text */
+/**
+ * Escapes the characters that are invisible or reverse the text around them.
+ * @param {string} text
+ */
 export function visible(text) {
-  return text.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}\ufeff]/gu, (found) => `\\u${hex(found.charCodeAt(0), 4)}`);
+  return text.replace(
+    /(?![\n\t])[\p{Cc}\p{Bidi_Control}\ufeff]/gu,
+    (found) => `\\u${hex(found.charCodeAt(0), 4)}`,
+  );
 }
 
 /** @param {Payload} payload */
@@ -52,16 +61,22 @@ export function asJson({ text = "" }) {
     return null;
   }
   let depth = 0;
-  const newline = (/** @type {number} */ step) => `\n${"  ".repeat(Math.min(depth += step, DEEPEST_INDENT))}`;
-  return visible(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
-    if (token === "{" || token === "[") return token + newline(1);
-    if (token === "}" || token === "]") return newline(-1) + token;
-    if (token === ",") return token + newline(0);
-    return token === ":" ? ": " : token.trim();
-  }));
+  const newline = (/** @type {number} */ step) =>
+    `\n${"  ".repeat(Math.min((depth += step), DEEPEST_INDENT))}`;
+  return visible(
+    text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
+      if (token === "{" || token === "[") return token + newline(1);
+      if (token === "}" || token === "]") return newline(-1) + token;
+      if (token === ",") return token + newline(0);
+      return token === ":" ? ": " : token.trim();
+    }),
+  );
 }
 
-/** Returns text as it is and other bytes in hex, up to a length. @param {Payload} payload */
+/**
+ * Returns text as it is and other bytes in hex, up to a length.
+ * @param {Payload} payload
+ */
 export function asLine(payload, length = PREVIEW_LENGTH, inHex = false) {
   if (inHex || payload.text === undefined) return hexPairs(bytesOf(payload).subarray(0, length));
   return visible(payload.text.slice(0, length));

@@ -13,11 +13,22 @@ import { redraw } from "./dom.js";
 const USUAL_MS = 5000;
 // A request waits this many times as long as its answer took, so a slow node gets fewer requests.
 const BACKOFF_FACTOR = 10;
-const LONGEST_BACKOFF_MS = 15_000;
+const LONGEST_BACKOFF_MS = 10_000;
 
 /** @type {Map<string, Poll>} */
 const polls = new Map();
 let timer = 0;
+
+/**
+ * Returns the pause before a request is repeated. An expensive answer asks for a longer one.
+ * @param {number} began
+ * @param {number} leastMs
+ * @param {{refresh_ms?: number}} [data]
+ */
+export function pauseAfter(began, leastMs, data) {
+  const backoff = Math.min(BACKOFF_FACTOR * (performance.now() - began), LONGEST_BACKOFF_MS);
+  return Math.max(leastMs, backoff, data?.refresh_ms ?? 0);
+}
 
 /** @param {string} url @param {Poll} entry */
 async function load(url, entry) {
@@ -25,14 +36,12 @@ async function load(url, entry) {
   entry.busy = true;
   entry.dueAt = Infinity;
   const { data, failure } = await get(url);
-  const ended = performance.now();
   entry.busy = false;
   entry.failure = failure;
   if (!failure?.transient) entry.data = data;
   if (data) entry.answeredAt = Date.now();
-  const backoff = Math.min(BACKOFF_FACTOR * (ended - began), LONGEST_BACKOFF_MS);
-  const pause = Math.max(failure?.transient ? USUAL_MS : entry.everyMs, backoff);
-  entry.dueAt = Math.min(entry.dueAt, ended + pause);
+  const pause = pauseAfter(began, failure?.transient ? USUAL_MS : entry.everyMs, data);
+  entry.dueAt = Math.min(entry.dueAt, performance.now() + pause);
   redraw();
 }
 
@@ -50,7 +59,9 @@ function loadDue() {
 
 /**
  * Returns the latest answer. After a transient failure, it has the previous data too.
- * @param {string} path @param {Query} query @returns {Answer<any>}
+ * @param {string} path
+ * @param {Query} query
+ * @returns {Answer<any>}
  */
 export function poll(path, query = {}, everyMs = USUAL_MS) {
   const url = withQuery(path, query);

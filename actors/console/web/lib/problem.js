@@ -5,7 +5,17 @@
 /** @import {Tone} from "./parts.js" */
 import { h } from "./dom.js";
 import { age, moment } from "./format.js";
-import { badge, clientLink, command, definitions, groupLink, link, listed, prose, topicLink } from "./parts.js";
+import {
+  badge,
+  clientLink,
+  command,
+  definitions,
+  groupLink,
+  link,
+  listed,
+  prose,
+  topicLink,
+} from "./parts.js";
 
 /**
  * @typedef {{names: string[], total: number}} Names
@@ -30,20 +40,38 @@ export function since(sinceMs, nowMs) {
 /** @param {Problem} problem @param {number} nowMs */
 export function problemCard(problem, nowMs) {
   const tone = TONES[problem.severity] ?? "info";
-  return h(`article.card.problem.${tone}`, { key: `${problem.kind} ${problem.since_ms}` },
-    h("div.stack", {},
-      h("div.row", {}, badge(tone, problem.severity),
-        problem.since_ms && h("span.muted.small", {}, since(problem.since_ms, nowMs))),
+  return h(
+    `article.card.problem.${tone}`,
+    { key: `${problem.kind} ${problem.groups.names[0]}` },
+    h(
+      "div.stack",
+      {},
+      h(
+        "div.row",
+        {},
+        badge(tone, problem.severity),
+        problem.since_ms && h("span.muted.small", {}, since(problem.since_ms, nowMs)),
+      ),
       h("h2", {}, prose(problem.title)),
       h("p", {}, prose(problem.cause)),
-      h("dl.affected", {}, definitions({
-        Nodes: problem.nodes.length > 0 && link("nodes", {}, problem.nodes.join(", ")),
-        Topics: affected(problem.topics, topicLink),
-        Groups: affected(problem.groups, groupLink),
-        Clients: affected(problem.clients, clientLink),
-      }))),
-    h("div.stack", {},
+      h(
+        "dl.affected",
+        {},
+        definitions({
+          Nodes: problem.nodes.length > 0 && link("nodes", {}, problem.nodes.join(", ")),
+          Topics: affected(problem.topics, topicLink),
+          Groups: affected(problem.groups, groupLink),
+          Clients: affected(problem.clients, clientLink),
+        }),
+      ),
+    ),
+    h(
+      "div.stack",
+      {},
       h("p", {}, h("strong", {}, "What to do. "), prose(problem.remedy)),
       problem.commands.map((step) =>
-        h("div", {}, h("p.muted.small", {}, step.label), command(step.command)))));
+        h("div", {}, h("p.muted.small", {}, step.label), command(step.command)),
+      ),
+    ),
+  );
 }

@@ -4,17 +4,18 @@
 /** @import {LogRecord} from "./record_view.js" */
 import { post } from "./api.js";
 import { redraw } from "./dom.js";
+import { pauseAfter } from "./poll.js";
 
 /**
  * @typedef {{records: Integer, bytes: Integer}} Amount
  * @typedef {{records: LogRecord[], order: string, more: boolean, cursor: string,
  *   live_cursor: string, scanned: Amount, remaining: Amount, uncommitted_records: Integer,
- *   unavailable: {partition: number, reason: string}[], command: string}} RecordPage
+ *   unavailable: {partition: number, reason: string}[], command: string | null,
+ *   refresh_ms: number}} RecordPage
  */
 
 export const KEPT_RECORDS = 500;
 const LIVE_MS = 2000;
-const LIVE_BACKOFF_FACTOR = 10; // A slow answer lengthens the pause by this multiple of its time.
 
 export class RecordReader {
   /** @type {LogRecord[]} */
@@ -47,8 +48,10 @@ export class RecordReader {
   }
 
   /**
-   * Reads a page. Without a cursor, the list starts again. Returns nothing after a failure or stop().
-   * @param {string} [cursor] @returns {Promise<RecordPage | undefined>}
+   * Reads a page. Without a cursor, the list starts again. Returns nothing after a failure or
+   * stop().
+   * @param {string} [cursor]
+   * @returns {Promise<RecordPage | undefined>}
    */
   async #read(cursor) {
     const activity = this.#activity;
@@ -74,22 +77,32 @@ export class RecordReader {
     await this.#read();
   }
 
+  /** Appends the next page to the list. */
+  async #readNext() {
+    const page = await this.#read(this.data?.cursor);
+    if (!page) return undefined;
+    const all = [...this.records, ...page.records];
+    this.trimmed ||= all.length > KEPT_RECORDS;
+    this.records = all.slice(-KEPT_RECORDS);
+    this.data = page;
+    return page;
+  }
+
   /** Continues until it has found a record, the range ends, a page makes no progress, or stop(). */
   async readMore() {
     this.stop();
     const activity = this.#activity;
     this.busy = true;
-    for (let page; (page = await this.#read(this.data?.cursor));) {
-      const all = [...this.records, ...page.records];
-      this.trimmed ||= all.length > KEPT_RECORDS;
-      this.records = all.slice(-KEPT_RECORDS);
-      this.data = page;
+    for (let page; (page = await this.#readNext());) {
       if (page.records.length || !page.more || !page.scanned.bytes || document.hidden) break;
     }
     if (activity === this.#activity) this.stop();
   }
 
-  /** Puts new records before the list, and returns the next cursor. @param {string} [cursor] */
+  /**
+   * Puts new records before the list, and returns the next cursor.
+   * @param {string} [cursor]
+   */
   async #readNewer(cursor) {
     const page = await this.#read(cursor);
     if (!page || !this.data) return cursor;
@@ -105,15 +118,18 @@ export class RecordReader {
     return page.cursor;
   }
 
-  /** Follows the end of the topic until stop(), while the page is visible. */
+  /** Adds new records until stop(), while the page is visible. */
   async follow() {
     this.stop();
     this.live = true;
     let cursor;
     for (const activity = this.#activity; activity === this.#activity;) {
       const began = performance.now();
-      if (!document.hidden) cursor = await this.#readNewer(cursor);
-      const pause = LIVE_MS + LIVE_BACKOFF_FACTOR * Math.min(performance.now() - began, 1000);
+      if (!document.hidden) {
+        if (this.data?.order === "oldest") await this.#readNext();
+        else cursor = await this.#readNewer(cursor);
+      }
+      const pause = pauseAfter(began, LIVE_MS, this.data);
       await new Promise((resolve) => setTimeout(resolve, pause));
     }
   }

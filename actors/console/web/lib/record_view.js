@@ -28,14 +28,22 @@ export function positionOf({ record, offset }) {
 /** @param {LogRecord} record */
 export const recordKey = (record) => `${record.partition}/${positionOf(record)}`;
 
-/** Fetches one record once. @param {string} topic @param {number} partition @param {string} from @returns {Answer<RecordPage>} */
+/**
+ * Fetches one record once.
+ * @param {string} topic
+ * @param {number} partition
+ * @param {string} from
+ * @returns {Answer<RecordPage>}
+ */
 export function fetchRecord(topic, partition, from) {
   return poll("records", { topic, partition, from, limit: 1, value_bytes: SHOWN_BYTES }, Infinity);
 }
 
 /**
  * Shows a payload, or a word for one that is absent, empty or hidden.
- * @param {Payload | null} payload @param {string} absent @param {(payload: Payload) => Child} view
+ * @param {Payload | null} payload
+ * @param {string} absent
+ * @param {(payload: Payload) => Child} view
  */
 export function payloadOr(payload, absent, view) {
   if (payload?.bytes && !payload.hidden) return view(payload);
@@ -47,17 +55,25 @@ export function payloadOr(payload, absent, view) {
 function valueText(value, format, json) {
   const text = format === "hex" ? asHex(value) : (format === "json" && json) || asText(value);
   return [
-    format === "json" && !json && notice("plain", "The value is not complete JSON, and is shown as text."),
-    h(`pre.payload.${format}`, { key: format, tabindex: 0, role: "group", "aria-label": "Value" }, text),
-    value.truncated && notice("plain", "Only the start of the value is shown. The download has all of it."),
+    format === "json" &&
+      !json &&
+      notice("plain", "The value is not complete JSON, and is shown as text."),
+    h(
+      `pre.payload.${format}`,
+      { key: format, tabindex: 0, role: "group", "aria-label": "Value" },
+      text,
+    ),
+    value.truncated &&
+      notice("plain", "Only the start of the value is shown. The download has all of it."),
   ];
 }
 
 /** @param {string} topic @param {LogRecord} listed */
 export function recordView(topic, listed) {
   const { partition } = listed;
-  const isCut = [listed.key, listed.value, ...listed.headers.map((each) => each.value)]
-    .some((payload) => payload?.truncated);
+  const isCut = [listed.key, listed.value, ...listed.headers.map((each) => each.value)].some(
+    (payload) => payload?.truncated,
+  );
   const longer = isCut && fetchRecord(topic, partition, positionOf(listed)).data?.records[0];
   const record = longer && recordKey(longer) === recordKey(listed) ? longer : listed;
   const { key, value, headers } = record;
@@ -67,25 +83,44 @@ export function recordView(topic, listed) {
   const line = (/** @type {Payload} */ payload) =>
     h("code", {}, asLine(payload, SHOWN_BYTES, state.format === "hex"), payload.truncated && "…");
   const download = withQuery("api/records/value", { topic, partition, record: record.record });
-  return h("div.stack", { key: recordKey(record) },
-    h("dl.pairs", {}, definitions({
-      Time: instant(record.time_ms),
-      Key: payloadOr(key, "none", line),
-      Headers: record.header_count > 0 && [
-        headers.map((each) => h("div", {},
-          h("code.muted", {}, `${visible(each.name)}: `), payloadOr(each.value, "null", line))),
-        record.header_count > headers.length &&
-          h("em.muted", {}, `${record.header_count - headers.length} not shown`),
+  return h(
+    "div.stack",
+    { key: recordKey(record) },
+    h(
+      "dl.pairs",
+      {},
+      definitions({
+        Time: instant(record.time_ms),
+        Key: payloadOr(key, "none", line),
+        Headers: record.header_count > 0 && [
+          headers.map((each) =>
+            h(
+              "div",
+              {},
+              h("code.muted", {}, `${visible(each.name)}: `),
+              payloadOr(each.value, "null", line),
+            ),
+          ),
+          record.header_count > headers.length &&
+            h("em.muted", {}, `${record.header_count - headers.length} not shown`),
+        ],
+        Value: payloadOr(value, "tombstone", (payload) => bytes(payload.bytes)),
+      }),
+    ),
+    value &&
+      value.bytes > 0 &&
+      !value.hidden && [
+        h(
+          "div.row.heading",
+          {},
+          segments("Format", { text: "Text", json: "JSON", hex: "Hex" }, format, (chosen) => {
+            state.format = chosen;
+            redraw();
+          }),
+          record.record !== undefined &&
+            h("a", { href: download, download: true }, "Download value"),
+        ),
+        valueText(value, format, json),
       ],
-      Value: payloadOr(value, "tombstone", (payload) => bytes(payload.bytes)),
-    })),
-    value && value.bytes > 0 && !value.hidden && [
-      h("div.row.heading", {},
-        segments("Format", { text: "Text", json: "JSON", hex: "Hex" }, format, (chosen) => {
-          state.format = chosen;
-          redraw();
-        }),
-        record.record !== undefined && h("a", { href: download, download: true }, "Download value")),
-      valueText(value, format, json),
-    ]);
+  );
 }

@@ -18,7 +18,10 @@ export function href(page, params = {}) {
   return withQuery(`#/${page}`, params);
 }
 
-/** Changes parameters of the current page without a new history entry. @param {Query} changes */
+/**
+ * Changes parameters of the current page without a new history entry.
+ * @param {Query} changes
+ */
 export function setParams(changes) {
   const { page, params } = route();
   history.replaceState(null, "", href(page, { ...params, ...changes }));

@@ -5,15 +5,18 @@ import { get, post } from "./api.js";
 import { redraw } from "./dom.js";
 
 /**
- * @typedef {{authentication: boolean, identity: string | null, login_refusal: string | null,
- *   records_refusal?: string | null, changes_refusal?: string | null, hide_payloads?: boolean,
- *   node?: number, version?: string}} Session
+ * @typedef {{authentication: boolean, identity: string | null, expires_ms: number | null,
+ *   login_refusal: string | null, records_refusal?: string | null, changes_refusal?: string | null,
+ *   hide_payloads?: boolean, node?: number, version?: string}} Session
  */
 
 const RETRY_MS = 5000;
 const CHECK_MS = 30_000; // A page that polls nothing also has to notice the end of its login.
 
-/** The flag `ended` means that a login has expired or was revoked. @type {Answer<Session> & {ended?: boolean}} */
+/**
+ * The flag `ended` means that a login has expired or was revoked.
+ * @type {Answer<Session> & {ended?: boolean}}
+ */
 export const session = {};
 let timer = 0;
 let latestRequest = 0;
@@ -31,14 +34,23 @@ export async function loadSession() {
   redraw();
 }
 
-/** Returns the reason if the login fails. @param {string} user @param {string} secret */
+/**
+ * Returns the reason if the login fails.
+ * @param {string} user
+ * @param {string} secret
+ */
 export async function logIn(user, secret) {
-  const { failure } = await post("login", user ? { user, password: secret } : { token: secret.trim() });
+  const { failure } = await post(
+    "login",
+    user ? { user, password: secret } : { token: secret.trim() },
+  );
   if (failure) return failure.message;
   await loadSession();
   session.ended = false;
   if (session.data?.identity) return "";
-  return session.failure?.message ?? "The browser did not keep the cookie. Allow cookies for this site.";
+  return (
+    session.failure?.message ?? "The browser did not keep the cookie. Allow cookies for this site."
+  );
 }
 
 /** Returns the reason if the logout fails. */

@@ -6,7 +6,9 @@ const states = new Map();
 /**
  * Returns the state with this key. The signal for `create` is aborted when the view has gone.
  * @template T
- * @param {string} key @param {(gone: AbortSignal) => T} create @returns {T}
+ * @param {string} key
+ * @param {(gone: AbortSignal) => T} create
+ * @returns {T}
  */
 export function remember(key, create) {
   let state = states.get(key);

@@ -19,16 +19,49 @@ const TYPING_MS = 250;
 
 /**
  * @template T
- * @param {string} name @param {T[]} rows @param {(row: T) => string | number} keyOf
+ * @param {string} name
+ * @param {T[]} rows
+ * @param {(row: T) => string | number} keyOf
  * @param {(Column<T> | false)[]} columns
  */
 export function table(name, rows, keyOf, columns) {
   const shown = columns.filter((column) => column !== false);
-  return h("div.card.table", { role: "group", "aria-label": name, tabindex: 0 }, h("table", {},
-    h("thead", {}, h("tr", {}, shown.map(([title, , kind]) => h("th", { scope: "col", class: kind },
-      kind === "action" ? h("span.unseen", {}, title) : title)))),
-    h("tbody", {}, rows.map((row) => h("tr", { key: keyOf(row) }, shown.map(([title, cell, kind]) =>
-      h("td", { class: kind, "data-title": title }, cell(row))))))));
+  return h(
+    "div.card.table",
+    { role: "group", "aria-label": name, tabindex: 0 },
+    h(
+      "table",
+      {},
+      h(
+        "thead",
+        {},
+        h(
+          "tr",
+          {},
+          shown.map(([title, , kind]) =>
+            h(
+              "th",
+              { scope: "col", class: kind },
+              kind === "action" ? h("span.unseen", {}, title) : title,
+            ),
+          ),
+        ),
+      ),
+      h(
+        "tbody",
+        {},
+        rows.map((row) =>
+          h(
+            "tr",
+            { key: keyOf(row) },
+            shown.map(([title, cell, kind]) =>
+              h("td", { class: kind, "data-title": title }, cell(row)),
+            ),
+          ),
+        ),
+      ),
+    ),
+  );
 }
 
 /** Returns the query for the page of rows that the URL names. */
@@ -42,13 +75,19 @@ export function pager(total) {
   if (total <= limit && !offset) return null;
   const end = Math.min(offset + limit, total);
   const previous = Math.max(0, Math.min(offset, total) - limit);
-  return h("div.row.buttons", {},
+  return h(
+    "div.row.buttons",
+    {},
     offset < total && h("span.muted", {}, `${count(offset + 1)}–${count(end)} of ${count(total)}`),
     button("Previous", () => setParams({ offset: previous || null }), { disabled: !offset }),
-    button("Next", () => setParams({ offset: end }), { disabled: end === total }));
+    button("Next", () => setParams({ offset: end }), { disabled: end === total }),
+  );
 }
 
-/** Describes the field for the URL's parameter `q`. @param {string} label */
+/**
+ * Describes the field for the URL's parameter `q`.
+ * @param {string} label
+ */
 export function filter(label) {
   const { page, params } = route();
   const typing = remember(`filter ${page}`, (gone) => ({ gone, timer: 0 }));
@@ -58,5 +97,11 @@ export function filter(label) {
       if (!typing.gone.aborted) setParams({ q: target.value.trim(), offset: null });
     }, TYPING_MS);
   };
-  return h("input", { type: "search", "aria-label": label, placeholder: label, value: params.q, oninput });
+  return h("input", {
+    type: "search",
+    "aria-label": label,
+    placeholder: label,
+    value: params.q,
+    oninput,
+  });
 }

@@ -20,23 +20,36 @@ import { setParams } from "../lib/route.js";
 const SOON_MS = 3 * 86_400_000;
 
 /** @param {Samples} samples @param {number} divisor */
-const divided = (samples, divisor) => samples.map((value) => (value === null ? null : value / divisor));
+const divided = (samples, divisor) =>
+  samples.map((value) => (value === null ? null : value / divisor));
 
 /** @param {ClusterHistory} past @param {number[]} times */
 function latencyPlot({ latency }, times, view = "total") {
   const series = latency.flatMap(({ stage, p50_us, p99_us }) => {
     const [p50, p99] = [divided(p50_us, 1000), divided(p99_us, 1000)];
-    if (view !== "total") return stage === "total" ? [] : [{ label: stage, values: view === "p50" ? p50 : p99 }];
-    return stage === "total" ? [{ label: "p50", values: p50 }, { label: "p99", values: p99 }] : [];
+    if (view !== "total")
+      return stage === "total" ? [] : [{ label: stage, values: view === "p50" ? p50 : p99 }];
+    return stage === "total"
+      ? [
+          { label: "p50", values: p50 },
+          { label: "p99", values: p99 },
+        ]
+      : [];
   });
   const views = { total: "Total", p50: "p50 by stage", p99: "p99 by stage" };
   return plot({
-    title: "Acknowledgement time", times, series, format: duration,
+    title: "Acknowledgement time",
+    times,
+    series,
+    format: duration,
     note: segments("Acknowledgement time", views, view, (stages) => setParams({ stages })),
   });
 }
 
-/** Says when the first disk is full, and which topic fills it. @param {NodeHistory[]} nodes */
+/**
+ * Says when the first disk is full, and which topic fills it.
+ * @param {NodeHistory[]} nodes
+ */
 function forecast(nodes) {
   const fullAt = (/** @type {NodeHistory} */ node) => node.disk.full_ms ?? Number.MAX_VALUE;
   const [first] = [...nodes].sort((one, other) => fullAt(one) - fullAt(other));
@@ -44,11 +57,14 @@ function forecast(nodes) {
   const { full_ms, topic, topic_bytes_per_s } = first.disk;
   const left = fullAt(first) - first.sampled_ms;
   const when = left > 0 ? `will be full on ${day(full_ms)}, in ${age(left)}` : "is full";
-  return h("p", {},
+  return h(
+    "p",
+    {},
     full_ms === null
       ? "No disk is filling up."
       : h(left < SOON_MS ? "strong.toned.warn" : "strong", {}, `Node ${first.id} ${when}.`),
-    topic && [" Topic ", topicLink(topic), ` grows most, by ${byteRate(topic_bytes_per_s)}.`]);
+    topic && [" Topic ", topicLink(topic), ` grows most, by ${byteRate(topic_bytes_per_s)}.`],
+  );
 }
 
 /** @param {Params} params */
@@ -57,19 +73,37 @@ export function clusterPlots({ node, stages }) {
     const times = timesOf(past, past.records_per_s);
     const nodes = past.nodes.filter((each) => each.disk.total_bytes);
     return [
-      h("div.halves", {},
-        plot({ title: "Records", times, format: rate, series: [{ label: "written", values: past.records_per_s }] }),
+      h(
+        "div.halves",
+        {},
         plot({
-          title: "Bytes", times, format: byteRate,
-          series: [{ label: "written", values: past.bytes_per_s }, { label: "read", values: past.read_bytes_per_s }],
+          title: "Records",
+          times,
+          format: rate,
+          series: [{ label: "written", values: past.records_per_s }],
+        }),
+        plot({
+          title: "Bytes",
+          times,
+          format: byteRate,
+          series: [
+            { label: "written", values: past.bytes_per_s },
+            { label: "read", values: past.read_bytes_per_s },
+          ],
         }),
         latencyPlot(past, times, stages),
         plot({
-          title: "Disk space used", times, highest: 100, note: forecast(nodes),
+          title: "Disk space used",
+          times,
+          highest: 100,
+          note: forecast(nodes),
           format: (value) => (value == null ? UNKNOWN : `${rounded(value)} %`),
-          series: nodes.map(({ id, disk }) =>
-            ({ label: `node ${id}`, values: divided(disk.used_bytes, disk.total_bytes / 100) })),
-        })),
+          series: nodes.map(({ id, disk }) => ({
+            label: `node ${id}`,
+            values: divided(disk.used_bytes, disk.total_bytes / 100),
+          })),
+        }),
+      ),
       past.notice && notice("plain", past.notice),
     ];
   });

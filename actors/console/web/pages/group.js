@@ -8,11 +8,35 @@
 import { changeButton } from "../lib/change_dialog.js";
 import { moveOffsets, skipRecord } from "../lib/changes.js";
 import { h } from "../lib/dom.js";
-import { bytes, count, counted, duration, moment, rounded, seconds, UNKNOWN, words } from "../lib/format.js";
+import {
+  bytes,
+  count,
+  counted,
+  duration,
+  moment,
+  rounded,
+  seconds,
+  UNKNOWN,
+  words,
+} from "../lib/format.js";
 import { pollHistory, rangeSwitch, timesOf } from "../lib/history.js";
 import {
-  badge, clientLink, command, definitions, empty, figures, heading, link, listed, loaded, notice,
-  section, segments, topicLink, twoLines, warnings,
+  badge,
+  clientLink,
+  command,
+  definitions,
+  empty,
+  figures,
+  heading,
+  link,
+  listed,
+  loaded,
+  notice,
+  section,
+  segments,
+  topicLink,
+  twoLines,
+  warnings,
 } from "../lib/parts.js";
 import { plot } from "../lib/plot.js";
 import { poll } from "../lib/poll.js";
@@ -40,20 +64,31 @@ import { statusBadge } from "./groups.js";
 
 const nameOf = (/** @type {Partition} */ each) => `${each.topic}/${each.partition}`;
 
-/** Says what the group's protocol allows. @param {Group} group */
+/**
+ * Says what the group's protocol allows.
+ * @param {Group} group
+ */
 function allowance({ members, protocol }) {
   if (!members.length) return "The group has no members now, so its offset can be moved.";
-  const rule = protocol === "classic"
-    ? "Kafka's classic protocol lets offsets change only while a group has no members."
-    : "Its protocol lets an offset change only while no member reads the partition.";
+  const rule =
+    protocol === "classic"
+      ? "Kafka's classic protocol lets offsets change only while a group has no members."
+      : "Its protocol lets an offset change only while no member reads the partition.";
   return `The group is running. ${rule} Stop the consumers, or let the skip remove them first.`;
 }
 
 /** @param {Stuck} stuck */
 function stuckRecord({ topic, partition, record }) {
-  return loaded(fetchRecord(topic, partition, `record:${record}`), ({ records: [found], unavailable }) => (found
-    ? [h("h3", {}, positionOf(found)), recordView(topic, found)]
-    : notice("plain", unavailable[0]?.reason ?? "No committed record is at this offset or after it.")));
+  return loaded(
+    fetchRecord(topic, partition, `record:${record}`),
+    ({ records: [found], unavailable }) =>
+      found
+        ? [h("h3", {}, positionOf(found)), recordView(topic, found)]
+        : notice(
+            "plain",
+            unavailable[0]?.reason ?? "No committed record is at this offset or after it.",
+          ),
+  );
 }
 
 /** @param {Group} group @param {string} [chosen] */
@@ -61,21 +96,40 @@ function stuckCard(group, chosen) {
   const stuck = group.stuck.find((each) => nameOf(each) === chosen) ?? group.stuck[0];
   const names = Object.fromEntries(group.stuck.map((each) => [nameOf(each), nameOf(each)]));
   const [tone, verb] = group.status === "stuck" ? ["bad", "Stuck on"] : ["warn", "Stopped before"];
-  return h(`article.card.problem.${tone}`, {},
-    h("div.stack.loose", {},
+  return h(
+    `article.card.problem.${tone}`,
+    {},
+    h(
+      "div.stack.loose",
+      {},
       h("h2", {}, `${verb} record ${stuck.record} of ${nameOf(stuck)}`),
-      group.stuck.length > 1 && segments("Partition", names, nameOf(stuck), (name) => setParams({ stuck: name })),
-      h("dl.pairs", {}, definitions({
-        Waiting: since(stuck.since_ms, Date.now()),
-        Client: Boolean(stuck.client_id) && [clientLink(stuck.client_id), stuck.host && ` at ${stuck.host}`],
-        Member: stuck.member || false,
-        Departures: stuck.departures > 0 && `${counted(stuck.departures, "member")} left or timed out since then`,
-      })),
+      group.stuck.length > 1 &&
+        segments("Partition", names, nameOf(stuck), (name) => setParams({ stuck: name })),
+      h(
+        "dl.pairs",
+        {},
+        definitions({
+          Waiting: since(stuck.since_ms, Date.now()),
+          Client: Boolean(stuck.client_id) && [
+            clientLink(stuck.client_id),
+            stuck.host && ` at ${stuck.host}`,
+          ],
+          Member: stuck.member || false,
+          Departures:
+            stuck.departures > 0 &&
+            `${counted(stuck.departures, "member")} left or timed out since then`,
+        }),
+      ),
       notice("plain", allowance(group)),
-      h("div.row", {},
+      h(
+        "div.row",
+        {},
         changeButton("Copy to a topic and skip…", skipRecord(group.name, stuck, true), "primary"),
-        changeButton("Skip…", skipRecord(group.name, stuck, false)))),
-    h("div.stack", {}, stuckRecord(stuck)));
+        changeButton("Skip…", skipRecord(group.name, stuck, false)),
+      ),
+    ),
+    h("div.stack", {}, stuckRecord(stuck)),
+  );
 }
 
 /** @param {string} name */
@@ -84,9 +138,22 @@ function lagPlots(name) {
   const answer = pollHistory("history/group", { name });
   return loaded(answer, (past) => {
     const times = timesOf(past, past.lag_records);
-    return h("div.halves", {},
-      plot({ title: "Records", times, format: rounded, series: [{ label: "not committed", values: past.lag_records }] }),
-      plot({ title: "Time", times, format: seconds, series: [{ label: "age of the oldest", values: past.lag_seconds }] }));
+    return h(
+      "div.halves",
+      {},
+      plot({
+        title: "Records",
+        times,
+        format: rounded,
+        series: [{ label: "not committed", values: past.lag_records }],
+      }),
+      plot({
+        title: "Time",
+        times,
+        format: seconds,
+        series: [{ label: "age of the oldest", values: past.lag_seconds }],
+      }),
+    );
   });
 }
 
@@ -94,8 +161,15 @@ function lagPlots(name) {
 function transactionTable(transactions) {
   return table("Transactions", transactions, (each) => each.id, [
     ["Transaction", (each) => twoLines(h("strong", {}, each.id), words(each.state))],
-    ["Open", (each) => twoLines(since(each.since_ms, Date.now()), `timeout ${duration(each.timeout_ms)}`)],
-    ["Holds", (each) => listed([...each.partitions, ...(each.holds_offsets ? ["the group's offsets"] : [])])],
+    [
+      "Open",
+      (each) => twoLines(since(each.since_ms, Date.now()), `timeout ${duration(each.timeout_ms)}`),
+    ],
+    [
+      "Holds",
+      (each) =>
+        listed([...each.partitions, ...(each.holds_offsets ? ["the group's offsets"] : [])]),
+    ],
     ["Command", (each) => command(each.command)],
   ]);
 }
@@ -105,40 +179,71 @@ function partitionTable({ name, partitions }) {
   return table("Partitions", partitions, nameOf, [
     ["Partition", (each) => link("topic", { name: each.topic }, nameOf(each))],
     ["Member", (each) => each.member || UNKNOWN],
-    ["Next record", ({ topic, partition, next_record: next, committed }) => twoLines(
-      next === null ? UNKNOWN : link("records", { name: topic, partition, from: `record:${next}` }, `record:${next}`),
-      !committed && "no commit"), "number"],
+    [
+      "Next record",
+      ({ topic, partition, next_record: next, committed }) =>
+        twoLines(
+          next === null
+            ? UNKNOWN
+            : link("records", { name: topic, partition, from: `record:${next}` }, `record:${next}`),
+          !committed && "no commit",
+        ),
+      "number",
+    ],
     ["Lag in records", (each) => count(each.lag_records), "number"],
     ["Lag in bytes", (each) => bytes(each.lag_bytes), "number"],
     ["Lag in time", (each) => seconds(each.lag_seconds), "number"],
-    ["Action", (each) => changeButton("Move…", moveOffsets(name, [each.topic], each.partition)), "action"],
+    [
+      "Action",
+      (each) => changeButton("Move…", moveOffsets(name, [each.topic], each.partition)),
+      "action",
+    ],
   ]);
 }
 
-/** Writes consecutive numbers as ranges, such as "0–3, 7". @param {number[]} numbers */
+/**
+ * Writes consecutive numbers as ranges, such as "0–3, 7".
+ * @param {number[]} numbers
+ */
 function ranges(numbers) {
   const all = new Set(numbers);
-  return numbers.filter((first) => !all.has(first - 1)).sort((one, other) => one - other).map((first) => {
-    let last = first;
-    while (all.has(last + 1)) last++;
-    return last > first ? `${first}–${last}` : first;
-  }).join(", ");
+  return numbers
+    .filter((first) => !all.has(first - 1))
+    .sort((one, other) => one - other)
+    .map((first) => {
+      let last = first;
+      while (all.has(last + 1)) last++;
+      return last > first ? `${first}–${last}` : first;
+    })
+    .join(", ");
 }
 
 /** @param {Member[]} members */
 function memberTable(members) {
   return table("Members", members, (member) => member.name, [
     ["Member", (member) => [member.name, " ", member.static && badge("plain", "static")]],
-    ["Client", (member) => twoLines(member.client_id ? clientLink(member.client_id) : UNKNOWN, member.host)],
-    ["Assignment", (member) => (member.assignment.length
-      ? member.assignment.map((each) => h("div", {}, topicLink(each.topic), ` ${ranges(each.partitions)}`))
-      : "none")],
+    [
+      "Client",
+      (member) => twoLines(member.client_id ? clientLink(member.client_id) : UNKNOWN, member.host),
+    ],
+    [
+      "Assignment",
+      (member) =>
+        member.assignment.length
+          ? member.assignment.map((each) =>
+              h("div", {}, topicLink(each.topic), ` ${ranges(each.partitions)}`),
+            )
+          : "none",
+    ],
   ]);
 }
 
 /** @param {Group} group @param {Params} params */
 function details(group, params) {
   const { members, rebalances, stuck, transactions } = group;
+  // Skipping does not help a group that only waits for a transaction.
+  const kinds = group.problems.map((problem) => problem.kind);
+  const onlyHeld = kinds.includes("group_held") && !kinds.includes("group_stuck");
   return [
     warnings(group.notices),
     figures({
@@ -149,21 +254,28 @@ function details(group, params) {
       Coordinator: group.coordinator != null && `node ${group.coordinator}`,
       "Last rebalance": moment(rebalances[0]?.time_ms),
     }),
-    stuck.length > 0 && stuckCard(group, params.stuck),
-    group.problems.filter((problem) => !stuck.length || problem.kind !== "group_stuck")
+    stuck.length > 0 && !onlyHeld && stuckCard(group, params.stuck),
+    group.problems
+      .filter((problem) => !stuck.length || problem.kind !== "group_stuck")
       .map((problem) => problemCard(problem, Date.now())),
-    transactions.length > 0 && section("Transactions that hold it up", transactionTable(transactions)),
+    transactions.length > 0 &&
+      section("Transactions that hold it up", transactionTable(transactions)),
     section("Lag", lagPlots(group.name), rangeSwitch()),
-    section("Partitions",
-      [group.total_partitions ? partitionTable(group) : empty("No partitions"), pager(group.total_partitions)]),
+    section("Partitions", [
+      group.total_partitions ? partitionTable(group) : empty("No partitions"),
+      pager(group.total_partitions),
+    ]),
     section("Members", members.length ? memberTable(members) : empty("No members")),
-    section("Rebalances", rebalances.length
-      ? table("Rebalances", rebalances, (each) => `${each.generation} ${each.time_ms}`, [
-        ["Time", (each) => h("time", {}, moment(each.time_ms)), "narrow"],
-        ["Cause", (each) => each.text],
-        ["Generation", (each) => each.generation, "number"],
-      ])
-      : empty("The coordinator has made no rebalance")),
+    section(
+      "Rebalances",
+      rebalances.length
+        ? table("Rebalances", rebalances, (each) => `${each.generation} ${each.time_ms}`, [
+            ["Time", (each) => h("time", {}, moment(each.time_ms)), "narrow"],
+            ["Cause", (each) => each.text],
+            ["Generation", (each) => each.generation, "number"],
+          ])
+        : empty("The coordinator has made no rebalance"),
+    ),
   ];
 }
 
@@ -174,9 +286,15 @@ export function groupPage(params) {
   const answer = poll("group", { name, ...paging() });
   const group = answer.data;
   return [
-    heading([h("span.muted", {}, "Group "), h("bdi", {}, name), group && statusBadge(group),
-      group?.rebalancing && badge("warn", "rebalancing")],
-    group && changeButton("Move offsets…", moveOffsets(name, group.topics))),
+    heading(
+      [
+        h("span.muted", {}, "Group "),
+        h("bdi", {}, name),
+        group && statusBadge(group),
+        group?.rebalancing && badge("warn", "rebalancing"),
+      ],
+      group && changeButton("Move offsets…", moveOffsets(name, group.topics)),
+    ),
     loaded(answer, (data) => details(data, params)),
   ];
 }

@@ -5,14 +5,24 @@
 /** @import {Params} from "../lib/route.js" */
 import { h } from "../lib/dom.js";
 import { count, moment, seconds } from "../lib/format.js";
-import { badge, empty, groupLink, heading, listed, loaded, topicLink, warnings } from "../lib/parts.js";
+import {
+  badge,
+  empty,
+  groupLink,
+  heading,
+  listed,
+  loaded,
+  topicLink,
+  warnings,
+} from "../lib/parts.js";
 import { poll } from "../lib/poll.js";
 import { filter, pager, paging, table } from "../lib/table.js";
 
 /**
  * @typedef {{name: string, protocol: string, status: string, since_ms: number | null,
  *   topics: string[], lag_records: Integer | null, lag_seconds: number | null}} GroupSummary
- * @typedef {{total: number, notices: string[], groups: (GroupSummary & {members: number})[]}} Groups
+ * @typedef {{total: number, notices: string[], groups: (GroupSummary & {members: number})[]}}
+ *   Groups
  */
 
 const LISTED_TOPICS = 3;
@@ -28,15 +38,31 @@ export function statusBadge({ status }) {
 export function groupList(query, none) {
   return loaded(poll("groups", { ...query, ...paging() }), (/** @type {Groups} */ list) => [
     warnings(list.notices),
-    list.total ? table("Consumer groups", list.groups, (group) => group.name, [
-      ["Group", (group) => groupLink(group.name)],
-      ["Status", (group) => h("div.row", {}, statusBadge(group),
-        group.since_ms && h("span.muted.small", {}, `since ${moment(group.since_ms)}`))],
-      ["Topics", ({ topics }) => listed(topics.slice(0, LISTED_TOPICS).map(topicLink), topics.length)],
-      ["Members", (group) => count(group.members), "number"],
-      ["Lag in records", (group) => count(group.lag_records), "number"],
-      ["Lag in time", (group) => seconds(group.lag_seconds), "number"],
-    ]) : empty(none, h("p", {}, "A group is listed when it has members or offsets, and you may describe it.")),
+    list.total
+      ? table("Consumer groups", list.groups, (group) => group.name, [
+          ["Group", (group) => groupLink(group.name)],
+          [
+            "Status",
+            (group) =>
+              h(
+                "div.row",
+                {},
+                statusBadge(group),
+                group.since_ms && h("span.muted.small", {}, `since ${moment(group.since_ms)}`),
+              ),
+          ],
+          [
+            "Topics",
+            ({ topics }) => listed(topics.slice(0, LISTED_TOPICS).map(topicLink), topics.length),
+          ],
+          ["Members", (group) => count(group.members), "number"],
+          ["Lag in records", (group) => count(group.lag_records), "number"],
+          ["Lag in time", (group) => seconds(group.lag_seconds), "number"],
+        ])
+      : empty(
+          none,
+          h("p", {}, "A group is listed when it has members or offsets, and you may describe it."),
+        ),
     pager(list.total),
   ]);
 }

@@ -15,15 +15,25 @@ export function loginPage() {
     redraw();
   });
   const refusal = session.data?.login_refusal;
-  return h("form.card.stack.login", { method: "post", onsubmit },
+  return h(
+    "form.card.stack.login",
+    { method: "post", onsubmit },
     h("h1", {}, "Log in"),
     session.ended && notice("warn", "Your login has ended. Log in again to continue."),
-    // The page offers no field where the node would refuse the login, so no secret travels in clear.
-    refusal ? notice("bad", refusal) : [
-      h("p.muted", {}, "You have the same permissions here as with any client."),
-      field("User (empty for a token)", "user", { autocomplete: "username", autofocus: true }),
-      field("Password or token", "secret", { type: "password", autocomplete: "current-password", required: true }),
-      state.failure && notice("bad", state.failure),
-      h("button.primary", {}, "Log in"),
-    ]);
+    // The page offers no field where the node would refuse the login, so no secret travels in
+    // clear.
+    refusal
+      ? notice("bad", refusal)
+      : [
+          h("p.muted", {}, "You have the same permissions here as with any client."),
+          field("User (empty for a token)", "user", { autocomplete: "username", autofocus: true }),
+          field("Password or token", "secret", {
+            type: "password",
+            autocomplete: "current-password",
+            required: true,
+          }),
+          state.failure && notice("bad", state.failure),
+          h("button.primary", {}, "Log in"),
+        ],
+  );
 }

@@ -26,8 +26,11 @@ const TONES = { healthy: "good", joining: "warn", unready: "warn", unknown: "pla
 /** @param {ClusterNode} node */
 function disk({ state, disk_total_bytes: total, disk_free_bytes: free }) {
   if (!total || free === null) return UNKNOWN;
-  const bar = h(state === "disk_full" ? "progress.bad" : "progress.info",
-    { max: total, value: total - free, "aria-label": "Disk space used" });
+  const bar = h(state === "disk_full" ? "progress.bad" : "progress.info", {
+    max: total,
+    value: total - free,
+    "aria-label": "Disk space used",
+  });
   return twoLines(bar, `${bytes(free)} free of ${bytes(total)}`);
 }
 
@@ -36,17 +39,31 @@ export function nodeTable(nodes) {
   const several = nodes.length > 1;
   return table("Nodes", nodes, (node) => node.id, [
     ["Node", (node) => twoLines(link("nodes", { node: node.id }, `Node ${node.id}`), node.address)],
-    ["State", (node) => h("div.row", {},
-      badge(TONES[node.state] ?? "bad", words(node.state)),
-      node.draining && badge("warn", "draining"),
-      several && node.controller && badge("plain", "controller"))],
+    [
+      "State",
+      (node) =>
+        h(
+          "div.row",
+          {},
+          badge(TONES[node.state] ?? "bad", words(node.state)),
+          node.draining && badge("warn", "draining"),
+          several && node.controller && badge("plain", "controller"),
+        ),
+    ],
     nodes.some((node) => node.rack) && ["Rack", (node) => node.rack],
     ["Version", (node) => node.version || UNKNOWN],
     ["Disk", disk],
     ["Leaders", (node) => count(node.leads), "number"],
     ["Replicas", (node) => count(node.replicas), "number"],
-    several && ["Action", (node) =>
-      changeButton(node.draining ? "Stop draining…" : "Drain…", drainNode(node.id, node.draining)), "action"],
+    several && [
+      "Action",
+      (node) =>
+        changeButton(
+          node.draining ? "Stop draining…" : "Drain…",
+          drainNode(node.id, node.draining),
+        ),
+      "action",
+    ],
   ]);
 }
 
@@ -57,7 +74,10 @@ export function nodesPage(params) {
   return [
     heading("Nodes"),
     loaded(answer, (now) => [warnings(now.notices), nodeTable(now.nodes)]),
-    section(params.node ? `Activity of node ${params.node}` : "Activity of all nodes", clusterPlots(params),
-      h("div.row", {}, params.node && link("nodes", {}, "Show all nodes"), rangeSwitch())),
+    section(
+      params.node ? `Activity of node ${params.node}` : "Activity of all nodes",
+      clusterPlots(params),
+      h("div.row", {}, params.node && link("nodes", {}, "Show all nodes"), rangeSwitch()),
+    ),
   ];
 }

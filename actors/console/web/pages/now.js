@@ -25,16 +25,29 @@ const SIGNS = { healthy: ["good", "✓"], warning: ["warn", "!"], degraded: ["ba
 /** @param {Now} now @param {boolean} stale */
 function verdict(now, stale) {
   const [tone, sign] = (!stale && SIGNS[now.state]) || ["plain", "?"];
-  const urgent = now.problems.filter((each) => each.severity !== "advice").length + now.omitted_problems;
-  return h(`div.verdict.${tone}`, {},
+  const urgent =
+    now.problems.filter((each) => each.severity !== "advice").length + now.omitted_problems;
+  return h(
+    `div.verdict.${tone}`,
+    {},
     h("span.sign", { "aria-hidden": "true" }, sign),
-    h("div", {},
+    h(
+      "div",
+      {},
       h("h1", { "aria-live": "polite" }, stale && "Last known: ", prose(now.sentence)),
-      h("p.muted", {}, [
-        now.cluster && `Cluster ${now.cluster}`,
-        urgent && counted(urgent, "problem"),
-        `Seen from node ${now.node} at ${clock(now.time_ms)}`,
-      ].filter(Boolean).join(" · "))));
+      h(
+        "p.muted",
+        {},
+        [
+          now.cluster && `Cluster ${now.cluster}`,
+          urgent && counted(urgent, "problem"),
+          `Seen from node ${now.node} at ${clock(now.time_ms)}`,
+        ]
+          .filter(Boolean)
+          .join(" · "),
+      ),
+    ),
+  );
 }
 
 /** @param {Params} params */
@@ -45,14 +58,22 @@ export function nowPage(params) {
     !answer.data && h("h1", {}, "Now"),
     loaded(answer, (now) => [
       verdict(now, Boolean(answer.failure)),
-      now.problems.length + now.notices.length > 0 && h("div.stack", {},
-        now.problems.map((problem) => problemCard(problem, now.time_ms)),
-        now.omitted_problems > 0 && notice("warn", `The list omits ${counted(now.omitted_problems, "problem")}.`),
-        warnings(now.notices)),
+      now.problems.length + now.notices.length > 0 &&
+        h(
+          "div.stack",
+          {},
+          now.problems.map((problem) => problemCard(problem, now.time_ms)),
+          now.omitted_problems > 0 &&
+            notice("warn", `The list omits ${counted(now.omitted_problems, "problem")}.`),
+          warnings(now.notices),
+        ),
     ]),
-    h("div.with-side", {},
+    h(
+      "div.with-side",
+      {},
       section("Activity", clusterPlots(params), rangeSwitch()),
-      section("What changed", recentChanges(), link("changes", { range: range() }, "Show all"))),
+      section("What changed", recentChanges(), link("changes", { range: range() }, "Show all")),
+    ),
     answer.data && section("Nodes", nodeTable(answer.data.nodes)),
   ];
 }

@@ -14,34 +14,60 @@ import { filter, pager, paging, table } from "../lib/table.js";
  */
 
 const RECENT_ENTRIES = 20;
-const KINDS = { "": "All", setting: "Settings", leader: "Leaders", node: "Nodes", version: "Versions", client: "Clients" };
+const KINDS = {
+  "": "All",
+  setting: "Settings",
+  leader: "Leaders",
+  node: "Nodes",
+  version: "Versions",
+  client: "Clients",
+};
 
 const keyOf = (/** @type {Entry} */ entry) => `${entry.time_ms} ${entry.text}`;
 
 export function recentChanges() {
   const answer = pollHistory("history/changes", { limit: RECENT_ENTRIES });
-  return loaded(answer, (/** @type {Timeline} */ { changes }) => (changes.length
-    ? h("ol.card.timeline", { tabindex: 0, "aria-label": "Recent changes" }, changes.map((entry) =>
-      h("li", { key: keyOf(entry) },
-        h("div.muted.small", {}, h("time", {}, moment(entry.time_ms)), ` · ${entry.kind}`),
-        prose(entry.text))))
-    : empty(`Nothing changed in the last ${range()}`)));
+  return loaded(answer, (/** @type {Timeline} */ { changes }) =>
+    changes.length
+      ? h(
+          "ol.card.timeline",
+          { tabindex: 0, "aria-label": "Recent changes" },
+          changes.map((entry) =>
+            h(
+              "li",
+              { key: keyOf(entry) },
+              h("div.muted.small", {}, h("time", {}, moment(entry.time_ms)), ` · ${entry.kind}`),
+              prose(entry.text),
+            ),
+          ),
+        )
+      : empty(`Nothing changed in the last ${range()}`),
+  );
 }
 
 /** @param {Params} params */
 export function timelinePage({ kind = "", q }) {
   return [
     heading("What changed", filter("Filter changes")),
-    h("div.row.heading", {},
-      segments("Kind", KINDS, kind, (chosen) => setParams({ kind: chosen, offset: null })), rangeSwitch()),
-    loaded(pollHistory("history/changes", { kind, q, ...paging() }), (/** @type {Timeline} */ list) => [
-      list.total ? table("Changes", list.changes, keyOf, [
-        ["Time", (entry) => h("time", {}, moment(entry.time_ms)), "narrow"],
-        ["Kind", (entry) => badge("plain", entry.kind), "narrow"],
-        ["Change", (entry) => prose(entry.text)],
-        ["Topic", (entry) => entry.topic && topicLink(entry.topic)],
-      ]) : empty(kind || q ? "No change matches" : `Nothing changed in the last ${range()}`),
-      pager(list.total),
-    ]),
+    h(
+      "div.row.heading",
+      {},
+      segments("Kind", KINDS, kind, (chosen) => setParams({ kind: chosen, offset: null })),
+      rangeSwitch(),
+    ),
+    loaded(
+      pollHistory("history/changes", { kind, q, ...paging() }),
+      (/** @type {Timeline} */ list) => [
+        list.total
+          ? table("Changes", list.changes, keyOf, [
+              ["Time", (entry) => h("time", {}, moment(entry.time_ms)), "narrow"],
+              ["Kind", (entry) => badge("plain", entry.kind), "narrow"],
+              ["Change", (entry) => prose(entry.text)],
+              ["Topic", (entry) => entry.topic && topicLink(entry.topic)],
+            ])
+          : empty(kind || q ? "No change matches" : `Nothing changed in the last ${range()}`),
+        pager(list.total),
+      ],
+    ),
   ];
 }

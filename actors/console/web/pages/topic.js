@@ -10,7 +10,17 @@ import { deleteTopic, editSetting, editTopic } from "../lib/changes.js";
 import { h } from "../lib/dom.js";
 import { byteRate, bytes, count, moment, rate, sentence, UNKNOWN, words } from "../lib/format.js";
 import { pollHistory, rangeSwitch, timesOf } from "../lib/history.js";
-import { badge, definitions, figures, heading, link, loaded, notice, section, terminalHint } from "../lib/parts.js";
+import {
+  badge,
+  definitions,
+  figures,
+  heading,
+  link,
+  loaded,
+  notice,
+  section,
+  terminalHint,
+} from "../lib/parts.js";
 import { plot } from "../lib/plot.js";
 import { poll } from "../lib/poll.js";
 import { href, route } from "../lib/route.js";
@@ -22,23 +32,46 @@ import { groupList } from "./groups.js";
  * @typedef {{partition: number, state: string, leader?: number, replicas?: number[],
  *   in_sync?: number[], first_record?: Integer, end_record?: Integer, records?: Integer,
  *   bytes?: Integer}} Partition
- * @typedef {{topic: Topic, retention: string, total: number, command: string, partitions: Partition[],
- *   settings: {name: string, value?: string, default?: string, set: boolean}[]}} TopicDetails
+ * @typedef {{topic: Topic, retention: string, total: number, command: string,
+ *   partitions: Partition[], settings: {name: string, value?: string, default?: string,
+ *   set: boolean}[]}} TopicDetails
  */
 
 const TABS = {
-  topic: "Overview", records: "Records", "topic/clients": "Clients", "topic/groups": "Groups",
+  topic: "Overview",
+  records: "Records",
+  "topic/clients": "Clients",
+  "topic/groups": "Groups",
   "topic/settings": "Settings",
 };
 
-/** Puts the topic's heading and tabs above a page. @param {string} name @param {Child} body */
+/**
+ * Puts the topic's heading and tabs above a page.
+ * @param {string} name
+ * @param {Child} body
+ */
 export function topicFrame(name, body) {
   return [
-    h("div.stack", {},
-      heading([h("span.muted", {}, "Topic "), h("bdi", {}, name)],
-        changeButton("Edit…", editTopic(name)), changeButton("Delete…", deleteTopic(name), "danger")),
-      h("nav.tabs", { "aria-label": "Topic" }, Object.entries(TABS).map(([page, label]) =>
-        h("a", { href: href(page, { name }), "aria-current": page === route().page && "page" }, label)))),
+    h(
+      "div.stack",
+      {},
+      heading(
+        [h("span.muted", {}, "Topic "), h("bdi", {}, name)],
+        changeButton("Edit topic…", editTopic(name)),
+        changeButton("Delete topic…", deleteTopic(name), "danger"),
+      ),
+      h(
+        "nav.tabs",
+        { "aria-label": "Topic" },
+        Object.entries(TABS).map(([page, label]) =>
+          h(
+            "a",
+            { href: href(page, { name }), "aria-current": page === route().page && "page" },
+            label,
+          ),
+        ),
+      ),
+    ),
     body,
   ];
 }
@@ -49,9 +82,22 @@ function ratePlots(name) {
   const answer = pollHistory("history/topic", { name });
   return loaded(answer, (past) => {
     const times = timesOf(past, past.records_per_s);
-    return h("div.halves", {},
-      plot({ title: "Records", times, format: rate, series: [{ label: "written", values: past.records_per_s }] }),
-      plot({ title: "Bytes", times, format: byteRate, series: [{ label: "written", values: past.bytes_per_s }] }));
+    return h(
+      "div.halves",
+      {},
+      plot({
+        title: "Records",
+        times,
+        format: rate,
+        series: [{ label: "written", values: past.records_per_s }],
+      }),
+      plot({
+        title: "Bytes",
+        times,
+        format: byteRate,
+        series: [{ label: "written", values: past.bytes_per_s }],
+      }),
+    );
   });
 }
 
@@ -61,9 +107,23 @@ function partitionTable(name, partitions) {
   return table("Partitions", partitions, (each) => each.partition, [
     ["Partition", ({ partition }) => link("records", { name, partition }, `${name}/${partition}`)],
     ["State", ({ state }) => badge(state === "open" ? "good" : "bad", words(state))],
-    clustered && ["Leader", ({ leader }) => (leader == null ? badge("bad", "none") : `node ${leader}`)],
-    clustered && ["Replicas", ({ replicas, in_sync }) => h("div.row", {}, replicas?.map((node) =>
-      (in_sync?.includes(node) === false ? badge("warn", `${node} not in sync`) : badge("plain", node))))],
+    clustered && [
+      "Leader",
+      ({ leader }) => (leader == null ? badge("bad", "none") : `node ${leader}`),
+    ],
+    clustered && [
+      "Replicas",
+      ({ replicas, in_sync }) =>
+        h(
+          "div.row",
+          {},
+          replicas?.map((node) =>
+            in_sync?.includes(node) === false
+              ? badge("warn", `${node} not in sync`)
+              : badge("plain", node),
+          ),
+        ),
+    ],
     ["Start offset", (each) => each.first_record ?? UNKNOWN, "number"],
     ["End offset", (each) => each.end_record ?? UNKNOWN, "number"],
     ["Records", (each) => count(each.records), "number"],
@@ -75,44 +135,61 @@ function partitionTable(name, partitions) {
 export function topicPage({ name = "" }) {
   /** @type {Answer<TopicDetails>} */
   const answer = poll("topic", { name, ...paging() });
-  return topicFrame(name, loaded(answer, ({ topic, partitions, total, command }) => [
-    Boolean(topic.unavailable) && notice("bad", `No leader answers for ${topic.unavailable} of ${total} partitions.`),
-    figures({
-      Records: count(topic.records),
-      Size: bytes(topic.bytes),
-      Partitions: count(topic.partitions),
-      Replicas: count(topic.replicas),
-      Keeps: topic.keeps ?? UNKNOWN,
-    }),
-    section("Activity", ratePlots(name), rangeSwitch()),
-    section("Partitions", [partitionTable(name, partitions), pager(total)]),
-    terminalHint(command),
-  ]));
+  return topicFrame(
+    name,
+    loaded(answer, ({ topic, partitions, total, command }) => [
+      Boolean(topic.unavailable) &&
+        notice("bad", `No leader answers for ${topic.unavailable} of ${total} partitions.`),
+      figures({
+        Records: count(topic.records),
+        Size: bytes(topic.bytes),
+        Partitions: count(topic.partitions),
+        Replicas: count(topic.replicas),
+        Keeps: topic.keeps ?? UNKNOWN,
+      }),
+      section("Activity", ratePlots(name), rangeSwitch()),
+      section("Partitions", [partitionTable(name, partitions), pager(total)]),
+      terminalHint(command),
+    ]),
+  );
 }
 
 /** @param {Params} params */
 export function topicSettingsPage({ name = "" }) {
   /** @type {Answer<TopicDetails>} */
   const answer = poll("topic", { name, limit: 1 });
-  return topicFrame(name, loaded(answer, ({ topic, retention, settings }) => [
-    h("dl.card.padded.pairs", {}, definitions({
-      Retention: sentence(retention),
-      Mode: `${topic.mode}: ${topic.mode === "L1" ? "the leader" : "a majority of the replicas"} acknowledges`,
-      Durability: topic.durability,
-      Created: moment(topic.created_ms),
-    })),
-    table("Settings", settings, (setting) => setting.name, [
-      ["Setting", (setting) => h("code", {}, setting.name)],
-      ["Value", (setting) => h("div.row", {}, setting.value, setting.set && badge("info", "set"))],
-      ["Default", (setting) => h("span.muted", {}, setting.default)],
-      ["Action", (setting) => changeButton("Change…", editSetting(name, setting)), "action"],
+  return topicFrame(
+    name,
+    loaded(answer, ({ topic, retention, settings }) => [
+      h(
+        "dl.card.padded.pairs",
+        {},
+        definitions({
+          Retention: sentence(retention),
+          Mode: `${topic.mode}: ${topic.mode === "L1" ? "the leader" : "a majority of the replicas"} acknowledges`,
+          Durability: topic.durability,
+          Created: moment(topic.created_ms),
+        }),
+      ),
+      table("Settings", settings, (setting) => setting.name, [
+        ["Setting", (setting) => h("code", {}, setting.name)],
+        [
+          "Value",
+          (setting) => h("div.row", {}, setting.value, setting.set && badge("info", "set")),
+        ],
+        ["Default", (setting) => h("span.muted", {}, setting.default)],
+        ["Action", (setting) => changeButton("Change…", editSetting(name, setting)), "action"],
+      ]),
     ]),
-  ]));
+  );
 }
 
 /** @param {Params} params */
 export function topicClientsPage({ name = "" }) {
-  return topicFrame(name, clientList({ topic: name, sort: "writes" }, "No client writes or reads this topic"));
+  return topicFrame(
+    name,
+    clientList({ topic: name, sort: "writes" }, "No client writes or reads this topic"),
+  );
 }
 
 /** @param {Params} params */
