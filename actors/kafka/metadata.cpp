@@ -41,13 +41,24 @@ std::vector<std::string_view> shown_topics(request_context& host) {
   return all;
 }
 
+// Behind one address all nodes take the lowest id of the cluster. A client that finds another id
+// after reconnecting would drop the connection, until chance gives it the same node twice.
+node_id own_broker_id(request_context& host) {
+  const auto node = host.view();
+  auto id = node.self;
+  if (host.stands_alone())
+    for (const auto& each : node.nodes.list)
+      id = std::min(id, each.id);
+  return id;
+}
+
 std::optional<node_id> leader_of(request_context& host, log_id log) {
   const auto node = host.view();
   return host.stands_alone() ? node.self : reachable(host, find_leader(node, log).node);
 }
 
 // Behind one address each connection may reach another node, which calls itself the leader. A
-// client that got a lower epoch from it would keep the former node, which it cannot reach.
+// client that got a lower epoch from it would discard its metadata as outdated.
 std::int32_t leader_epoch_of(request_context& host, log_id log) {
   return host.stands_alone() ? no_epoch : epoch_of(find_leader(host.view(), log).in_term);
 }
@@ -59,7 +70,7 @@ partition_response describe(request_context& host, std::size_t index, log_id log
   one.partition_index = static_cast<std::int32_t>(index);
   const auto node = host.view();
   if (host.stands_alone()) {
-    one.leader_id = node.self.value;
+    one.leader_id = own_broker_id(host).value;
     one.replica_nodes = one.isr_nodes = {one.leader_id};
     return one;
   }
@@ -140,7 +151,11 @@ std::vector<known_broker> brokers_of(request_context& host, bool names_topics) {
       if (each.id != node.self)
         add(each);
   const auto self = std::ranges::find(node.nodes.list, node.self, &nodes_seen::node::id);
-  add(self != node.nodes.list.end() ? *self : nodes_seen::node{.id = node.self});
+  auto own = self != node.nodes.list.end() ? *self : nodes_seen::node{};
+  own.id = own_broker_id(host);
+  if (host.stands_alone() && node.nodes.list.size() > 1)
+    own.rack.clear(); // The one broker stands for nodes in different racks.
+  add(own);
   return all;
 }
 
@@ -185,7 +200,7 @@ task<describe_cluster_response> handle_describe_cluster(request_context& host,
     co_return answer;
   }
   answer.cluster_id = host.keep(node.nodes.cluster);
-  answer.controller_id = node.self.value;
+  answer.controller_id = own_broker_id(host).value;
   for (const auto& each : brokers_of(host, false))
     if (!each.down || request.include_fenced_brokers)
       answer.brokers.push_back({.broker_id = each.id.value,
@@ -262,7 +277,8 @@ task<metadata_response> handle_metadata(request_context& host, const metadata_re
                                 .port = each.at.port,
                                 .rack = each.rack});
   answer.cluster_id = host.keep(node.nodes.cluster);
-  answer.controller_id = node.self.value; // every node takes what others send to a controller
+  // Every node takes the requests that clients send to a controller.
+  answer.controller_id = own_broker_id(host).value;
 
   if (!request.topics) {
     const auto shown = shown_topics(host);
@@ -360,7 +376,7 @@ task<find_coordinator_response> handle_find_coordinator(request_context& host,
     const auto at = leader ? address_of(*leader) : request_context::endpoint{};
     if (at.host.empty())
       return {.error = error_code::coordinator_not_available};
-    return {.node = leader->value, .at = at};
+    return {.node = (leader == node.self ? own_broker_id(host) : *leader).value, .at = at};
   };
   find_coordinator_response answer;
   // One key, up to version 3; the layout of each version has one or the other.

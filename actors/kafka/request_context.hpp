@@ -188,4 +188,7 @@ template <class Answer>
   return static_cast<std::int16_t>(code);
 }
 
+/// Returns the id under which the client knows this node.
+[[nodiscard]] node_id own_broker_id(request_context& node);
+
 } // namespace lance::actors::kafka

@@ -213,7 +213,7 @@ handle_list_config_resources(request_context& host, const list_config_resources_
       answer.config_resources.push_back({name, topic_resource_type});
   if (wants(broker_resource_type))
     for (const auto& each : host.view().nodes.list)
-      if (!host.stands_alone() || each.id == host.view().self)
+      if (!host.stands_alone() || each.id == own_broker_id(host))
         answer.config_resources.push_back(
             {host.keep(std::to_string(each.id.value)), broker_resource_type});
   co_return answer;

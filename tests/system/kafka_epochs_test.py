@@ -138,7 +138,13 @@ class Epochs(harness.Test):
         self.assertTrue(harness.wait_until(lambda: raw.leader(own, TOPIC)[1] > first, SECONDS))
         self.assertEqual(raw.fetch(own, TOPIC, 0, first)[0], FENCED)
         alone = ("127.0.0.1", ports[leader])
-        self.assertEqual(raw.leader(alone, TOPIC), (leader, -1))
+        for port in ports.values():  # All nodes give the one broker the same id.
+            at = ("127.0.0.1", port)
+            self.assertEqual(raw.leader(at, TOPIC), (1, -1))
+            metadata = raw.ask(at, 3, 1, raw.listed([]))
+            self.assertEqual((metadata.take("ii"), metadata.text(), metadata.take("ihi")),
+                             ((1, 1), "127.0.0.1", (port, -1, 1)))
+            self.assertEqual(raw.ask(at, 10, 0, raw.text("shop")).take("hi"), (0, 1))
         for at in (alone, *(self.cluster[number].client_address for number in others)):
             self.eventually((0, 0, [(0, first), (1, first)]), raw.fetch, at, TOPIC, 0, first)
             self.eventually((0, 2, first) if at == alone else (FENCED, -1, -1),
