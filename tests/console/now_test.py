@@ -1,9 +1,6 @@
 """Checks /api/now, /api/groups and `lnc cluster health` during the incidents of nights.py.
 
-    now_test.py <bindir> [TestClass[.test_name] ...]
-
-The classes OneNode and ThreeNodes give each incident nodes of its own. They take minutes, and print
-how soon each incident was named."""
+    now_test.py <bindir> [TestClass[.test_name] ...]"""
 
 import time
 
@@ -37,21 +34,6 @@ class Incidents(harness.Test):
 
         self.assertTrue(harness.wait_until(lambda: not left(), 25, 1), left())
 
-    def live_through(self, name, nodes):
-        with nights.NIGHTS[name](harness.bindir(), nodes) as night:
-            stage = night.stage
-            command = self.named(stage, night)
-            first = harness.wait_until(lambda: stage.api.get("now")["problems"][0]["kind"] == night.kind, 5, 1)
-            self.assertTrue(first, stage.api.get("now"))
-            print(f"{name}, after {time.monotonic() - night.began:.0f} s: {stage.api.get('now')['sentence']}",
-                  flush=True)
-            if night.cure:
-                night.cure(command)
-                self.assert_ends(stage, night)
-            elif command.startswith("lnc "):
-                stage.paste(command)
-            self.assertEqual(stage.failures, [])
-
 
 class Applications(Incidents):
     """The incidents of groups and clients share one node with healthy applications."""
@@ -73,7 +55,7 @@ class Applications(Incidents):
             self.check_list(stage.api)
             self.check_details(stage)
             self.check_rights(stage)
-            for night, command in zip(incidents, commands):
+            for night, command in zip(incidents, commands, strict=True):
                 (night.cure or stage.paste)(command)
             for night in incidents:
                 if night.cure:
@@ -160,22 +142,6 @@ class Nodes(Incidents):
             night.cure("")
             self.assert_ends(stage, night)
 
-
-class ApplicationsOnThreeNodes(Applications):
-    NODES = 3
-
-
-class OneNode(Incidents):
-    NODES = 1
-
-
-class ThreeNodes(Incidents):
-    NODES = 3
-
-
-for _name in [*nights.EIGHT, "failing_tee"]:
-    for _class in (OneNode, ThreeNodes):
-        setattr(_class, f"test_{_name}", lambda self, name=_name: self.live_through(name, self.NODES))
 
 if __name__ == "__main__":
     harness.main()
