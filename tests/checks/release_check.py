@@ -19,6 +19,8 @@ PARTS = {
     "packages": ["package --test"],
     "wheel": ["package --test Wheel"],
     "image": ["image"],
+    "kubernetes": ["kubernetes"],
+    "console": ["console"],
     "upgrades": ["upgrade"],
     "clients": ["kafka", "kafka --nodes 3 --secure"],
     "differences": ["kafka --differences"],

@@ -47,6 +47,8 @@ lance_system_test("wide fetches, lookups by time" SCRIPT readers_test.py
 lance_system_test("stalls in health" SCRIPT readers_test.py ARGS Stalls)
 lance_system_test("many partitions" SCRIPT many_partitions_test.py)
 lance_system_test("bookkeeping" SCRIPT bookkeeping_test.py)
+lance_system_test("topics and users as code" SCRIPT apply_test.py)
+lance_system_test("balancing" SCRIPT balance_test.py)
 lance_system_test("switching TLS on, and nodes that return" SCRIPT tls_switch_test.py)
 lance_system_test("consumer groups" SCRIPT group_test.py)
 lance_system_test("consumer groups of Kafka's clients" SCRIPT kafka_groups_test.py)
