@@ -1,10 +1,13 @@
 """`lnc cluster balance` fills new nodes and empties leaving ones, and no record is lost.
 
-    balance_test.py <bindir> [TestClass[.test_name] ...]"""
+    balance_test.py <bindir> [TestClass[.test_name] ...]
+
+LANCE_PARTITIONS=1000 scales a cluster with so many partitions."""
 
 import collections
 import concurrent.futures
 import json
+import os
 import subprocess
 import threading
 import time
@@ -61,7 +64,7 @@ class Balancing(clusters.Test):
 
 
 class Scaling(Balancing):
-    PARTITIONS = 20
+    PARTITIONS = int(os.environ.get("LANCE_PARTITIONS", "20"))
 
     def test_three_to_five_to_three_nodes(self):
         self.begin(5, 3)
@@ -110,10 +113,6 @@ class Scaling(Balancing):
                 run.kill()
 
 
-class ThousandPartitions(Scaling):
-    PARTITIONS = 1_000
-
-
 class Limits(Balancing):
     def test_a_last_replica_is_never_deleted(self):
         self.begin(3, 3)
@@ -153,7 +152,7 @@ class Limits(Balancing):
         self.cluster.stop([4])
         self.balance("--yes", "--drain=4,5")
         self.remove([4, 5])
-        self.assert_even([1, 2, 3])
+        self.assertEqual([sorted(log["voters"]) for log in self.logs()], [[1, 2, 3]] * 2)
         self.assertEqual(self.consume("large"), values)
 
 
