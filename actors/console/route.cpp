@@ -34,7 +34,7 @@ std::optional<std::string> request::text(std::string_view name) const {
 client::outcome<std::string> request::required(std::string_view name) const {
   if (auto given = text(name))
     return *std::move(given);
-  return bad_request("the parameter '" + std::string{name} + "' is missing");
+  return bad_request("the parameter '" + std::string{name} + "' must be given");
 }
 
 client::outcome<std::uint64_t> request::number(std::string_view name,

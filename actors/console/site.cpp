@@ -76,12 +76,9 @@ http_answer console_busy() {
 }
 
 http_answer node_not_serving(const health& state) {
-  return answer_refusal(
-      503,
-      state.draining
-          ? "this node is stopping: open another node"
-          : "this node is starting and serves no clients yet; a new node of a cluster waits until "
-            "it has reached a majority of replication.peers: see its log, or open another node");
+  return answer_refusal(503, state.draining
+                                 ? "this node is stopping: open another node"
+                                 : "this node is starting; try again, or open another node");
 }
 
 /// Returns everything that an answer may depend on. No part can hold a line feed but the last one.
