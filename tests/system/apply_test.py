@@ -24,7 +24,7 @@ class Apply(acl_test.Node):
     def setUp(self):
         super().setUp()
         self.folder = pathlib.Path(harness.temp_dir())
-        (self.folder / "checkout.password").write_bytes("grüße, 'x'\r\n".encode("utf-16"))
+        (self.folder / "checkout.password").write_bytes("grüße, 'x'\r\n \r\n".encode("utf-16"))
         self.variables = {"BILLING_PASSWORD": "first"}
 
     def apply(self, text, *words, code=0, user="root", broker=None):

@@ -1,4 +1,5 @@
 // Reads the passwords of a manifest's users. No message contains a part of a password.
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 
@@ -9,9 +10,10 @@ namespace lance::client::cli {
 
 namespace {
 
-// Editors and `echo` add line ends. Quotes and inner blanks may be a part of the password.
+// Editors and `echo` add blank lines. Quotes and inner blanks may be a part of the password.
 runtime::text_or_cause password_in(std::string text, const std::string& source) {
-  text.erase(text.find_last_not_of("\r\n") + 1);
+  const auto last_line_end = text.find_first_of("\r\n", text.find_last_not_of(" \t\r\n") + 1);
+  text.resize(std::min(text.size(), last_line_end));
   if (text.empty())
     return tl::unexpected{source + " is empty"};
   if (text.find('\n') != std::string::npos)
