@@ -74,9 +74,6 @@ response answer_now(const request& asked) {
   if (found->notice.empty())
     std::ranges::move(client::waiting_tees(servers), std::back_inserter(found->findings));
   auto seen = client::diagnose(servers, *found);
-  if (found->status.standalone)
-    if (auto alone = client::admin{servers}.describe_cluster({.logs = false}))
-      found->cluster = std::move(*alone);
   for (auto& problem : seen.problems)
     for (auto& each : problem.commands)
       each.command = asked.addressed(each.command);

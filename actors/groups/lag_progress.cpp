@@ -124,7 +124,11 @@ std::string protocol_of(const wire::group_description& group) {
     return "classic";
   if (std::ranges::any_of(group.members, [](const auto& each) { return !each.host.empty(); }))
     return "consumer";
-  return !group.members.empty() || group.committer == "lwp" ? "lwp" : "";
+  if (!group.members.empty())
+    return "lwp";
+  if (group.generation == 0 || !has_commits(group))
+    return {};
+  return group.committer == "kafka" ? "consumer" : "lwp";
 }
 
 std::string rebalance_text(const wire::group_rebalance& rebalance) {

@@ -104,6 +104,17 @@ std::string first_identity(const wire::client_key& client) {
   return client.identity.substr(0, client.identity.find_first_of(" ,"));
 }
 
+// Returns whether the client has done since what it was denied.
+bool was_granted(const wire::client_info& client) {
+  const auto& error = client.last_error;
+  if (error.resource != "topic" || (error.operation != "read" && error.operation != "write"))
+    return false;
+  return std::ranges::any_of(
+      (error.operation == "read" ? client.reads : client.writes).topics, [&](const auto& each) {
+        return each.name == error.name && each.last_ms > error.times.last_ms + 2'000;
+      });
+}
+
 void word_denial(problem& to, const wire::client_info& client) {
   const auto& error = client.last_error;
   const auto identity = first_identity(client.key);
@@ -130,7 +141,8 @@ void word_denial(problem& to, const wire::client_info& client) {
 std::optional<problem> error_problem(const wire::client_info& client, std::uint64_t now_ms,
                                      bool degraded) {
   const auto& error = client.last_error;
-  if (error.times.last_ms + client_trouble_secs * std::uint64_t{1000} < now_ms)
+  if (error.times.last_ms + client_trouble_secs * std::uint64_t{1000} < now_ms ||
+      was_granted(client))
     return std::nullopt;
   const auto name = short_name_of(client.key);
   const bool topic = error.resource == "topic" && wire::valid_topic_name(error.name);

@@ -223,7 +223,7 @@ def denied_client(stage):
     stage.lnc("topic", "create", "public-audit")
     stage.keep_writing("public-audit", "invoices-1", sasl_username="invoices", sasl_password=stage.invoices)
     return Night("client_denied", "denied access to topic public-audit",
-                 "acl add User:invoices write topic public-audit", {"clients": "invoices-1"})
+                 "acl add User:invoices write topic public-audit", {"clients": "invoices-1"}, stage.paste)
 
 
 @night(auth=True)

@@ -2,11 +2,13 @@
 
     now_test.py <bindir> [TestClass[.test_name] ...]"""
 
+import contextlib
 import time
 
 import api
 import harness
 import nights
+from raw_line import Line
 from stage import Stage, order
 
 
@@ -55,6 +57,7 @@ class Applications(Incidents):
             self.check_list(stage.api)
             self.check_details(stage)
             self.check_rights(stage)
+            self.check_new_password(stage)
             for night, command in zip(incidents, commands, strict=True):
                 (night.cure or stage.paste)(command)
             for night in incidents:
@@ -111,6 +114,17 @@ class Applications(Incidents):
         self.assertEqual((ledger["stuck"], mailer["transactions"]), ([], []))
         page = stage.api.get("group", name="analytics", offset=2)
         self.assertEqual((page["total_partitions"], [each["partition"] for each in page["partitions"]]), (3, [2]))
+
+    def check_new_password(self, stage):
+        def logs_in():
+            with contextlib.closing(Line(stage.cluster[1].address())) as line:
+                return line.log_in("carol", "second")
+
+        stage.paste("""lnc apply - <<< 'users=[{name="carol",password_env="P"}]'""", P="first",
+                    LANCE_SERVER=stage.lance.servers)
+        self.assertFalse(logs_in())
+        stage.paste(self.named(stage, nights.Night("login_refused", "as user carol", "apply")), PASSWORD="second")
+        self.assertTrue(harness.wait_until(logs_in, every=0.5))
 
     def check_rights(self, stage):
         """The user may see the group mailer, but not its topic."""
