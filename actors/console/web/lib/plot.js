@@ -39,7 +39,12 @@ function pointAt(time) {
   redraw();
 }
 
-/** @param {Plot} shown @param {number} first @param {CSSStyleDeclaration} style */
+/**
+ * @param {Plot} shown
+ * @param {number} first
+ * @param {CSSStyleDeclaration} style
+ * @returns {import("dygraphs").dygraphs.Options}
+ */
 function optionsOf({ times, series, format, highest }, first, style) {
   const last = times[times.length - 1];
   const top =

@@ -240,21 +240,20 @@ function memberTable(members) {
 
 /** @param {Group} group @param {Params} params */
 function details(group, params) {
-  const { members, rebalances, stuck, transactions } = group;
-  // Skipping does not help a group that only waits for a transaction.
-  const kinds = group.problems.map((problem) => problem.kind);
-  const onlyHeld = kinds.includes("group_held") && !kinds.includes("group_stuck");
+  const { members, rebalances, transactions } = group;
+  // Records of LWP v1 clients may have no number, and can then be neither opened nor skipped.
+  const stuck = group.stuck.filter((each) => each.record != null);
   return [
     warnings(group.notices),
     figures({
       "Lag in records": count(group.lag_records),
       "Lag in time": seconds(group.lag_seconds),
       Members: count(members.length),
-      Protocol: [group.protocol || UNKNOWN, group.assignor && h("small", {}, group.assignor)],
+      Protocol: Boolean(group.protocol) && [group.protocol, group.assignor && h("small", {}, group.assignor)],
       Coordinator: group.coordinator != null && `node ${group.coordinator}`,
       "Last rebalance": moment(rebalances[0]?.time_ms),
     }),
-    stuck.length > 0 && !onlyHeld && stuckCard(group, params.stuck),
+    stuck.length > 0 && stuckCard({ ...group, stuck }, params.stuck),
     group.problems
       .filter((problem) => !stuck.length || problem.kind !== "group_stuck")
       .map((problem) => problemCard(problem, Date.now())),
@@ -269,7 +268,7 @@ function details(group, params) {
     section(
       "Rebalances",
       rebalances.length
-        ? table("Rebalances", rebalances, (each) => `${each.generation} ${each.time_ms}`, [
+        ? table("Rebalances", rebalances, (each) => each.generation, [
             ["Time", (each) => h("time", {}, moment(each.time_ms)), "narrow"],
             ["Cause", (each) => each.text],
             ["Generation", (each) => each.generation, "number"],
