@@ -329,7 +329,7 @@ spec:
               cpu: "2"
               memory: 1Gi
             requests:
-              cpu: "1"
+              cpu: 500m
               memory: 1Gi
           volumeMounts:
             - {name: data, mountPath: /var/lib/lance}

@@ -23,7 +23,7 @@ storage:
 
 # A node chooses its threads and buffers from the limits.
 resources:
-  requests: {cpu: "1", memory: 1Gi}
+  requests: {cpu: 500m, memory: 1Gi}
   limits: {cpu: "2", memory: 1Gi}
 
 placement:

@@ -32,7 +32,7 @@ class Ledger:
             self.failed += 1
             return
         self.acknowledged.add(record.value())
-        if record.latency() > max(self.slowest, 1):
+        if record.latency() > max(self.slowest + 0.1, 1):
             print(time.strftime("%T"), f"partition {record.partition()} took {record.latency()} s",
                   file=sys.stderr)
         self.slowest = max(self.slowest, record.latency())
@@ -41,7 +41,10 @@ class Ledger:
         for number in itertools.islice(self.numbers, 10):
             self.producer.produce(TOPIC, self.prefix + b"%d" % number, partition=number % PARTITIONS,
                                   on_delivery=self.delivered)
-        self.producer.poll(0)
+        # The latency of a record ends when its callback runs, so the pause must serve callbacks.
+        deadline = time.monotonic() + 0.2
+        while (left := deadline - time.monotonic()) > 0.001:
+            self.producer.poll(left)
 
     def consume(self, seconds):
         self.read.update(each.value() for each in self.group.consume(5000, seconds)
@@ -76,7 +79,7 @@ def main():
     while True:
         ledger.produce()
         ledger.consume(0)
-        if select.select([sys.stdin], [], [], 0.2)[0]:
+        if select.select([sys.stdin], [], [], 0)[0]:
             if not sys.stdin.readline():
                 return
             print(json.dumps(ledger.verdict()), flush=True)

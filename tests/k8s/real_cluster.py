@@ -4,6 +4,7 @@ import argparse
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import time
 import traceback
@@ -16,25 +17,24 @@ from stories import STORIES
 SKIPPED = 77
 
 
-def run_story(kind, steps, keep):
-    """The function returns what went wrong. A story whose first step is chosen begins empty."""
+def run_story(kind, steps):
+    """The function returns what went wrong. The first step of a story gets an empty cluster."""
     if steps[0] == kind.steps()[0]:
-        kind().delete()
+        names = " ".join(each.__name__.lower() for each in STORIES)
+        sandbox.Namespace("clients").run(f"kubectl delete namespace {names} --ignore-not-found")
     story = kind()
     story.run("kubectl uncordon -l kubernetes.io/hostname")
     try:
         for step in steps:
             print(time.strftime("== %T"), f"{story.name}: {step}", flush=True)
             getattr(story, f"step_{step}")()
-    except AssertionError:
+    except (AssertionError, subprocess.TimeoutExpired):
         traceback.print_exc()
         print(story.attempt("kubectl get pods -o wide; kubectl logs --prefix --tail 6 "
                             "-l 'app.kubernetes.io/name in (lance, lance-job)'").stdout, flush=True)
         return [*story.delays, f"{story.name}: the step {step} failed"]
     finally:
         story.disconnect()
-    if not keep or steps[-1] == kind.steps()[-1]:
-        story.delete()
     return story.delays
 
 
@@ -70,7 +70,7 @@ def main():
         for kind in STORIES:
             whole = not chosen.names or kind.__name__.lower() in chosen.names
             if steps := [step for step in kind.steps() if whole or step in chosen.names]:
-                faults += run_story(kind, steps, chosen.keep)
+                faults += run_story(kind, steps)
     finally:
         if chosen.keep:
             print(f"the cluster runs until: CLUSTER={sandbox.PLACE} tests/k8s/cluster.sh down")

@@ -136,9 +136,6 @@ class Namespace:
         self.until("kubectl wait --for condition=Ready pod/lance-{0,1,2}")
         self.until("kubectl exec lance-0 -- lnc cluster health")
 
-    def delete(self):
-        self.run(f"kubectl delete namespace {self.name}")
-
 
 class Client:
     """A client runs ledger.py in a pod of the namespace `clients`, or in the network `outside`."""
