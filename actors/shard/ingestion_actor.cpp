@@ -362,8 +362,10 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
   touch(slot);
   if (slot.appender.holds_buffer() && !std::exchange(slot.holds_buffer, true))
     buffer_holders_.push_back(&slot);
-  metrics_.add(counter::records_ingested, *records);
-  metrics_.add(counter::bytes_ingested, batch.payload_bytes);
+  if (batch.from.network != reply_address::internal && !batch.control) {
+    metrics_.add(counter::records_ingested, *records);
+    metrics_.add(counter::bytes_ingested, batch.payload_bytes);
+  }
   return true;
 }
 
