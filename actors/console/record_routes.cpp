@@ -63,20 +63,20 @@ json payload_json(std::optional<byte_view> bytes, std::size_t most, bool hidden)
   return shown;
 }
 
-json record_headers_json(const client::record_headers& headers, std::size_t room) {
+json record_headers_json(std::span<const client::owned_header> headers, std::size_t room) {
   auto rows = json::array();
-  for (const auto& each : headers.first(shown_headers_max)) {
+  for (const auto& each : headers.first(std::min(headers.size(), shown_headers_max))) {
     if (room == 0)
       break;
     const auto name = each.name.substr(0, room);
     room -= name.size();
     rows.push_back({{"name", name}, {"value", payload_json(each.value, room, false)}});
-    room -= std::min(room, each.value.value_or(byte_view{}).size());
+    room -= std::min(room, each.value ? each.value->size() : 0);
   }
   return rows;
 }
 
-json record_json(std::uint32_t partition, const client::record& one, std::size_t most,
+json record_json(std::uint32_t partition, const client::owned_record& one, std::size_t most,
                  bool hidden) {
   json row{{"partition", partition},
            {"offset", one.offset.value},
@@ -118,21 +118,19 @@ client::connection_options for_scan(client::connection_options node) {
   return node;
 }
 
-// Returns the texts of the matches in the order of the scan.
-client::outcome<std::vector<std::string>> run_scan(client::record_scan& scan,
-                                                   const scan_bounds& bounds) {
-  if (const auto opened = scan.open(); !opened)
-    return tl::unexpected{opened.error()};
+// The function `take` gets each match, and returns how many bytes it adds to the answer.
+client::outcome<> run_scan(client::record_scan& scan, const scan_bounds& bounds,
+                           const std::function<std::size_t(const client::scan_match&)>& take) {
+  if (auto opened = scan.open(); !opened)
+    return opened;
   const client::scan_budget budget{bounds.read_bytes, client::deadline::after(bounds.time)};
-  std::vector<std::string> texts;
   for (std::uint64_t bytes = 0; bytes < bounds.answer_bytes;) {
-    auto match = scan.next(budget);
+    const auto match = scan.next(budget);
     if (!match)
       break;
-    bytes += match->text.size();
-    texts.push_back(std::move(match->text));
+    bytes += take(*match);
   }
-  return texts;
+  return {};
 }
 
 // A command line cannot hold every key, and `lnc` reads backward only from the end.
@@ -179,26 +177,24 @@ json scan_state_json(client::record_scan& scan) {
 
 response get_records(const request& asked) {
   parameters given{asked};
-  auto query = scan_query_of(given, record_page_bounds);
+  const auto query = scan_query_of(given, record_page_bounds);
   const auto most = given.number("value_bytes", 0, MiB).value_or(4 * KiB);
   if (const auto wrong = given.error())
     return *wrong;
   if (asked.hides_payloads && !query.filter.takes_all())
     return payloads_are_hidden();
-  query.render = [&](std::uint32_t partition, const client::record& one) {
-    return record_json(partition, one, most, asked.hides_payloads)
-        .dump(-1, ' ', false, json::error_handler_t::replace);
-  };
   client::record_scan scan{for_scan(asked.node), query};
-  const auto texts = run_scan(scan, record_page_bounds);
-  if (!texts)
-    return tl::unexpected{texts.error()};
+  auto rows = json::array();
+  const auto read = run_scan(scan, record_page_bounds, [&](const client::scan_match& match) {
+    rows.push_back(record_json(match.partition, match.record, most, asked.hides_payloads));
+    return rows.back().dump(-1, ' ', false, json::error_handler_t::replace).size();
+  });
+  if (!read)
+    return tl::unexpected{read.error()};
   auto page = scan_state_json(scan);
   page["payloads_hidden"] = asked.hides_payloads;
   page["command"] = consume_command_of(asked, query);
-  auto& rows = page["records"] = json::array();
-  for (const auto& each : *texts)
-    rows.push_back(json::parse(each));
+  page["records"] = std::move(rows);
   return json_answer(std::move(page));
 }
 
@@ -206,27 +202,26 @@ response download_records(const request& asked) {
   if (asked.hides_payloads)
     return payloads_are_hidden();
   parameters given{asked};
-  auto query = scan_query_of(given, download_bounds);
+  const auto query = scan_query_of(given, download_bounds);
   if (const auto wrong = given.error())
     return *wrong;
-  query.render = [&](std::uint32_t partition, const client::record& one) {
-    std::string line;
-    client::append_json_record(line, query.topic, partition, one);
-    return line;
-  };
   client::record_scan scan{for_scan(asked.node), query};
-  auto lines = run_scan(scan, download_bounds);
-  if (!lines)
-    return tl::unexpected{lines.error()};
-  if (lines->empty() && !scan.troubles().empty())
+  std::vector<std::string> lines;
+  const auto read = run_scan(scan, download_bounds, [&](const client::scan_match& match) {
+    client::append_json_record(lines.emplace_back(), query.topic, match.partition, match.record);
+    return lines.back().size();
+  });
+  if (!read)
+    return tl::unexpected{read.error()};
+  if (lines.empty() && !scan.troubles().empty())
     return tl::unexpected{scan.troubles().front().why};
   if (scan.cursor().backward) // A file that is produced again has to keep the order of each key.
-    std::ranges::reverse(*lines);
+    std::ranges::reverse(lines);
   const bool complete =
       scan.troubles().empty() &&
-      (scan.remaining().bytes == 0 || (given.text("limit") && lines->size() == query.limit));
+      (scan.remaining().bytes == 0 || (given.text("limit") && lines.size() == query.limit));
   std::string file;
-  for (auto& each : *lines)
+  for (auto& each : lines)
     file += std::exchange(each, {});
   return download_answer(query.topic + (complete ? ".jsonl" : "-partial.jsonl"), std::move(file));
 }
@@ -243,13 +238,10 @@ response download_value(const request& asked) {
   client::record_scan scan{for_scan(asked.node),
                            {.topic = topic,
                             .partition = static_cast<std::uint32_t>(partition),
-                            .from = {start_kind::record, number},
-                            .render = [](std::uint32_t, const client::record& one) {
-                              return std::string{as_text(one.value)};
-                            }}};
+                            .from = {start_kind::record, number}}};
   if (const auto opened = scan.open(); !opened)
     return tl::unexpected{opened.error()};
-  auto match = scan.next({.bytes = 1});
+  const auto match = scan.next({.bytes = 1});
   if (!scan.troubles().empty())
     return tl::unexpected{scan.troubles().front().why};
   if (!match || match->before.record.value != number)
@@ -257,7 +249,7 @@ response download_value(const request& asked) {
                           "the partition has no committed record " + std::to_string(number));
   return download_answer(topic + "-" + std::to_string(partition) + "-" + std::to_string(number) +
                              ".bin",
-                         std::move(match->text));
+                         std::string{as_text(match->record.value)});
 }
 
 } // namespace

@@ -11,8 +11,11 @@ namespace {
 
 /// A window stops growing when one read brings so many bytes.
 constexpr std::uint64_t scan_fetch_bytes = MiB;
+constexpr std::uint64_t scan_expanded_bytes = 8 * MiB;
 /// Beyond this sum, each partition keeps only a few matches of a read, and reads the others again.
-constexpr std::uint64_t scan_held_bytes = 8 * MiB;
+constexpr std::uint64_t scan_held_bytes = 16 * MiB;
+/// Only large records that wait in many partitions reach this sum, which ends the scan.
+constexpr std::uint64_t scan_held_bytes_max = 2 * scan_held_bytes;
 
 bool has_own_number(const record& one) noexcept {
   return one.number && one.type != record_type::raw;
@@ -30,6 +33,13 @@ scan_match match_of(std::uint32_t partition, const record& one, const wire::batc
           {byte_offset{one.offset.value + 1}, record_number{number.value + (one.number ? 1 : 0)}}};
 }
 
+std::size_t content_bytes(const record& one) {
+  auto bytes = one.value.size() + one.key.value_or(byte_view{}).size();
+  for (const auto& each : one.headers.all())
+    bytes += sizeof(owned_header) + each.name.size() + each.value.value_or(byte_view{}).size();
+  return bytes;
+}
+
 void add_distance(scan_distance& sum, const scan_place& from, const scan_place& to) noexcept {
   sum.records += to.record.value - std::min(from.record, to.record).value;
   sum.bytes += to.offset.value - std::min(from.offset, to.offset).value;
@@ -44,9 +54,11 @@ record_scan::record_scan(const connection_options& options, scan_query query)
 }
 
 outcome<> record_scan::open() {
-  auto found = find_partitions().and_then([this] { return find_starts(); }).and_then([this] {
-    return find_times();
-  });
+  auto found = find_partitions();
+  for (const auto step :
+       {&record_scan::check_right, &record_scan::find_starts, &record_scan::find_times})
+    if (found)
+      found = (this->*step)();
   if (!found) {
     found.error().topic = query_.topic;
     return found;
@@ -90,12 +102,23 @@ outcome<> record_scan::find_partitions() {
     if (extent) {
       lanes_[at].first = {extent->first.offset, extent->first.first_record};
       lanes_[at].end = scan_place{extent->last.offset, extent->last.first_record};
-    } else if (extent.error().code == errc::not_authorized) {
-      return tl::unexpected{extent.error()};
     } else {
       give_up(lanes_[at], extent.error());
     }
   }
+  return {};
+}
+
+// Any right on a topic shows where its partitions end, so only a fetch finds out whether the caller
+// may read them.
+outcome<> record_scan::check_right() {
+  const auto reached = std::ranges::find(lanes_, false, &lane::failed);
+  if (reached == lanes_.end())
+    return {};
+  const auto batches = fetch_batches(reached->log, reached->end->offset, 1);
+  if (!batches && (batches.error().code == errc::not_authorized ||
+                   batches.error().code == errc::not_authenticated))
+    return tl::unexpected{batches.error()};
   return {};
 }
 
@@ -190,7 +213,7 @@ std::optional<scan_match> record_scan::next(const scan_budget& budget) {
     const auto turn = query_.backward ? std::prev(due_.end()) : due_.begin();
     auto& from = lanes_[turn->second];
     if (from.matches.empty() && read_bytes_ > 0 &&
-        (read_bytes_ >= budget.bytes || budget.until.passed()))
+        (read_bytes_ >= budget.bytes || held_bytes_ > scan_held_bytes_max || budget.until.passed()))
       break;
     due_.erase(turn);
     if (!from.matches.empty()) {
@@ -211,15 +234,12 @@ std::optional<scan_match> record_scan::next(const scan_budget& budget) {
 
 outcome<> record_scan::read_forward(lane& from) {
   const auto held_max = next_held_max();
-  const auto read_max = read_bytes_ + 16 * scan_fetch_bytes;
   std::optional<scan_match> stop;
-  bool advanced = false;
   const auto range =
       fetch(from, from.at->offset, from.window, [&](scan_match match, const record& one) {
         if (lies_before(one, *from.at) || !lies_before(one, *from.end))
           return true;
-        if (std::exchange(advanced, true) && (from.matches.size() >= query_.limit ||
-                                              held_bytes_ >= held_max || read_bytes_ >= read_max))
+        if (from.matches.size() >= query_.limit || held_bytes_ >= held_max)
           stop = std::move(match);
         else
           keep(from, std::move(match), one);
@@ -285,25 +305,32 @@ outcome<> record_scan::read_backward(lane& from) {
   return {};
 }
 
-// The visitor gets each record of one reply that is not deleted, until it returns false.
-outcome<record_scan::fetched_range> record_scan::fetch(const lane& from, byte_offset start,
-                                                       std::uint64_t bytes, const visitor& visit) {
+outcome<wire::batches_view> record_scan::fetch_batches(log_id log, byte_offset start,
+                                                       std::uint64_t bytes) {
   const auto question = wire::encode(wire::fetch_batches_request{
-      .log = from.log,
+      .log = log,
       .start = start,
       .max_bytes = static_cast<std::uint32_t>(std::min(bytes, scan_fetch_bytes)),
       .formats = server_.offers(record_batches_feature),
       .gaps = server_.offers(wire::compaction_feature)});
-  ++read_bytes_; // A fetch that fails lets the budget end the scan too.
-  auto batches = server_.ask<wire::batches_view>(
+  return server_.ask<wire::batches_view>(
       {wire::command::fetch_batches, question, wire::command::batches_reply},
       wire::batches_view::decode);
+}
+
+// The visitor gets each record of one reply that is not deleted, until it returns false. A reply
+// whose batches expand very much is cut between two of them.
+outcome<record_scan::fetched_range> record_scan::fetch(const lane& from, byte_offset start,
+                                                       std::uint64_t bytes, const visitor& visit) {
+  ++read_bytes_; // A fetch that fails lets the budget end the scan too.
+  auto batches = fetch_batches(from.log, start, bytes);
   if (!batches)
     return tl::unexpected{batches.error()};
   const auto head = batches->head();
   if (head.next <= start)
     return refuse(errc::forward_failed, "the partition ends earlier than its leader has just said");
   fetched_range range{.next = {head.next, head.start_record}};
+  const auto read_max = read_bytes_ + scan_expanded_bytes;
   auto stored_end = read_bytes_;
   for (auto all = *batches; const auto batch = all.next();) {
     range.first = range.first.value_or(batch->entry);
@@ -322,11 +349,15 @@ outcome<record_scan::fetched_range> record_scan::fetch(const lane& from, byte_of
     if (!*found)
       break;
     const auto& one = **found;
+    const bool new_batch = one.offset >= batches->next_offset();
     while (batch && one.offset >= batches->next_offset())
       batch = batches->next();
     if (!batch)
       return tl::unexpected{network_failure({errc::bad_frame, 0}, "fetching", server_.node())};
-    read_bytes_ += encoded_bytes(framing::records, one.key, one.value);
+    if (new_batch && read_bytes_ > read_max)
+      return fetched_range{
+          range.first, {batch->entry.offset, batch->entry.first_record}, one.time_ns};
+    read_bytes_ += 1 + content_bytes(one);
     if (!visit(match_of(from.partition, one, batch->entry), one))
       break;
   }
@@ -337,9 +368,11 @@ outcome<record_scan::fetched_range> record_scan::fetch(const lane& from, byte_of
 void record_scan::keep(lane& in, scan_match match, const record& one) {
   if (!query_.filter.matches(one))
     return;
-  if (query_.render)
-    match.text = query_.render(in.partition, one);
-  held_bytes_ += sizeof match + match.text.size();
+  if (!query_.places_only) {
+    match.record = std::move(owned({&one, 1}).front());
+    match.memory_bytes += content_bytes(one);
+  }
+  held_bytes_ += match.memory_bytes;
   in.matches.push_back(std::move(match));
 }
 
@@ -349,7 +382,7 @@ scan_match record_scan::release(lane& from, bool newest) {
     from.matches.pop_back();
   else
     from.matches.pop_front();
-  held_bytes_ -= sizeof match + match.text.size();
+  held_bytes_ -= match.memory_bytes;
   return match;
 }
 

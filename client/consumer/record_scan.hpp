@@ -19,6 +19,7 @@
 
 #include "client/admin/admin.hpp"
 #include "client/net/partition_trouble.hpp"
+#include "client/records/owned_record.hpp"
 #include "client/records/record_filter.hpp"
 #include "client/records/record_walker.hpp"
 #include "client/records/scan_cursor.hpp"
@@ -35,10 +36,8 @@ struct scan_query {
   /// The cursor replaces `backward`, and `from` in the partitions for which it has a place.
   std::optional<scan_cursor> cursor{};
   record_filter filter{};
-  std::uint64_t limit = 1; ///< The scan returns at most so many records.
-  /// The function returns what the caller needs of a match. It may be empty, and is also called for
-  /// matches that the scan never returns.
-  std::function<std::string(std::uint32_t partition, const record&)> render{};
+  std::uint64_t limit = 1;  ///< The scan returns at most so many records.
+  bool places_only = false; ///< Matches come without their records.
 };
 
 struct scan_match {
@@ -46,7 +45,8 @@ struct scan_match {
   std::uint64_t time_ns = 0;
   scan_place before{}; ///< A forward scan from this place begins with the record.
   scan_place after{};  ///< A backward scan from this place begins with the record.
-  std::string text{};  ///< The query's `render` has returned this text.
+  owned_record record{};
+  std::size_t memory_bytes = sizeof(scan_match);
 };
 
 /// A scan that has read something begins no further read beyond these bounds.
@@ -68,8 +68,8 @@ class record_scan {
   /// Finds the range of each partition, and precedes all other calls. Errors: topic_not_found,
   /// not_authorized, invalid_request, offset_out_of_range.
   [[nodiscard]] outcome<> open();
-  /// Returns the next match, or nothing at the end of the range, the limit or the budget. A
-  /// partition that fails is left out from then on, and added to troubles().
+  /// Returns the next match, or nothing at the end of the range, the limit, the budget or the
+  /// memory for matches. A partition that fails is left out from then on, and added to troubles().
   [[nodiscard]] std::optional<scan_match> next(const scan_budget& budget = {});
 
   /// Returns what lies ahead in the partitions that can be read.
@@ -107,6 +107,7 @@ class record_scan {
   using visitor = std::function<bool(scan_match, const record&)>;
 
   [[nodiscard]] outcome<> find_partitions();
+  [[nodiscard]] outcome<> check_right();
   [[nodiscard]] outcome<> find_starts();
   [[nodiscard]] outcome<> find_times();
   [[nodiscard]] outcome<>
@@ -117,6 +118,8 @@ class record_scan {
   [[nodiscard]] outcome<> read_backward(lane& from);
   [[nodiscard]] outcome<fetched_range> fetch(const lane& from, byte_offset start,
                                              std::uint64_t bytes, const visitor& visit);
+  [[nodiscard]] outcome<wire::batches_view> fetch_batches(log_id log, byte_offset start,
+                                                          std::uint64_t bytes);
   void keep(lane& in, scan_match match, const record& one);
   scan_match release(lane& from, bool newest);
   [[nodiscard]] std::uint64_t next_held_max() const noexcept;

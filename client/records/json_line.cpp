@@ -34,10 +34,10 @@ void append_member(std::string& to, std::string_view name, byte_view bytes) {
   append_bytes(to, name, bytes);
 }
 
-void append_headers(std::string& to, const record_headers& headers) {
+void append_headers(std::string& to, const auto& headers) {
   to += ",\"headers\":[";
   bool first = true;
-  for (const auto& each : headers.all()) {
+  for (const auto& each : headers) {
     to += std::exchange(first, false) ? "{" : ",{";
     append_bytes(to, "name", as_bytes(each.name));
     if (each.value)
@@ -49,10 +49,8 @@ void append_headers(std::string& to, const record_headers& headers) {
   to += ']';
 }
 
-} // namespace
-
-void append_json_record(std::string& to, std::string_view topic, std::uint32_t partition,
-                        const record& what) {
+void append_record_line(std::string& to, std::string_view topic, std::uint32_t partition,
+                        const auto& what, const auto& headers) {
   to += "{\"topic\":";
   append_json_string(to, topic);
   append_number(to, "partition", partition);
@@ -65,8 +63,8 @@ void append_json_record(std::string& to, std::string_view topic, std::uint32_t p
     append_number(to, "record_time_ns", *what.record_time_ns);
   if (what.key)
     append_member(to, "key", *what.key);
-  if (!what.headers.empty())
-    append_headers(to, what.headers);
+  if (!headers.empty())
+    append_headers(to, headers);
   if (what.type == record_type::raw)
     to += ",\"raw\":true";
   if (what.tombstone)
@@ -74,6 +72,18 @@ void append_json_record(std::string& to, std::string_view topic, std::uint32_t p
   else
     append_member(to, "value", what.value);
   to += "}\n";
+}
+
+} // namespace
+
+void append_json_record(std::string& to, std::string_view topic, std::uint32_t partition,
+                        const record& what) {
+  append_record_line(to, topic, partition, what, what.headers.all());
+}
+
+void append_json_record(std::string& to, std::string_view topic, std::uint32_t partition,
+                        const owned_record& what) {
+  append_record_line(to, topic, partition, what, what.headers);
 }
 
 } // namespace lance::client

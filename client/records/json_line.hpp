@@ -9,12 +9,14 @@
 #include <string>
 #include <string_view>
 
-#include "client/records/record.hpp"
+#include "client/records/owned_record.hpp"
 
 namespace lance::client {
 
 /// Appends the object and a newline. `record` and `time_ns` are left out where they are not known.
 void append_json_record(std::string& to, std::string_view topic, std::uint32_t partition,
                         const record& what);
+void append_json_record(std::string& to, std::string_view topic, std::uint32_t partition,
+                        const owned_record& what);
 
 } // namespace lance::client

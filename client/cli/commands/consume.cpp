@@ -219,7 +219,8 @@ class consume_command {
                         .from = {start_position::kind::latest},
                         .backward = true,
                         .filter = options_.filter,
-                        .limit = *options_.last}};
+                        .limit = *options_.last,
+                        .places_only = true}};
       if (auto opened = scan.open(); !opened)
         return opened;
       auto starts = scan.end_cursor().places;
