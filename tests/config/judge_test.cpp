@@ -153,3 +153,13 @@ TEST_CASE("hardware that is not there is noticed, not fatal") {
   values.lanes.cpus.clear();
   CHECK(absent_hardware(values, machine).empty());
 }
+
+TEST_CASE("settings of the console are checked before a browser meets them") {
+  refuses("[console]\ntrusted_proxies = \"10.0.0.0/8, ingress\"",
+          "has 'ingress', which is neither");
+  refuses("[console]\ntrusted_proxies = \"::1,10.0.0.0/33\"", "has '10.0.0.0/33'");
+  refuses("[console]\nhosts = \"*.a.example, https://b.example\"", "without scheme and port");
+  for (const std::string prefix : {"lance", "//a.example", "/a;b", "/a/../b"})
+    refuses("[console]\npath_prefix = \"" + prefix + '"', "must be a path such as /lance");
+  notes("[console]\nallow_remote = true", "set auth.enabled");
+}

@@ -290,6 +290,8 @@ HTTP_REQUESTS = (
     b"GET /metrics HTTP/1.1\r\nHost: a\r\nAccept: */*\r\nConnection: close\r\n\r\n",
     b"POST /admin/ready HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nok",
     b"GET /admin/config?x=%00&y=../../etc HTTP/1.0\r\n\r\n",
+    b"GET /api/topics?q=%41&limit=5 HTTP/1.1\r\nHost: localhost\r\nCookie: a=b; c\r\n\r\n",
+    b"POST /api/records HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}",
     b"POST /x HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n",
     b"GET /health HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
     b"Sec-WebSocket-Key: x\r\nRange: bytes=0-1\r\nAuthorization: Digest a\r\n\r\n",

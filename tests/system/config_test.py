@@ -369,7 +369,7 @@ class Health(harness.SharedBroker):
         self.assertEqual(self.broker.http("/health/ready")[0], 200)
 
     def test_everything_else_is_not_found(self):
-        for method, path in (("GET", "/"), ("GET", "/health//"), ("GET", "/health/none"),
+        for method, path in (("POST", "/"), ("GET", "/health//"), ("GET", "/health/none"),
                              ("GET", "/../../etc/passwd"), ("POST", "/health/live"),
                              ("GET", "/admin/ready")):
             status, _, text = self.broker.http(path, method)

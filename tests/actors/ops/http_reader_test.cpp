@@ -103,3 +103,14 @@ TEST_CASE("what is no request is refused", "[http_reader]") {
   CHECK(refusal_of("GET / HTTP/2.0\r\n\r\n") == 505);
   CHECK(refusal_of("GET / HTTP/1.1\r\nA: " + std::string(http_head_bytes_max, 'x')) == 431);
 }
+
+TEST_CASE("queries, cookies and repeated fields are read", "[http]") {
+  const auto asked = read_one("GET /a?x=1+%2b%00&y&z=a=b#c HTTP/1.1\r\nCookie: ab=1; b=2\r\nA: "
+                              "1\r\ncookie: b=3\r\na:2\r\n\r\n");
+  CHECK(parse_query(asked.query) ==
+        http_parameters{{"x", std::string{"1 +\0", 4}}, {"y", ""}, {"z", "a=b"}});
+  CHECK(asked.cookies("b") == std::vector<std::string>{"2", "3"});
+  CHECK(asked.field("A") == "1, 2");
+  for (const auto* query : {"a=%", "a=%4", "a=%4g", "%-1=a"})
+    CHECK_FALSE(parse_query(query));
+}

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
+#include <list>
 #include <stdexcept>
 #include <thread>
 #include <utility>
@@ -16,6 +17,8 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
+
+#include "actors/ops/http_site.hpp"
 
 using namespace lance;
 using namespace lance::actors;
@@ -408,4 +411,31 @@ TEST_CASE("addresses that cannot be opened are explained") {
   CHECK_FALSE(
       http_server::start({"no.such.host.invalid:80", ""}, node.state, providers, explanation));
   CHECK(explanation.find("no.such.host.invalid:80") != std::string::npos);
+}
+
+TEST_CASE("pages that wait for the site take no place or thread from probes and scrapes",
+          "[http]") {
+  struct silent_site final : http_site {
+    std::atomic<std::size_t> asked{0};
+    bool serves(std::string_view path) const override { return path == "/page"; }
+    void serve(http_message, const http_peer&, http_reply) override { ++asked; }
+  } site;
+  health state;
+  std::string explanation;
+  const auto server = http_server::start({"127.0.0.1:0", ""}, state, no_providers(), explanation,
+                                         {.site = &site, .connections_max = 300});
+  REQUIRE(server);
+  raw_client balancer{(*server)->health_address()};
+  const auto answers = [&](std::string_view path) {
+    return balancer.send(request("GET", path)) && begins(balancer.response(), "HTTP/1.1 200");
+  };
+  std::list<raw_client> pages;
+  while (pages.size() < 300) {
+    REQUIRE(pages.emplace_back((*server)->health_address()).send(request("GET", "/page")));
+    REQUIRE(answers("/health/live"));
+  }
+  for (int waits = 0; site.asked < pages.size() && waits < 2000; ++waits)
+    std::this_thread::sleep_for(10ms);
+  CHECK(site.asked == pages.size());
+  CHECK(answers("/metrics"));
 }
