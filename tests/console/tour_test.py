@@ -27,11 +27,6 @@ RENEW_MANUAL = "--manual" in sys.argv
 NOTICE_SECONDS = 60  # The first screen names an incident within this time.
 
 
-def fix_http_port(node):
-    """The console keeps its address over a restart of the node."""
-    node.args[node.args.index("--http") + 1] = f"127.0.0.1:{clusters.free_ports(1)[0]}"
-
-
 class Work(pages_test.Work):
     NODES = 3
 
@@ -83,11 +78,12 @@ class OneNode(browser.Test):
         site = self.start()
         site.start_trade()
         site.start_crashing_consumer()
-        self.check_all("data", group="billing", expected={
+        expected = {
             "": ["billing is stuck"], "topics": ["page-views"], "groups": ["shipping", "stuck"],
             "clients": ["checkout", "confluent-kafka-python", "orders"], "changes": ["payments"],
             "topic": ["orders/5"], "records": ["customer-"], "topic/clients": ["checkout"],
-            "topic/groups": ["shipping"], "group": ["Stuck on record 41", "12,50", "billing-1"]})
+            "topic/groups": ["shipping"], "group": ["Stuck on record 41", "12,50", "billing-1"]}
+        self.check_all("data", group="billing", expected=expected)
         self.visit()
         self.press("p99 by stage")
         self.expect("flush", within=".plot:has(canvas)")
@@ -95,9 +91,9 @@ class OneNode(browser.Test):
         self.press("Last day")
         self.check("day")
         self.page.emulateMedia({"colorScheme": "dark"})
-        self.check_all("dark", group="billing")
+        self.check_all("dark", group="billing", expected=expected)
         self.page.setViewportSize(browser.PHONE)
-        self.check_all("phone", group="billing")
+        self.check_all("phone", group="billing", expected=expected)
 
     def test_a_stuck_record_is_copied_and_skipped_with_the_keyboard(self):
         site = self.start()
@@ -235,7 +231,8 @@ class Soak(browser.Test):
         import soak
 
         course = soak.Soak(plan.Plan(0.1), random.Random(harness.seed()), 120)
-        fix_http_port(course.cluster[1])
+        args = course.cluster[1].args  # The console has to keep its address when its node restarts.
+        args[args.index("--http") + 1] = f"127.0.0.1:{clusters.free_ports(1)[0]}"
         application = course.plan.applications[0]
         set_up, shown = course.site.set_up, set()
 
@@ -265,6 +262,7 @@ class Soak(browser.Test):
 
 class Manual(browser.Test):
     def publish(self, name):
+        self.page.waitForSelector("main:not(:has(.notice.warn))")
         self.picture(f"Manual/{name}", whole=False)
         if RENEW_MANUAL:
             subprocess.run(["pngquant", "--force", "--strip", "--nofs", "--speed", "1", "--output",
@@ -277,7 +275,7 @@ class Manual(browser.Test):
         site = self.enterContext(shop.Shop(nodes))
         site.start_trade()
         site.start_crashing_consumer()
-        samples = 30 if RENEW_MANUAL else 3  # Five minutes of samples fill the width of a plot.
+        samples = 18 if RENEW_MANUAL else 3  # Three minutes of samples fill the width of a plot.
         self.assertTrue(harness.wait_until(
             lambda: sum(map(bool, api.Api(nodes[0]).get("history")["records_per_s"])) >= samples, 300, 5))
         self.visit()

@@ -90,8 +90,10 @@ export function command(text) {
     show(copied ? "Copied" : "Press Ctrl-C");
     setTimeout(show, COPIED_MS, "Copy");
   };
-  // Each word is a box, because a line break inside "--partition" would mislead a reader.
-  const boxes = text.split(/(\s+)/).map((word, at) => (at % 2 ? word : h("span", {}, word)));
+  // Each word, or flag with its value, is a box, so no line breaks inside "--partition 2".
+  const boxes = text
+    .split(/(-\S+ [^\s-]\S*|\S+)/)
+    .map((part, at) => (at % 2 ? h("span", {}, part) : part));
   return h(
     "div.command",
     { key: text },

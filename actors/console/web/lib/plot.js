@@ -19,7 +19,7 @@ import { byteRate, minute, moment } from "./format.js";
 const Dygraph = Reflect.get(window, "Dygraph");
 
 const COLORS = 6; // The style sheet defines --series-0 to --series-5.
-const SHORTEST_SPAN_MS = 300_000;
+const SHORTEST_SPAN_MS = 120_000;
 const darkScheme = matchMedia("(prefers-color-scheme: dark)");
 /** @type {Map<HTMLElement, {graph: {destroy(): void}, signature: string}>} */
 const graphs = new Map();
@@ -57,7 +57,8 @@ function optionsOf({ times, series, format, highest }, first, style) {
     valueRange: [0, top * 1.15 || 1],
     labelsKMG2: format === byteRate,
     strokeWidth: 1.75,
-    pointSize: 2,
+    pointSize: 2.5,
+    xRangePad: 4,
     fillGraph: series.length <= 2,
     fillAlpha: 0.08,
     gridLineColor: line,

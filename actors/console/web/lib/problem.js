@@ -58,7 +58,8 @@ export function problemCard(problem, nowMs) {
         "dl.affected",
         {},
         definitions({
-          Nodes: problem.nodes.length > 0 && link("nodes", {}, problem.nodes.join(", ")),
+          [problem.nodes.length > 1 ? "Nodes" : "Node"]:
+            problem.nodes.length > 0 && link("nodes", {}, problem.nodes.join(", ")),
           Topics: affected(problem.topics, topicLink),
           Groups: affected(problem.groups, groupLink),
           Clients: affected(problem.clients, clientLink),

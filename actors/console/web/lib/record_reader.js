@@ -16,6 +16,10 @@ import { pauseAfter } from "./poll.js";
 
 export const KEPT_RECORDS = 500;
 const LIVE_MS = 2000;
+const RETRY_MS = 5000;
+
+/** @param {number} ms */
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export class RecordReader {
   /** @type {LogRecord[]} */
@@ -71,10 +75,14 @@ export class RecordReader {
     return data;
   }
 
-  /** Reads the first page. */
+  /** Reads the first page, and retries after a transient failure. */
   async start() {
     this.stop();
-    await this.#read();
+    for (const activity = this.#activity; activity === this.#activity; await sleep(RETRY_MS)) {
+      if (document.hidden) continue;
+      await this.#read();
+      if (!this.failure?.transient) return;
+    }
   }
 
   /** Appends the next page to the list. */
@@ -129,8 +137,7 @@ export class RecordReader {
         if (this.data?.order === "oldest") await this.#readNext();
         else cursor = await this.#readNewer(cursor);
       }
-      const pause = pauseAfter(began, LIVE_MS, this.data);
-      await new Promise((resolve) => setTimeout(resolve, pause));
+      await sleep(pauseAfter(began, LIVE_MS, this.data));
     }
   }
 }

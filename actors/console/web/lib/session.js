@@ -30,7 +30,8 @@ export async function loadSession() {
   if (data && session.data?.identity && !data.identity) session.ended = true;
   if (!failure?.transient) session.data = data;
   session.failure = failure;
-  timer = setTimeout(loadSession, failure ? RETRY_MS : CHECK_MS);
+  const leftMs = failure ? 0 : (data.expires_ms ?? Infinity) - Date.now();
+  timer = setTimeout(loadSession, Math.min(Math.max(leftMs, RETRY_MS), CHECK_MS));
   redraw();
 }
 

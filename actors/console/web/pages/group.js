@@ -249,7 +249,10 @@ function details(group, params) {
       "Lag in records": count(group.lag_records),
       "Lag in time": seconds(group.lag_seconds),
       Members: count(members.length),
-      Protocol: Boolean(group.protocol) && [group.protocol, group.assignor && h("small", {}, group.assignor)],
+      Protocol: Boolean(group.protocol) && [
+        group.protocol,
+        group.assignor && h("small", {}, group.assignor),
+      ],
       Coordinator: group.coordinator != null && `node ${group.coordinator}`,
       "Last rebalance": moment(rebalances[0]?.time_ms),
     }),

@@ -13,7 +13,8 @@ import { filter, pager, paging, table } from "../lib/table.js";
  * @typedef {{changes: Entry[], total: number}} Timeline
  */
 
-const RECENT_ENTRIES = 20;
+const RECENT_ENTRIES = 200;
+const RECENT_OF_A_KIND = 4;
 const KINDS = {
   "": "All",
   setting: "Settings",
@@ -25,6 +26,16 @@ const KINDS = {
 
 const keyOf = (/** @type {Entry} */ entry) => `${entry.time_ms} ${entry.text}`;
 
+/**
+ * Keeps the newest entries of each kind, so restarting clients do not hide a changed setting.
+ * @param {Entry[]} changes
+ */
+function newestOfEachKind(changes) {
+  /** @type {Record<string, number>} */
+  const seen = {};
+  return changes.filter(({ kind }) => (seen[kind] = (seen[kind] ?? 0) + 1) <= RECENT_OF_A_KIND);
+}
+
 export function recentChanges() {
   const answer = pollHistory("history/changes", { limit: RECENT_ENTRIES });
   return loaded(answer, (/** @type {Timeline} */ { changes }) =>
@@ -32,7 +43,7 @@ export function recentChanges() {
       ? h(
           "ol.card.timeline",
           { tabindex: 0, "aria-label": "Recent changes" },
-          changes.map((entry) =>
+          newestOfEachKind(changes).map((entry) =>
             h(
               "li",
               { key: keyOf(entry) },

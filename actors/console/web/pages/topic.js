@@ -119,7 +119,7 @@ function partitionTable(name, partitions) {
           {},
           replicas?.map((node) =>
             in_sync?.includes(node) === false
-              ? badge("warn", `${node} not in sync`)
+              ? badge("warn", `node ${node} not in sync`)
               : badge("plain", node),
           ),
         ),
@@ -171,15 +171,20 @@ export function topicSettingsPage({ name = "" }) {
           Created: moment(topic.created_ms),
         }),
       ),
-      table("Settings", settings, (setting) => setting.name, [
-        ["Setting", (setting) => h("code", {}, setting.name)],
+      table(
+        "Settings",
+        [...settings].sort((one, other) => Number(other.set) - Number(one.set)),
+        (setting) => setting.name,
         [
-          "Value",
-          (setting) => h("div.row", {}, setting.value, setting.set && badge("info", "set")),
+          ["Setting", (setting) => h("code", {}, setting.name)],
+          [
+            "Value",
+            (setting) => h("div.row", {}, setting.value, setting.set && badge("info", "set")),
+          ],
+          ["Default", (setting) => h("span.muted", {}, setting.default)],
+          ["Action", (setting) => changeButton("Change…", editSetting(name, setting)), "action"],
         ],
-        ["Default", (setting) => h("span.muted", {}, setting.default)],
-        ["Action", (setting) => changeButton("Change…", editSetting(name, setting)), "action"],
-      ]),
+      ),
     ]),
   );
 }
