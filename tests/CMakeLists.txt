@@ -73,6 +73,7 @@ if(NOT LANCE_SANITIZE MATCHES "thread") # one thread each
 endif()
 if(LANCE_PROGRAMS)
   add_subdirectory(system)
+  add_subdirectory(console)
   add_subdirectory(k8s)
   add_subdirectory(monitoring)
   add_subdirectory(fault)
