@@ -267,6 +267,10 @@ void cluster_parts::tell_routes(const std::vector<caf::actor>& ingestion,
   caf::anon_send(forwarder_, forward_routes{ingestion, storage, networks, metadata, groups});
   if (alone())
     return;
+  nodes_seen configured; // Reports name these nodes until the table of nodes has been read.
+  for (const auto id : member_ids(plan_, self_.id))
+    configured.list.push_back({.id = id});
+  caf::anon_send(forwarder_, std::move(configured));
   for (const auto& shard : storage)
     caf::anon_send(shard, replica_routes{vote_keeper_, forwarder_});
   caf::anon_send(peers_.directory, peer_routes{storage, metadata, forwarder_});

@@ -46,7 +46,7 @@ std::set<node_id> forward_actor::all_nodes() const {
   for (const auto& each : reports_.members.list)
     nodes.insert(each.id);
   for (const auto& [node, peer] : peers_)
-    if (peer.broker || reports_.members.list.empty())
+    if (peer.broker)
       nodes.emplace(node);
   return nodes;
 }

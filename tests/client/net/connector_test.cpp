@@ -153,3 +153,22 @@ TEST_CASE("a log that got another topic's number is not gone on with") {
   CHECK_FALSE(told.error().retriable);
   CHECK(connector{options}.connect(soon(), log_id{8}));
 }
+
+TEST_CASE("client_id: Hello has it, cut to what a server accepts") {
+  fake_server echo{[](peer& from, int) {
+    const auto seen = from.read_any();
+    const auto hello = seen ? wire::decode_hello(seen->payload) : fail(errc::closed);
+    from.reply(wire::command::topic_response,
+               wire::encode(wire::hello_reply{.cluster = hello ? hello->client_id : "rejected"}));
+    (void)from.read_any();
+  }};
+  const auto received = [&](std::string id) {
+    auto options = echo.options();
+    options.client_id = std::move(id);
+    connector named{options};
+    REQUIRE(named.connect(soon()));
+    return named.cluster();
+  };
+  CHECK(received("checkout") == "checkout");
+  CHECK(received(std::string(1'000, '\xff')).size() == 240);
+}
