@@ -82,6 +82,9 @@ wire::stuck_partition stuck_at(const client::group_view& view, std::size_t index
     stuck.host = owner->host;
   } else if (const auto* last = churn_within(view.group, UINT64_MAX).last_departure) {
     stuck.member = last->member;
+    // The id of a classic member is its client id or instance id, a dash, and a random number.
+    if (!view.group.protocol_type.empty())
+      stuck.client_id = last->member.substr(0, last->member.rfind('-'));
   }
   return stuck;
 }
@@ -104,6 +107,9 @@ void add_culprits(watched_group& watched) {
   for (const auto& each : group.members)
     if (symptoms.clients.size() < named_clients_max)
       symptoms.clients.push_back(each.client.empty() ? each.name : each.client);
+  for (const auto& each : symptoms.stuck)
+    if (symptoms.clients.empty() && !each.member.empty())
+      symptoms.clients.push_back(each.client_id.empty() ? each.member : each.client_id);
   if (const auto* last = churn_within(group, UINT64_MAX).last_departure)
     symptoms.last_departure = rebalance_text(*last);
   symptoms.rebalances = churn_within(group, storm_window_ms).rebalances;

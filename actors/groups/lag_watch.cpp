@@ -1,6 +1,7 @@
 #include "actors/groups/lag_watch.hpp"
 
 #include <algorithm>
+#include <ctime>
 #include <set>
 #include <utility>
 
@@ -19,6 +20,13 @@ constexpr std::uint64_t rest_min_ns = 5 * s_in_ns;
 constexpr std::chrono::milliseconds patience{2000};
 /// Pages with more details than this take monitoring systems too long.
 constexpr std::uint64_t detail_bytes_max = 64 * MiB;
+
+std::uint64_t lag_thread_cpu_ns() noexcept {
+  timespec used{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return static_cast<std::uint64_t>(used.tv_sec) * s_in_ns +
+         static_cast<std::uint64_t>(used.tv_nsec);
+}
 
 std::vector<wire::group_partition_info> partitions_in(const lag_slice& slice) {
   std::set<log_id> logs;
@@ -57,7 +65,11 @@ void lag_watch::look(lag_slice slice) {
 
 void lag_watch::run() {
   while (await_slice()) {
-    const auto busy_ns = look_at_all();
+    const auto cpu_before_ns = lag_thread_cpu_ns();
+    const auto took_ns = look_at_all();
+    // Waiting for a slow node is no work, and must not make looks rare during an incident. The
+    // factor leaves room for the work of the lanes that answer this thread.
+    const auto busy_ns = std::min(took_ns, 8 * (lag_thread_cpu_ns() - cpu_before_ns));
     if (after_look_)
       after_look_();
     const auto rest = deadline::at_ns(deadline::now_ns() + std::max(rest_min_ns, 9 * busy_ns));

@@ -109,6 +109,9 @@ class node_advisor {
     if (topics.empty() && made.nodes.empty() && !transaction)
       for (const auto& concern : finding.concerns)
         topics.push_back(concern.substr(0, concern.find('/')));
+    if (kind == "transaction_open" && !finding.concerns.empty())
+      made.commands.push_back({"Abort it (its records are discarded)",
+                               lnc_line("transaction abort", finding.concerns.front())});
     add_commands(made, topics.empty() ? "" : topics.front());
     const bool internal = std::ranges::any_of(topics, wire::is_internal_log_name);
     const bool unspecific = topics.empty() && !found_.cluster;
@@ -186,7 +189,13 @@ class node_advisor {
     made.cause = "Producers wait " + show_latency(worst.ack_us * us_in_ns) + " (p99 " +
                  show_latency(worst.ack_p99_us * us_in_ns) + "), ";
     explain_slow_acks(made, worst);
-    to.push_back(std::move(made));
+    // The cause of slow acknowledgements also explains replicas with lag, and stalls.
+    const auto effect = std::ranges::find_if(to, [](const problem& each) {
+      return each.kind == "replica_lags" || each.kind == "stalled";
+    });
+    if (effect != to.end())
+      made.severity = effect->severity;
+    to.insert(effect, std::move(made));
   }
 
  private:
@@ -197,7 +206,7 @@ class node_advisor {
     std::uint64_t disk_us = 0;
     for (const auto& [node, each] : symptoms_)
       if (const auto us = only_tail ? each.acks.disk_p99_us : each.acks.disk_us;
-          us * 5 >= (only_tail ? worst.ack_p99_us : worst.ack_us)) {
+          us * 8 >= (only_tail ? worst.ack_p99_us : worst.ack_us)) {
         slow_disks.push_back(node);
         disk_us = std::max(disk_us, us);
       }
@@ -339,9 +348,9 @@ std::vector<problem> node_problems(const cluster_findings& found, const cluster_
   if (!problems.empty() && found.status.healthy_nodes < found.status.node_count &&
       std::ranges::any_of(found.findings, &wire::finding::degraded))
     problems.front().severity = problem_severity::critical;
-  advisor.add_slow_acks(problems);
   for (const auto& each : found.findings)
     problems.push_back(advisor.from_finding(each));
+  advisor.add_slow_acks(problems);
   advisor.add_low_disks(problems);
   advisor.add_certificates(problems, false);
   return problems;

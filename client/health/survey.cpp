@@ -12,7 +12,7 @@ namespace lance::client {
 namespace {
 
 constexpr std::uint64_t long_transaction_ms = 10'000;
-constexpr std::chrono::milliseconds transactions_wait{1'000};
+constexpr std::chrono::milliseconds transactions_wait{2'000};
 
 // After a change of coordinator two nodes report a group for some seconds. The worse report wins.
 void merge_groups(cluster_symptoms& to, std::vector<wire::group_symptoms> groups) {

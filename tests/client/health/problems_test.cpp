@@ -31,6 +31,10 @@ TEST_CASE("problems: slow acknowledgements are blamed on the follower with the s
   CHECK_THAT(slow.cause, Catch::Contains("the disk of node 2 is slow"));
   CHECK(slow.commands.at(0).command == "kubectl exec lance-1 -n shop -- lance doctor");
   CHECK(slow.since_ms == 80'000U);
+  found.findings = {{.kind = "node_offline", .problem = "a"},
+                    {.kind = "replica_lags", .problem = "b"}};
+  const auto cause = client::node_problems(found, seen, 100'000).at(1);
+  CHECK((cause.kind == "slow_acks" && cause.severity == client::problem_severity::critical));
 }
 
 TEST_CASE("problems: a finding of a newer server keeps its words, and gets a command") {
