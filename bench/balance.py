@@ -55,7 +55,7 @@ class Producer:
         sys.path.insert(0, tools.python_packages())
         self.chosen = chosen
         self.client = importlib.import_module("confluent_kafka").Producer(
-            {"bootstrap.servers": server, "enable.idempotence": True, "linger.ms": 0, "log_level": 3})
+            {"bootstrap.servers": server, "enable.idempotence": True, "linger.ms": 0, "log_level": 2})
         self.latencies: list[float] = []
 
     def send(self, number: int, value: bytes, due: float) -> None:

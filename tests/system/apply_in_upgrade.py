@@ -14,6 +14,7 @@ def check(test, topic):
         return test.lnc("--json", "cluster", "balance", *words, timeout=300).json_lines()[0]["moves"]
 
     for log in test.lnc("--json", "cluster", "status").json_lines()[0]["cluster"]["logs"]:
-        test.lnc("cluster", "transfer", f"{log['topic']}/{log['partition']}", min(log["replicas"]))
+        if log["topic"] != "0":  # Version 0.3.0 refuses the name of the default topic.
+            test.lnc("cluster", "transfer", f"{log['topic']}/{log['partition']}", min(log["replicas"]))
     test.assertNotEqual(moves("--yes", "--interval=0"), [])
     test.assertEqual(moves("--dry-run"), [])

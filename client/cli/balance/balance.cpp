@@ -14,6 +14,7 @@
 #include "client/cli/output/cluster_text.hpp"
 #include "client/cli/output/progress.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/formats.hpp"
 
 namespace lance::client::cli {
 
@@ -194,6 +195,11 @@ class balance_run {
       for (auto& node : cluster_.nodes) // A node that is to leave need not be connected.
         if (!node.connected && drain_.contains(node.id))
           node.state = wire::node_state::draining;
+      // Version 0.3.0 moves the default topic only in a drain.
+      if (std::ranges::any_of(cluster_.nodes, [](const auto& node) {
+            return node.connected && node.formats <= runtime::kafka_level;
+          }))
+        std::erase_if(cluster_.logs, [](const auto& log) { return log.topic == default_topic; });
       if (schedule_)
         schedule_->observe(cluster_, clock_.steady_ns());
     });
@@ -227,7 +233,7 @@ class balance_run {
       return now_ns > healthy_ns_ + allowed_ns ? obstacle : "";
     healthy_ns_ = now_ns;
     // A new leader keeps its partition for 10 s, and a copy may be as slow as 1 MiB/s.
-    allowed_ns += 15 * s_in_ns + *parse_duration_ns(options_.interval);
+    allowed_ns += 15 * s_in_ns + (schedule_ ? schedule_->handover_interval_ns() : 0);
     std::vector<std::string> names;
     for (const auto& log : cluster_.logs) {
       if (!log.learners.empty())

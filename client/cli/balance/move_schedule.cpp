@@ -41,8 +41,10 @@ void move_schedule::observe(const wire::cluster_description& cluster, std::uint6
   unfinished_ = 0;
   for (const auto& log : cluster.logs) {
     const auto known = before.find(log.log);
-    if (known != before.end() && known->second.leader && log.end > known->second.end)
+    if (known != before.end() && known->second.leader && log.end > known->second.end) {
       busy_until_ns_ = now_ns + idle_after_ns;
+      written_.insert(log.log);
+    }
     if (!has_placed_replicas(log))
       moving_[log.log] = moved[log.log];
     if (!has_placed_replicas(log) || log.leader != log.replicas.front())
@@ -62,6 +64,8 @@ std::optional<partition_move> move_schedule::take(std::uint64_t now_ns) {
   const auto large = static_cast<std::size_t>(
       std::ranges::count_if(moving_, [](const auto& each) { return each.second >= large_bytes; }));
   const auto next = std::ranges::find_if(waiting_, [&](const partition_move& move) {
+    if (sees_producers(now_ns) && now_ns < next_handover_ns_ && interrupts_producers(move))
+      return false;
     return !moving_.contains(move.log) &&
            (move.copied_bytes < large_bytes || large < large_moving_max);
   });
@@ -72,7 +76,25 @@ std::optional<partition_move> move_schedule::take(std::uint64_t now_ns) {
   moving_[move.log] = move.copied_bytes;
   ++unfinished_;
   next_move_ns_ = now_ns + interval_ns_;
+  if (interrupts_producers(move))
+    next_handover_ns_ = now_ns + handover_interval_ns();
   return move;
+}
+
+// Any partition may have producers until the first reports have arrived.
+bool move_schedule::interrupts_producers(const partition_move& move) const {
+  return move.from.front() != move.request.replicas.front() &&
+         (written_.empty() || written_.contains(move.log));
+}
+
+// Kafka's clients need some tenths of a second to follow a new leader. The fewer partitions they
+// write to, the larger is the share of records that one handover delays. With the default interval,
+// a delay of 0.5 s hits at most 0.5% of the records of ten or more partitions.
+std::uint64_t move_schedule::handover_interval_ns() const {
+  constexpr std::size_t few_partitions = 10;
+  constexpr std::size_t many_partitions = 200;
+  const auto partitions = written_.empty() ? logs_.size() : written_.size();
+  return interval_ns_ * many_partitions / std::clamp(partitions, few_partitions, many_partitions);
 }
 
 } // namespace lance::client::cli

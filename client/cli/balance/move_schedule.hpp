@@ -8,6 +8,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -49,16 +50,22 @@ class move_schedule {
   /// Counts the moves that were dropped because their partitions were placed otherwise meanwhile.
   [[nodiscard]] std::size_t outdated() const { return outdated_; }
   [[nodiscard]] bool sees_producers(std::uint64_t now_ns) const { return now_ns < busy_until_ns_; }
+  /// Returns the time between two moves that give producers a new leader.
+  [[nodiscard]] std::uint64_t handover_interval_ns() const;
 
  private:
+  [[nodiscard]] bool interrupts_producers(const partition_move& move) const;
+
   std::deque<partition_move> waiting_;
   std::uint64_t interval_ns_;
   std::map<log_id, wire::cluster_log> logs_;
   std::map<log_id, std::uint64_t> moving_; // The values are the bytes to copy.
+  std::set<log_id> written_; // Producers have written to these partitions during the run.
   std::size_t unfinished_ = 0;
   std::size_t outdated_ = 0;
   std::uint64_t busy_until_ns_ = 0;
   std::uint64_t next_move_ns_ = 0;
+  std::uint64_t next_handover_ns_ = 0;
   bool blocked_ = true;
 };
 

@@ -177,6 +177,17 @@ TEST_CASE(
   CHECK(small.remaining() == 200);
 }
 
+TEST_CASE("balance: leaders change more slowly where producers write to few partitions") {
+  auto cluster = cluster_with(3, 40);
+  auto schedule = schedule_for(cluster, 0);
+  for (auto& log : cluster.logs)
+    log.end = byte_offset{100};
+  schedule.observe(cluster, 60 * s_in_ns);
+  CHECK(take_all(schedule, 60) == 1);
+  CHECK(take_all(schedule, 64) == 0);
+  CHECK(take_all(schedule, 65) == 1);
+}
+
 TEST_CASE("balance: no move begins while a node is down, or against a newer placement") {
   auto cluster = cluster_with(3, 3);
   auto schedule = schedule_for(cluster, 0);
