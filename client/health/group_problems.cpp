@@ -43,15 +43,12 @@ void add_record_commands(problem& to, const wire::group_symptoms& group) {
                            partition + " --record " + record + (kick ? " --kick" : ""))});
 }
 
+// The lag ends in front of an open transaction, so its records never make a group look stuck. Only
+// a transaction that holds the group's offsets does.
 bool waits_behind(const wire::group_symptoms& group, const wire::transaction_info& transaction) {
   const auto& at = group.stuck.front();
-  if (at.departures > 1 || transaction.age_ms + look_slack_ms < at.age_ms)
-    return false;
-  const auto topic =
-      std::ranges::find(transaction.topics, at.topic, &wire::transaction_topic::name);
-  return std::ranges::count(transaction.groups, group.name) > 0 ||
-         (topic != transaction.topics.end() &&
-          std::ranges::count(topic->partitions, at.partition) > 0);
+  return at.departures <= 1 && transaction.age_ms + look_slack_ms >= at.age_ms &&
+         std::ranges::count(transaction.groups, group.name) > 0;
 }
 
 problem held_problem(const wire::group_symptoms& group, const wire::transaction_info& transaction) {

@@ -126,10 +126,10 @@ def no_leader(stage):
 def full_disk(stage):
     shop(stage)
     stage.lnc("topic", "create", "logs")
-    stage.write("logs", [os.urandom(900_000)] * 160)
+    stage.write("logs", [os.urandom(900_000)] * 140)
     space = shutil.disk_usage(stage.disk)
     with open(os.path.join(stage.disk, "core"), "wb") as file:
-        os.posix_fallocate(file.fileno(), 0, space.free - space.total // 30)
+        os.posix_fallocate(file.fileno(), 0, max(1, space.free - space.total // 30))
     return Night("disk_full", "The largest topic is logs", "topic set logs --max-bytes",
                  {"topics": "orders", "clients": "checkout"}, stage.paste)
 

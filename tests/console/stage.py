@@ -131,7 +131,7 @@ class Stage(contextlib.ExitStack):
         producer = self.producer("checkout")
         for value in values:
             producer.produce(topic, value, partition=partition)
-        if producer.flush(60) != 0:
+        if producer.flush(60 * harness.SLOWEST) != 0:
             raise AssertionError(f"records for {topic} were not delivered")
 
     def keep_writing(self, topic, client="checkout", padding=0, late_s=0, **settings):
