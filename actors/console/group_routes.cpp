@@ -248,6 +248,9 @@ response answer_group(const request& asked) {
   }
   const bool moving =
       std::ranges::any_of(group->partitions, [](const auto& at) { return at.owner != at.target; });
+  auto holders = holders_json(asked, *group, open, now_ms);
+  if (!holders.empty())
+    seen.notices.emplace_back("The lag does not count the records behind an open transaction.");
   auto body = group_outline(symptoms, now_ms);
   body.update({{"coordinator", group->coordinator.value},
                {"generation", group->generation},
@@ -259,7 +262,7 @@ response answer_group(const request& asked) {
                {"partitions", group_partitions_json(page)},
                {"stuck", stuck_json(symptoms, now_ms)},
                {"rebalances", rebalances_json(*group, now_ms)},
-               {"transactions", holders_json(asked, *group, open, now_ms)},
+               {"transactions", std::move(holders)},
                {"problems", std::move(problems)},
                {"notices", seen.notices}});
   return json_answer(std::move(body));

@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "cluster/groups/group.hpp"
+
 namespace lance::actors {
 
 using wire::group_health;
@@ -59,9 +61,11 @@ member_churn churn_within(const wire::group_description& group, std::uint64_t wi
   return found;
 }
 
-// A rolling restart replaces each member once, so a storm has more returns than members.
+// A rolling restart replaces each member once, so a storm has more returns than members. The
+// coordinator remembers only some events, which limits the count in a large group.
 bool is_storm(const member_churn& churn, const watched_group& group) noexcept {
-  return churn.returns >= storm_departures && churn.returns > group.members + 1;
+  return churn.returns >= storm_departures &&
+         churn.returns > std::min(group.members + 1, cluster::recent_rebalances_max / 2 - 2);
 }
 
 wire::stuck_partition stuck_at(const client::group_view& view, std::size_t index,

@@ -67,7 +67,7 @@ problem stuck_problem(const wire::group_symptoms& group) {
                          "commits in batches, it may fail on a later record."};
   if (at.departures > 0 || at.member.empty())
     made.cause = "Its consumer has crashed or left" +
-                 (at.departures > 1 ? " " + show_count(at.departures, "time") : "") +
+                 (at.departures > 1 ? " at least " + show_count(at.departures, "time") : "") +
                  " without committing this record.";
   else
     made.cause = "Consumer " + (at.client_id.empty() ? at.member : at.client_id) +

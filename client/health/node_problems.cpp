@@ -241,7 +241,8 @@ class node_advisor {
       const auto half =
           std::max<std::uint64_t>(1, disk.largest_bytes / disk.largest_partitions / 2 / MiB);
       to.commands.insert(to.commands.begin(),
-                         {"Delete the older half of " + disk.largest_topic,
+                         {"Delete the oldest records of " + disk.largest_topic +
+                              ", down to this size for each partition",
                           lnc_line("topic set", disk.largest_topic,
                                    "--max-bytes " + std::to_string(half) + "MiB")});
     }

@@ -126,7 +126,7 @@ def no_leader(stage):
 def full_disk(stage):
     shop(stage)
     stage.lnc("topic", "create", "logs")
-    stage.write("logs", [os.urandom(900_000)] * 140)
+    stage.write("logs", [os.urandom(900_000)] * 150)
     space = shutil.disk_usage(stage.disk)
     with open(os.path.join(stage.disk, "core"), "wb") as file:
         os.posix_fallocate(file.fileno(), 0, max(1, space.free - space.total // 30))
