@@ -213,6 +213,8 @@ class Nights(browser.Test):
             self.check(f"{name}-{nodes}-whole")
             if "groups" in night.hits:
                 self.visit("group", name=night.hits["groups"])
+                if name == "open_transaction":
+                    self.expect(night.command, within="table")
                 self.check(f"{name}-{nodes}-group")
             self.visit("clients")
             self.check(f"{name}-{nodes}-clients")

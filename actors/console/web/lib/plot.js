@@ -47,18 +47,18 @@ function pointAt(time) {
  */
 function optionsOf({ times, series, format, highest }, first, style) {
   const last = times[times.length - 1];
+  const span = Math.max(last - times[first], SHORTEST_SPAN_MS);
   const top =
     highest ?? Math.max(...series.flatMap((each) => each.values.map((value) => value ?? 0)));
   const line = style.getPropertyValue("--line");
   return {
     labels: ["time", ...series.map((_, index) => `series ${index}`)],
     colors: series.map((_, index) => style.getPropertyValue(`--series-${index % COLORS}`)),
-    dateWindow: [Math.min(times[first], last - SHORTEST_SPAN_MS), last],
+    dateWindow: [last - span, last + span / 100],
     valueRange: [0, top * 1.15 || 1],
     labelsKMG2: format === byteRate,
     strokeWidth: 1.75,
     pointSize: 2.5,
-    xRangePad: 4,
     fillGraph: series.length <= 2,
     fillAlpha: 0.08,
     gridLineColor: line,

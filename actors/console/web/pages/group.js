@@ -117,7 +117,7 @@ function stuckCard(group, chosen) {
           Member: stuck.member || false,
           Departures:
             stuck.departures > 0 &&
-            `${counted(stuck.departures, "member")} left or timed out since then`,
+            `at least ${counted(stuck.departures, "member")} left or timed out since then`,
         }),
       ),
       notice("plain", allowance(group)),

@@ -50,6 +50,18 @@ function verdict(now, stale) {
   );
 }
 
+/**
+ * Moves further problems of a kind behind the other urgent ones, so that one kind cannot fill the
+ * first screen.
+ * @param {Problem[]} problems
+ */
+function repeatsLast(problems) {
+  const leads = (/** @type {Problem} */ problem) =>
+    problem.severity !== "advice" &&
+    problem === problems.find((each) => each.kind === problem.kind);
+  return [...problems.filter(leads), ...problems.filter((problem) => !leads(problem))];
+}
+
 /** @param {Params} params */
 export function nowPage(params) {
   /** @type {Answer<Now>} */
@@ -62,7 +74,7 @@ export function nowPage(params) {
         h(
           "div.stack",
           {},
-          now.problems.map((problem) => problemCard(problem, now.time_ms)),
+          repeatsLast(now.problems).map((problem) => problemCard(problem, now.time_ms)),
           now.omitted_problems > 0 &&
             notice("warn", `The list omits ${counted(now.omitted_problems, "problem")}.`),
           warnings(now.notices),
