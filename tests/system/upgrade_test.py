@@ -13,9 +13,11 @@ import threading
 import time
 import unittest
 
+import apply_in_upgrade
 import auth_test
 import busy_partitions
 import clusters
+import console_in_upgrade
 import group_test
 import harness
 import level_4_features
@@ -119,6 +121,10 @@ class Upgrade(clusters.Test):
             self.assertEqual(self.format_versions(), {self.level})
             self.write_idle()
             self.lnc("backup", self.saved)
+            if self.level < console_in_upgrade.HISTORY_LEVEL:
+                console_in_upgrade.check_before_finish(self, TOPIC, GROUP)
+            if node.number == 1 and not kill:  # The cluster has nodes of both versions now.
+                apply_in_upgrade.check(self, "idle")
             if self.kafka:
                 self.kafka.check_data_at_rest()
             if self.features and self.features.lines:
@@ -197,6 +203,8 @@ class Upgrade(clusters.Test):
                 time.sleep(2)
                 if self.features:
                     self.features.check_after_finish()
+                console_in_upgrade.check_after_finish(self, TOPIC)
+                apply_in_upgrade.check(self, "idle")
             finally:
                 ends = [producer.end() for producer in producers]
                 harness.wait_until(lambda: self.lag() == 0)
