@@ -7,8 +7,8 @@ measured in the same run on the same file system.
 Rounds alternate between broker and floor; medians are printed with their range. `--only scale` asks
 the questions of scale.py instead, which take minutes and much disk: of `--partitions`, 10,000 when
 not given. `--beside` measures another build in turns with this one instead of the floor (beside.py).
-`./dev bench --only partitions`, `transactions` and `compaction` run the files of these names, which have
-options of their own.
+`./dev bench --only partitions`, `transactions`, `compaction` and `console` run the files of these names,
+which have options of their own.
 """
 
 import argparse
