@@ -3,6 +3,7 @@
 #include <array>
 #include <set>
 
+#include "actors/console/refresh_time.hpp"
 #include "actors/console/route.hpp"
 #include "actors/groups/lag_progress.hpp"
 #include "client/health/group_problems.hpp"
@@ -16,6 +17,8 @@ namespace {
 /// A coordinator or a partition without a leader delays a page by so much.
 constexpr std::chrono::milliseconds group_request_wait{2'000};
 constexpr std::size_t group_transactions_max = 10;
+/// Reading the first unread record counts as much as describing so many partitions.
+constexpr std::size_t lag_probe_cost = 20;
 constexpr std::size_t held_partitions_max = 20;
 
 template <class Item>
@@ -86,8 +89,10 @@ response answer_groups(const request& asked) {
   auto rows = json::array();
   for (const auto* each : *page)
     rows.push_back(group_outline(*each, now_ms));
-  return json_answer(
-      {{"total", chosen.size()}, {"notices", seen.notices}, {"groups", std::move(rows)}});
+  return json_answer({{"total", chosen.size()},
+                      {"refresh_ms", refresh_ms_for(seen.groups.size())},
+                      {"notices", seen.notices},
+                      {"groups", std::move(rows)}});
 }
 
 json group_members_json(const wire::group_description& group) {
@@ -251,6 +256,8 @@ response answer_group(const request& asked) {
   auto holders = holders_json(asked, *group, open, now_ms);
   if (!holders.empty())
     seen.notices.emplace_back("The lag does not count the records behind an open transaction.");
+  const auto probed = static_cast<std::size_t>(
+      std::ranges::count_if(page.lags, [](const auto& lag) { return lag && lag->bytes > 0; }));
   auto body = group_outline(symptoms, now_ms);
   body.update({{"coordinator", group->coordinator.value},
                {"generation", group->generation},
@@ -258,6 +265,7 @@ response answer_group(const request& asked) {
                {"assignor", group->protocol_type.empty() ? wire::to_text(group->strategy)
                                                          : std::string_view{group->protocol}},
                {"members", group_members_json(*group)},
+               {"refresh_ms", refresh_ms_for(group->partitions.size() + lag_probe_cost * probed)},
                {"total_partitions", group->partitions.size()},
                {"partitions", group_partitions_json(page)},
                {"stuck", stuck_json(symptoms, now_ms)},
