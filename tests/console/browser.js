@@ -29,7 +29,7 @@ const calls = {
     errors.length = requests.length = 0;
     page = await browser.newPage(options);
     page.setDefaultTimeout(timeoutMs);
-    page.on("pageerror", (error) => errors.push(error.stack));
+    page.on("pageerror", (error) => errors.push(error.stack || error.message));
     page.on("request", (request) => requests.push(request.url()));
     page.on("console", (message) => {
       // The browser logs each refused request to the API, which a page has to handle.

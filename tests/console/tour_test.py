@@ -244,6 +244,7 @@ class Soak(browser.Test):
                     self.check(page)
                     if self.page.texts("table"):
                         shown.add(page)
+                    concurrent.futures.wait([ended], 2)  # The browser has to leave CPU time to the nodes.
 
         # The soak's first fault waits for the login, which needs a running node.
         def set_up_and_log_in():

@@ -137,7 +137,7 @@ export function clientList(query, none) {
               client.connections
                 ? twoLines(
                     `${client.connections} to node${client.nodes.length > 1 ? "s" : ""} ${client.nodes.join(", ")}`,
-                    `${count(client.requests_per_s)} requests/s`,
+                    `${counted(client.requests_per_s, "request")}/s`,
                   )
                 : twoLines(
                     badge("plain", "disconnected"),

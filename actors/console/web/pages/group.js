@@ -6,34 +6,21 @@
 /** @import {Params} from "../lib/route.js" */
 /** @import {GroupSummary} from "./groups.js" */
 import { changeButton } from "../lib/change_dialog.js";
-import { moveOffsets, skipRecord } from "../lib/changes.js";
+import { moveOffsets } from "../lib/changes.js";
 import { h } from "../lib/dom.js";
-import {
-  bytes,
-  count,
-  counted,
-  duration,
-  moment,
-  rounded,
-  seconds,
-  UNKNOWN,
-  words,
-} from "../lib/format.js";
+import { bytes, count, duration, moment, rounded, seconds, UNKNOWN, words } from "../lib/format.js";
 import { pollHistory, rangeSwitch, timesOf } from "../lib/history.js";
 import {
   badge,
   clientLink,
   command,
-  definitions,
   empty,
   figures,
   heading,
   link,
   listed,
   loaded,
-  notice,
   section,
-  segments,
   topicLink,
   twoLines,
   warnings,
@@ -41,10 +28,9 @@ import {
 import { plot } from "../lib/plot.js";
 import { poll } from "../lib/poll.js";
 import { problemCard, since } from "../lib/problem.js";
-import { fetchRecord, positionOf, recordView } from "../lib/record_view.js";
-import { setParams } from "../lib/route.js";
 import { pager, paging, table } from "../lib/table.js";
 import { statusBadge } from "./groups.js";
+import { nameOf, stuckCard } from "./stuck_card.js";
 
 /**
  * @typedef {{topic: string, partition: number}} Partition
@@ -61,76 +47,6 @@ import { statusBadge } from "./groups.js";
  *   stuck: Stuck[], rebalances: {time_ms: number, generation: number, text: string}[],
  *   transactions: Transaction[], problems: Problem[], notices: string[]}} Group
  */
-
-const nameOf = (/** @type {Partition} */ each) => `${each.topic}/${each.partition}`;
-
-/**
- * Says what the group's protocol allows.
- * @param {Group} group
- */
-function allowance({ members, protocol }) {
-  if (!members.length) return "The group has no members now, so its offset can be moved.";
-  const rule =
-    protocol === "classic"
-      ? "Kafka's classic protocol lets offsets change only while a group has no members."
-      : "Its protocol lets an offset change only while no member reads the partition.";
-  return `The group is running. ${rule} Stop the consumers, or let the skip remove them first.`;
-}
-
-/** @param {Stuck} stuck */
-function stuckRecord({ topic, partition, record }) {
-  return loaded(
-    fetchRecord(topic, partition, `record:${record}`),
-    ({ records: [found], unavailable }) =>
-      found
-        ? [h("h3", {}, positionOf(found)), recordView(topic, found)]
-        : notice(
-            "plain",
-            unavailable[0]?.reason ?? "No committed record is at this offset or after it.",
-          ),
-  );
-}
-
-/** @param {Group} group @param {string} [chosen] */
-function stuckCard(group, chosen) {
-  const stuck = group.stuck.find((each) => nameOf(each) === chosen) ?? group.stuck[0];
-  const names = Object.fromEntries(group.stuck.map((each) => [nameOf(each), nameOf(each)]));
-  const [tone, verb] = group.status === "stuck" ? ["bad", "Stuck on"] : ["warn", "Stopped before"];
-  return h(
-    `article.card.problem.${tone}`,
-    {},
-    h(
-      "div.stack.loose",
-      {},
-      h("h2", {}, `${verb} record ${stuck.record} of ${nameOf(stuck)}`),
-      group.stuck.length > 1 &&
-        segments("Partition", names, nameOf(stuck), (name) => setParams({ stuck: name })),
-      h(
-        "dl.pairs",
-        {},
-        definitions({
-          Waiting: since(stuck.since_ms, Date.now()),
-          Client: Boolean(stuck.client_id) && [
-            clientLink(stuck.client_id),
-            stuck.host && ` at ${stuck.host}`,
-          ],
-          Member: stuck.member || false,
-          Departures:
-            stuck.departures > 0 &&
-            `at least ${counted(stuck.departures, "member")} left or timed out since then`,
-        }),
-      ),
-      notice("plain", allowance(group)),
-      h(
-        "div.row",
-        {},
-        changeButton("Copy to a topic and skip…", skipRecord(group.name, stuck, true), "primary"),
-        changeButton("Skip…", skipRecord(group.name, stuck, false)),
-      ),
-    ),
-    h("div.stack", {}, stuckRecord(stuck)),
-  );
-}
 
 /** @param {string} name */
 function lagPlots(name) {
