@@ -29,7 +29,6 @@ class record_headers {
   [[nodiscard]] bool empty() const noexcept { return count_ == 0; }
   /// In their order. A name may occur more than once.
   [[nodiscard]] std::vector<record_header> all() const;
-  [[nodiscard]] std::vector<record_header> first(std::size_t count) const;
 
  private:
   std::int32_t count_ = 0;
