@@ -67,6 +67,12 @@ json nodes_json(const client::cluster_findings& found, const client::diagnosis& 
 response answer_now(const request& asked) {
   const auto servers = client::limited(asked.node, now_request_wait);
   auto found = client::ask_findings(servers, false, now_election_wait);
+  if (!found && found.error().code == errc::timed_out) // A late answer is better than none.
+    found = client::ask_findings(client::limited(asked.node, 2 * now_request_wait), false,
+                                 now_election_wait);
+  if (!found && found.error().code == errc::timed_out)
+    return client::refuse(errc::timed_out, "this node is overloaded or hangs: open the console of "
+                                           "another node, and run here: lance doctor");
   if (!found)
     return tl::unexpected{found.error()};
   if (!found->judged)
