@@ -23,6 +23,7 @@ namespace {
 constexpr std::uint64_t copy_delay_ms = 1'000;
 /// A node that has much to copy continues after its next sample.
 constexpr std::uint64_t copy_time_max_ns = 4 * s_in_ns;
+constexpr std::uint64_t copy_overdue_ms = 4 * sample_step_ms;
 /// The last space of a full disk belongs to the metadata and the offsets of consumer groups.
 constexpr double spared_disk_bytes = 256 * MiB;
 
@@ -169,7 +170,7 @@ void recorder::copy_from_peers() {
   auto relayed = tables_.peers(false);
   if (!recovered_)
     relayed.push_back(store_.self());
-  client::admin own{to_own_node(own_node_, std::chrono::seconds{3})};
+  client::admin own{to_own_node(own_node_, std::chrono::seconds{5})};
   const auto end_ns = clock_.steady_ns() + copy_time_max_ns;
   for (auto asked = tables_.peers(true); !asked.empty() && clock_.steady_ns() < end_ns;) {
     page_query query{until_ms};
@@ -177,9 +178,9 @@ void recorder::copy_from_peers() {
       query.own.push_back(cursor_of(copied_, node));
     for (const auto node : relayed)
       query.relayed.push_back(cursor_of(copied_, node));
-    const auto reports = client::ask_nodes(own, {std::string{page_report_kind},
-                                                 std::string{as_text(wire::to_bytes(query))},
-                                                 std::exchange(asked, {})});
+    const auto reports = client::ask_nodes(
+        own, {std::string{page_report_kind}, std::string{as_text(wire::to_bytes(query))},
+              std::exchange(asked, {}), copy_time_max_ns / ms_in_ns});
     if (!reports)
       return;
     for (const auto& each : *reports) {
@@ -221,6 +222,16 @@ std::string recorder::notice() const {
   if (!is_upgraded())
     return "The history covers only this node since its start, until the upgrade is finished: "
            "lnc cluster upgrade --finish";
+  auto ends = store_.ends();
+  const auto newest_ms = [&](node_id node) {
+    return std::ranges::max(cursor_of(ends, node).sampled_ms);
+  };
+  for (const auto node : tables_.peers(true))
+    if (clock_.steady_ns() > started_ns_ + copy_overdue_ms * ms_in_ns &&
+        newest_ms(node) + copy_overdue_ms < store_.now_ms())
+      return node_title(node) +
+             " is missing from the newest values: it has just started, is "
+             "overloaded, has a wrong clock, or runs with console.enabled = false";
   const std::scoped_lock lock{guard_};
   if (save_error_.empty())
     return {};

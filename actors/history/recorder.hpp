@@ -65,6 +65,7 @@ class recorder {
 
   const sources from_;
   runtime::real_clock clock_;
+  const std::uint64_t started_ns_ = clock_.steady_ns();
   store store_;
   cluster_watch tables_;
   history_file file_;

@@ -39,7 +39,7 @@ def check_after_finish(test, topic):
     for node in test.cluster:
         api = Api(node)
         test.assertTrue(harness.wait_until(lambda api=api: len(api.get("history")["nodes"]) == 3, 60, 0.5))
-        test.assertIsNone(api.get("history")["notice"])
+        test.assertTrue(harness.wait_until(lambda api=api: api.get("history")["notice"] is None, 60, 0.5))
         test.assertTrue(has_history_file(node))
         test.assertTrue(harness.wait_until(
             lambda api=api: any(api.get("history/topic", name=topic)["records_per_s"]), 60, 0.5))
