@@ -28,7 +28,7 @@ wire::node_report failed_report(const error& why) {
 
 void report_service::provide(std::string kind, report_provider provider) {
   const std::scoped_lock lock{guard_};
-  const bool is_new = providers_.try_emplace(std::move(kind), std::move(provider)).second;
+  const bool is_new = providers_.emplace(std::move(kind), std::move(provider)).second;
   LANCE_CHECK(is_new, providers_.size());
 }
 

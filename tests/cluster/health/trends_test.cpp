@@ -2,6 +2,7 @@
 
 #include "cluster/health/ack_trend.hpp"
 #include "cluster/health/finding_ages.hpp"
+#include "runtime/types.hpp"
 
 using namespace lance;
 
