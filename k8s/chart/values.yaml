@@ -118,7 +118,8 @@ console:
     enabled: false
     className: ""
     host: ""
-    path: /
+    # The path / would also publish /metrics and /groups, which need no login.
+    path: /console
     tlsSecret: ""
     annotations: {}
 
