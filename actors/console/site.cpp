@@ -21,6 +21,7 @@ namespace {
 /// A request may wait so long for a worker, and its handler may then take as long again.
 constexpr std::chrono::seconds site_patience{10};
 constexpr std::size_t site_waiting_max = 256;
+constexpr std::string_view now_path = "/api/now";
 constexpr std::string_view session_path = "/api/session";
 constexpr std::string_view login_path = "/api/login";
 constexpr std::string_view logout_path = "/api/logout";
@@ -135,6 +136,7 @@ class site final : public http_site {
   std::atomic<bool> stopped_{false};
   // Each kind of work has its own threads, so that searches never hold up the first page, and
   // neither holds up a change. The pools are the last members, because their jobs use all others.
+  http_workers for_now_{4, site_waiting_max, "console-now"};
   http_workers for_overviews_{4, site_waiting_max, "console"};
   http_workers for_records_{2, site_waiting_max, "console-records"};
   http_workers for_changes_{2, site_waiting_max, "console-change"};
@@ -210,9 +212,10 @@ void site::serve_route(const route& to, const http_message& asked, const visitor
                     with_.time.steady_ns() + client::ns_of(to.shared_for));
     };
   }
-  auto& workers = to.kind == route_kind::overview  ? for_overviews_
-                  : to.kind == route_kind::records ? for_records_
-                                                   : for_changes_;
+  auto& workers = to.path == now_path               ? for_now_
+                  : to.kind == route_kind::overview ? for_overviews_
+                  : to.kind == route_kind::records  ? for_records_
+                                                    : for_changes_;
   const auto begin_by = client::deadline::after(site_patience);
   if (!workers.submit([this, &to, asked, done, begin_by, made = std::move(made)]() mutable {
         done(run(to, asked, made, begin_by));
