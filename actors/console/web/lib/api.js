@@ -8,6 +8,7 @@
  */
 
 const TIMEOUT_MS = 15_000; // The node's own deadline is 10 s.
+const POST_TIMEOUT_MS = 25_000; // A change may also wait 10 s for a thread.
 
 /** A Failure has the HTTP status of the answer, or 0 if the node did not answer. */
 export class Failure extends Error {
@@ -42,9 +43,10 @@ export function withQuery(path, query) {
 
 /** @param {string} path @param {RequestInit} options @returns {Promise<Answer<any>>} */
 async function send(path, options) {
+  const timeoutMs = options.method === "POST" ? POST_TIMEOUT_MS : TIMEOUT_MS;
   let response;
   try {
-    response = await fetch(`api/${path}`, { ...options, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    response = await fetch(`api/${path}`, { ...options, signal: AbortSignal.timeout(timeoutMs) });
   } catch {
     return { failure: new Failure(0, "This node does not answer.") };
   }
