@@ -99,6 +99,7 @@ void metadata_actor::cluster_part::linked(const peer_link& what) {
   const bool was_connected = nodes_.connected(what.peer);
   nodes_.linked(what);
   state_.linked(what, was_connected);
+  health_.linked(what, was_connected);
   leader_.check_soon();
   publish();
 }

@@ -48,6 +48,13 @@ void metadata_actor::health_part::changed(const log_condition& what) {
 
 // -- this node -------------------------------------------------------------------------------
 
+void metadata_actor::health_part::linked(const peer_link& what, bool was_connected) {
+  if (nodes_.connected(what.peer))
+    silent_.erase(what.peer);
+  else if (was_connected && what.silent)
+    silent_.insert(what.peer);
+}
+
 void metadata_actor::health_part::publish() {
   auto& start = replicas_.start();
   const auto now_ns = actor_.clock_.steady_ns();
@@ -64,11 +71,13 @@ void metadata_actor::health_part::publish() {
   }
   if (start.phase() == cluster::start_phase::serving)
     check_lag(now_ns);
-  published_state now{status(), coordinated, start.phase() == cluster::start_phase::current};
+  published_state now{status(), coordinated, start.phase() == cluster::start_phase::current,
+                      !coordinated && !silent_.empty() && !status().quorum_available};
   if (now == published_)
     return;
   published_ = std::move(now);
-  options_.tell_status(published_.status, published_.coordinated, published_.current);
+  options_.tell_status(published_.status, published_.coordinated,
+                       published_.current && !published_.cut_off);
 }
 
 // The second of two nodes and a drained node get no vote in the internal logs, and wait for none.

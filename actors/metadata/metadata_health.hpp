@@ -29,6 +29,8 @@ class metadata_actor::health_part {
   /// The node may have come further since the last call: the actor that asked for it hears what has
   /// changed.
   void publish();
+  /// Call it after node_part::linked(). `was_connected` is from before that call.
+  void linked(const peer_link& what, bool was_connected);
 
   [[nodiscard]] wire::cluster_status status() const;
   /// What is wrong, and which nodes may be stopped, as far as this node knows; valid until the next
@@ -45,6 +47,7 @@ class metadata_actor::health_part {
     wire::cluster_status status;
     bool coordinated = false; ///< the tables are complete, and `__meta` has a leader
     bool current = false;     ///< the replicas here have caught up since the start
+    bool cut_off = false;     ///< The other nodes may be serving without this one.
     friend bool operator==(const published_state&, const published_state&) = default;
   };
   struct judgement {
@@ -71,6 +74,7 @@ class metadata_actor::health_part {
   std::map<log_id, std::string_view> troubled_; ///< of the logs here, with their state
   std::map<log_id, std::uint64_t> leaderless_since_ns_;
   std::array<judgement, 2> judged_; ///< without names, and with them
+  std::set<node_id> silent_;        ///< These nodes were lost without closing their connections.
   cluster::finding_ages ages_;
   published_state published_;
 };

@@ -4,6 +4,7 @@
 
 import os
 import pathlib
+import signal
 import time
 
 import certificates
@@ -98,11 +99,18 @@ class Returns(clusters.Test):
         for node in self.cluster:
             self.assertNotIn("event=peer_refused", node.log())
 
-    def test_the_last_node_stays_ready(self):
+    def test_the_last_node_stays_ready_unless_it_may_be_cut_off(self):
         self.cluster = clusters.Cluster(3)
         self.addCleanup(self.cluster.kill)
         last = self.cluster.start()[1]
         self.assertTrue(harness.wait_until(lambda: last.http("/health/ready")[0] == 200, 30))
+        self.cluster.wait_healthy()
+        for number in (2, 3):
+            harness.freeze(self.cluster[number].process)
+        self.assertTrue(harness.wait_until(lambda: last.http("/health/ready")[0] == 503, 30))
+        for number in (2, 3):
+            self.cluster[number].process.send_signal(signal.SIGCONT)
+        self.cluster.wait_healthy()
         self.cluster.kill([2, 3])
         self.assertTrue(harness.wait_until(
             lambda: last.metrics().value("lance_cluster_leader_ready") == 0, 30, 0.2))
