@@ -346,8 +346,10 @@ http_reply http_loop::await_answer(connection& of) {
 }
 
 http_answer http_loop::answer(const http_message& asked, const http_peer& peer) const {
-  const bool browser = asked.field("user-agent").starts_with("Mozilla/") || !asked.origin.empty() ||
-                       !asked.fetch_site.empty();
+  const auto agent = asked.field("user-agent"); // PowerShell calls itself Mozilla, too.
+  const bool browser =
+      (agent.starts_with("Mozilla/") && agent.find("PowerShell/") == std::string_view::npos) ||
+      !asked.origin.empty() || !asked.fetch_site.empty();
   const http_request request{.method = asked.method,
                              .path = asked.path,
                              .authorization = asked.authorization,
