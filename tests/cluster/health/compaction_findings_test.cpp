@@ -19,7 +19,8 @@ TEST_CASE("compaction findings: a blocked replica degrades the cluster, and prec
 }
 
 TEST_CASE("compaction findings: an offline node holds the tombstones of its compacted partitions") {
-  health_facts facts{.status = {}, .cluster = testing::cluster_of(4, 2, 3, 3)};
+  health_facts facts;
+  facts.cluster = testing::cluster_of(4, 2, 3, 3);
   facts.compaction.compacted_logs = {1};
   testing::take_offline(*facts.cluster, 2);
   testing::take_offline(*facts.cluster, 3); // Node 4 has no replica.
