@@ -129,7 +129,7 @@ class balance_run {
     });
     schedule_.emplace(moves, *parse_duration_ns(options_.interval));
     const auto moved =
-        wait_for("moving partitions", [&] { return repairs ? 0 : schedule_->remaining(); });
+        wait_for("moving partitions", [&] { return repairs ? 0 : moves_to_await(); });
     const bool as_planned = schedule_->outdated() == 0;
     schedule_.reset();
     if (!moved)
@@ -187,6 +187,19 @@ class balance_run {
     }
     return gives_up(exit_code::failed, "interrupted: the moves that have begun continue; run the "
                                        "command again for the rest");
+  }
+
+  // A leader keeps its partition while the preferred one is a slow follower, which can last for as
+  // long as the load does. The cluster completes such a handover without the command.
+  [[nodiscard]] std::size_t moves_to_await() const {
+    constexpr std::uint64_t leaders_awaited_ns = 15 * s_in_ns;
+    const auto left = schedule_->remaining();
+    if (left == 0 || !schedule_->only_leaders_remain() || !obstacle_to_moves(cluster_).empty() ||
+        clock_.steady_ns() < progress_ns_ + leaders_awaited_ns)
+      return left;
+    shared_.complain("the preferred leaders of " + show_count(left, "partition") +
+                     " take over in the background, when they keep up with the producers");
+    return 0;
   }
 
   outcome<> describe() {

@@ -47,6 +47,7 @@ class move_schedule {
 
   /// Counts the moves that wait, and the partitions that lack their replicas or their leader.
   [[nodiscard]] std::size_t remaining() const { return waiting_.size() + unfinished_; }
+  [[nodiscard]] bool only_leaders_remain() const { return waiting_.empty() && moving_.empty(); }
   /// Counts the moves that were dropped because their partitions were placed otherwise meanwhile.
   [[nodiscard]] std::size_t outdated() const { return outdated_; }
   [[nodiscard]] bool sees_producers(std::uint64_t now_ns) const { return now_ns < busy_until_ns_; }
