@@ -7,8 +7,8 @@
 #include <string>
 
 #include "actors/clients/report_service.hpp"
+#include "actors/groups/ack_trend.hpp"
 #include "actors/groups/lag_book.hpp"
-#include "cluster/health/ack_trend.hpp"
 
 namespace lance::actors {
 
@@ -34,7 +34,7 @@ class symptom_reporter {
   const std::string certificate_file_;
   std::mutex mutex_; ///< The mutex guards the members below.
   std::uint64_t sampled_ms_ = 0;
-  cluster::ack_trend acks_;
+  ack_trend acks_;
   std::optional<std::uint64_t> disk_low_since_ms_;
 };
 

@@ -8,7 +8,7 @@
 #include "runtime/metrics.hpp"
 #include "wire/symptoms.hpp"
 
-namespace lance::cluster {
+namespace lance::actors {
 
 class ack_trend {
  public:
@@ -32,4 +32,4 @@ class ack_trend {
   std::uint64_t last_slow_ms_ = 0;
 };
 
-} // namespace lance::cluster
+} // namespace lance::actors

@@ -1,10 +1,10 @@
-#include "cluster/health/ack_trend.hpp"
+#include "actors/groups/ack_trend.hpp"
 
 #include <algorithm>
 
 #include "runtime/types.hpp"
 
-namespace lance::cluster {
+namespace lance::actors {
 
 namespace {
 
@@ -53,4 +53,4 @@ wire::ack_symptoms ack_trend::symptoms(std::uint64_t now_ms) const noexcept {
   return found;
 }
 
-} // namespace lance::cluster
+} // namespace lance::actors
