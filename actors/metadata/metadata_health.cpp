@@ -71,6 +71,10 @@ void metadata_actor::health_part::publish() {
   }
   if (start.phase() == cluster::start_phase::serving)
     check_lag(now_ns);
+  // A removed node never links again, and its silence says nothing about the members.
+  std::erase_if(silent_, [&](node_id node) {
+    return journal_.complete() && !actor_.contents_.places.nodes().contains(node);
+  });
   published_state now{status(), coordinated, start.phase() == cluster::start_phase::current,
                       !coordinated && !silent_.empty() && !status().quorum_available};
   if (now == published_)
