@@ -413,8 +413,16 @@ TEST_CASE("neither keeping nor reading a record allocates", "[system][caf]") {
     const auto timers = static_cast<std::uint64_t>(static_cast<double>(each_second) * seconds);
     return all - std::min(all, timers);
   };
-  const auto keeping = in_time(produce);
-  const auto reading = in_time(consume);
+  // The history takes a sample every ten seconds, which falls into some runs. An allocation for
+  // each request would show in all of them.
+  const auto between_samples = [&](const auto& work) {
+    auto count = in_time(work);
+    for (int again = 0; again < 2 && count >= turns; ++again)
+      count = in_time(work);
+    return count;
+  };
+  const auto keeping = between_samples(produce);
+  const auto reading = between_samples(consume);
   std::printf("allocations: %llu for %zu records kept in %zu batches, %llu for %zu fetches\n",
               static_cast<unsigned long long>(keeping), turns * window * records, turns * window,
               static_cast<unsigned long long>(reading), turns);
