@@ -396,6 +396,7 @@ void server::parts::look_at_files(bool forced) {
     certificates->look(seconds_now(clock), forced, *own_metrics);
   access->look(forced, *own_metrics);
   cluster->refresh(seconds_now(clock), forced, *own_metrics);
+  state.ready_without_coordinator = cluster->current();
   state.coordinator_ready = cluster->coordinated();
 }
 

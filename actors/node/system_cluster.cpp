@@ -287,7 +287,12 @@ void cluster_parts::stop(caf::actor_system& system) {
 
 bool cluster_parts::coordinated() const {
   const std::lock_guard lock{status_mutex_};
-  return alone() || current_;
+  return alone() || (ready_ && current_);
+}
+
+bool cluster_parts::current() const {
+  const std::lock_guard lock{status_mutex_};
+  return current_;
 }
 
 void cluster_parts::refresh(std::int64_t now_s, bool forced, runtime::metric_set& metrics) {

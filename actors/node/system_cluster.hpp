@@ -79,6 +79,8 @@ class cluster_parts {
   void refresh(std::int64_t now_s, bool forced, runtime::metric_set& metrics);
   /// The cluster's state is known here, and the replicas here have caught up since the start.
   [[nodiscard]] bool coordinated() const;
+  /// The replicas here have caught up since the start, and the node is not cut off.
+  [[nodiscard]] bool current() const;
 
  private:
   cluster_parts(const config::config& values, storage::disk& door, storage::data_dir& home);

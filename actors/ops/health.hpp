@@ -22,6 +22,8 @@ struct health {
   std::atomic<bool> disk_answers{true};
   /// Always true standalone.
   std::atomic<bool> coordinator_ready{false};
+  /// A node that has lost its coordinator stays ready, unless it may be cut off from the others.
+  std::atomic<bool> ready_without_coordinator{false};
   /// Becomes true once, when every log is open; the listener is then, too. Reads of logs that are
   /// open are served before.
   std::atomic<bool> startup_complete{false};
@@ -50,7 +52,7 @@ struct health {
       return unready_reason::disk_hangs;
     if (!journal_writable)
       return unready_reason::metadata_read_only;
-    if (!coordinator_ready)
+    if (!coordinator_ready && !ready_without_coordinator)
       return unready_reason::catching_up;
     if (!wanted)
       return unready_reason::withdrawn;

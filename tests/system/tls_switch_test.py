@@ -115,7 +115,9 @@ class Returns(clusters.Test):
         self.assertTrue(harness.wait_until(
             lambda: last.metrics().value("lance_cluster_leader_ready") == 0, 30, 0.2))
         time.sleep(1.5)  # Readiness is refreshed every second.
-        self.assertEqual(last.http("/health/ready")[0], 200)
+        status, _, body = last.http("/health/ready")
+        self.assertEqual(status, 200)
+        self.assertIn('"coordinator_ready":false', body)
 
 
 if __name__ == "__main__":
