@@ -51,7 +51,7 @@ struct stuck_partition {
   std::string member{}; ///< The member owns the partition, or was the last to leave.
   std::string client_id{};
   std::string host{};
-  std::uint32_t departures = 0; ///< So many members have left or timed out meanwhile.
+  std::uint32_t departures = 0; ///< A departure is a member that left or timed out.
   static void layout(auto& self, auto& io) {
     io("topic", self.topic);
     io("partition", self.partition);

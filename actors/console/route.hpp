@@ -42,8 +42,8 @@ struct request {
   [[nodiscard]] std::optional<std::string> text(std::string_view name) const;
   /// Fails with invalid_request if the parameter is missing.
   [[nodiscard]] client::outcome<std::string> required(std::string_view name) const;
-  /// Takes a JSON number or decimal digits. Fails with invalid_request if the parameter is anything
-  /// else, exceeds `most`, or is missing and has no `fallback`.
+  /// The parameter must be a JSON number or decimal digits, up to `most`, and may be missing only
+  /// with a `fallback`. Any other parameter fails with invalid_request.
   [[nodiscard]] client::outcome<std::uint64_t>
   number(std::string_view name, std::optional<std::uint64_t> fallback = {},
          std::uint64_t most = std::numeric_limits<std::uint64_t>::max()) const;

@@ -35,7 +35,7 @@ bool has_commits(const wire::group_description& group) {
 struct member_churn {
   std::uint32_t timeouts = 0;
   std::uint32_t departures = 0;
-  std::uint32_t returns = 0; ///< So many times a member has joined after a departure.
+  std::uint32_t returns = 0; ///< A return is a join that follows a departure.
   std::uint32_t rebalances = 0;
   std::uint64_t age_ms = 0; ///< The first of the events is so old.
   const wire::group_rebalance* last_departure = nullptr;

@@ -29,8 +29,8 @@ class lag_watch {
   lag_watch(const lag_watch&) = delete;
   lag_watch& operator=(const lag_watch&) = delete;
 
-  /// It takes a slice. It rests between two looks, for nine times as long as the last one worked
-  /// and five seconds at least, so that it never has more than a tenth of a processor. Any thread.
+  /// Tells any thread whether the watch takes more groups now. The watch pauses after each round
+  /// for nine times its work, and five seconds at least, so it uses at most a tenth of a CPU.
   [[nodiscard]] bool rested() const noexcept { return rested_.load(std::memory_order_acquire); }
   /// Begins or continues a look. Only when rested(); one thread.
   void look(lag_slice slice);

@@ -1,6 +1,6 @@
 // The functions compare two states, and describe each difference in a sentence for the operator.
-// They are pure. The sentences about the cluster's tables do not depend on the node that makes
-// them, which is how a change_list recognises duplicates.
+// Every node words a change of the cluster's tables alike, which is how a change_list recognises
+// duplicates.
 #pragma once
 
 #include <map>

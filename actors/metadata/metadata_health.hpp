@@ -74,7 +74,7 @@ class metadata_actor::health_part {
   std::map<log_id, std::string_view> troubled_; ///< of the logs here, with their state
   std::map<log_id, std::uint64_t> leaderless_since_ns_;
   std::array<judgement, 2> judged_; ///< without names, and with them
-  std::set<node_id> silent_;        ///< These nodes were lost without closing their connections.
+  std::set<node_id> silent_;        ///< The links to these nodes timed out, and were not closed.
   cluster::finding_ages ages_;
   published_state published_;
 };

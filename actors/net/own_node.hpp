@@ -15,7 +15,7 @@
 namespace lance::actors {
 
 /// Connections to this node, whatever the address; each is served by the next of `networks`.
-/// They have the rights of `on_behalf_of`, or all rights without it.
+/// The connections have the rights of `on_behalf_of`, or all rights without it.
 [[nodiscard]] client::dialer
 dial_own_node(std::vector<caf::actor> networks,
               std::shared_ptr<const delegated_caller> on_behalf_of = nullptr);

@@ -134,7 +134,7 @@ class forward_actor final : public runtime::resident_actor<>,
   };
 
   // forward_reports.cpp
-  /// Among the calls of actors, this session marks the forwarder's own requests for reports.
+  /// The forwarder's requests for node reports carry this number in place of a client's session.
   static constexpr std::uint32_t report_session = ~std::uint32_t{0};
   struct report_state {
     report_service* service = nullptr;

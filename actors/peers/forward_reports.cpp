@@ -16,7 +16,7 @@ using wire::report_status;
 
 namespace {
 
-/// So many requests may be unanswered by one node, including those whose clients have given up.
+/// One node may leave this many requests unanswered, including those whose clients have given up.
 /// This node has as many again for its own requests, so that clients cannot crowd them out.
 constexpr std::uint32_t reports_unanswered_max = 64;
 

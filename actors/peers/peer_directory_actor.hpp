@@ -131,9 +131,11 @@ class peer_directory_actor final : public caf::io::broker {
   peer_book book_;
   peer_redial redial_;
   address_hints hints_;
-  std::set<node_id> without_tls_; // These nodes are dialled in plaintext.
+  // A node that answered a TLS handshake in plaintext is dialled without TLS next.
+  std::set<node_id> without_tls_;
   const std::uint64_t started_ns_ = clock_.steady_ns();
-  std::set<node_id> met_; // These nodes have been linked since the start.
+  // A failed dial is a warning at once only for a node that this process has been linked to.
+  std::set<node_id> met_;
   std::optional<peer_acceptor> acceptor_;
   std::optional<peer_dialler> dialler_;
   std::shared_ptr<const peer_routes> routes_;

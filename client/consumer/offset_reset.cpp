@@ -34,7 +34,7 @@ class reset_planner {
       if (auto added = add_move({topic_id{logs->front().value}, partition}, (*logs)[partition]);
           !added) {
         auto& why = added.error();
-        if (why.code != errc::offset_out_of_range) // That sentence names the partition already.
+        if (why.code != errc::offset_out_of_range) // The error names the partition already.
           why.sentence = "partition " + std::to_string(partition) + ": " + why.sentence;
         why.topic = wanted_.topic;
         return tl::unexpected{std::move(why)};

@@ -66,7 +66,7 @@ std::optional<int> take_field(std::string_view& text, std::size_t width, char af
   return value;
 }
 
-// What follows seconds and fraction: `Z` or `+hh:mm`, in seconds east.
+// Parses the time zone of a timestamp, `Z` or `+hh:mm`, into seconds east of UTC.
 std::optional<int> take_zone(std::string_view text) noexcept {
   if (text == "Z" || text == "z")
     return 0;
