@@ -56,6 +56,7 @@ class Chart(harness.Test):
                 ("tls.certManager.enabled=true", "issuerRef"), ("fullnameOverride=a.b", "lowercase"),
                 ("tls.certManager.enabled=true,tls.existingSecret=a", "either"),
                 ("apply.prune={topics}", "allowDeletion"),
+                ("apply.prune={topics},apply.allowDeletion=true", "all topics"),
                 ("config.tls.require_client_cert=true", "Jobs"),
                 ("console.ingress.enabled=true", "trustedProxies")):
             with self.subTest(values), self.assertRaisesRegex(AssertionError, named):

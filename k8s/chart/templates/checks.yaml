@@ -31,6 +31,9 @@
 {{- if and .apply.prune (not .apply.allowDeletion) -}}
 {{- fail "apply.prune deletes what the values do not name: confirm it with apply.allowDeletion=true" -}}
 {{- end -}}
+{{- if and (has "topics" .apply.prune) (not .topics) -}}
+{{- fail "apply.prune would delete all topics, because the values name none: is a values file missing? lnc topic delete removes a last topic" -}}
+{{- end -}}
 {{- if and .console.ingress.enabled (not (and .console.enabled .console.ingress.host .console.trustedProxies)) -}}
 {{- fail "console.ingress.enabled needs console.enabled, console.ingress.host, and the network of the ingress controller in console.trustedProxies" -}}
 {{- end -}}
