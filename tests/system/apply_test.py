@@ -73,11 +73,12 @@ class Apply(acl_test.Node):
         self.lnc("root", "token", "create", "--cluster", "robot")
         before, little = self.export(), "topics = []\n" + ADMINISTRATOR
         self.assertEqual(self.apply(little, "--yes").text, "")
+        self.assertIn("is empty", self.apply("", "--prune=users,acls,quotas", "--yes", code=2).errors)
         self.assertIn("- topic orders", self.apply(little, EVERYTHING, code=1).text)
         self.assertIn("deletes records", self.apply(EXAMPLE.replace('"7d"', '"7s"'), code=1).text)
         self.assertEqual(self.export(), before)
         self.apply(little, EVERYTHING, "--yes")
-        self.assertIn("your own admin rights", self.apply("", "--prune=rules", "--yes", code=1).errors)
+        self.assertIn("your own admin rights", self.apply("rules = []", "--prune=rules", "--yes", code=1).errors)
         self.assertEqual(tomllib.loads(self.export()),
                          {"topics": [], "rules": [{"identity": "token:root", "rights": ["all"], "topics": ["*"]}]})
         self.assertIn("robot", self.lnc("root", "token", "list", "--cluster").text)

@@ -274,6 +274,10 @@ tried<std::vector<apply_change>> plan_apply(const manifest& wanted, const manife
     return gives_up(exit_code::usage, wanted.file + ": the file has no topics, so --prune would "
                                                     "delete all; if you mean that, write "
                                                     "topics = [] in its first line");
+  if (!prune.empty() && wanted.blank)
+    return gives_up(exit_code::usage,
+                    wanted.file + ": the file is empty, so --prune would delete all; if you mean "
+                                  "that, write an empty list such as users = []");
   return apply_planner{wanted, current, prune, caller}.plan();
 }
 

@@ -48,6 +48,7 @@ struct manifest_quota {
 struct manifest {
   std::string file{};        ///< Messages name the file in front of a line.
   bool lists_topics = false; ///< The file has the key `topics`, perhaps with an empty list.
+  bool blank = false;        ///< The file has no key at all.
   std::map<std::string, manifest_topic> topics{};
   std::map<std::string, manifest_user> users{};
   std::map<wire::acl, manifest_line> acls{};

@@ -363,6 +363,7 @@ manifest_mistakes read_manifest_entries(const toml::table& root, manifest& into)
   read_list("acls", read_acl_entry);
   read_list("rules", read_rule_entry);
   read_list("quotas", read_quota_entry);
+  into.blank = root.empty();
   into.lists_topics = root.contains("topics");
   return mistakes;
 }

@@ -122,7 +122,7 @@ TEST_CASE("apply: a mutated file is refused with its name, or survives an export
 
 TEST_CASE("apply: deletes only the kinds that --prune names") {
   CHECK(changes("", example).empty());
-  CHECK(changes("", example, {"users", "quotas"}) == "-shop;-*;");
+  CHECK(changes("users = []", example, {"users", "quotas"}) == "-shop;-*;");
   CHECK(changes("", example, {"topics"}).starts_with("f: the file has no topics"));
   CHECK(changes("topics = []", example, {"topics"}) == "-forever!;-orders.v1!;");
   const auto current =
@@ -155,7 +155,7 @@ TEST_CASE("apply: the caller's rights and denials come before grants, and leave 
     {principal = "User:root", operations = "all", resource = "cluster"}])";
   CHECK(changes(acls, "") ==
         "+User:root all cluster kafka-cluster;+User:b read topic t --deny;+User:a read topic t;");
-  CHECK(changes("", acls, {"acls"}) ==
+  CHECK(changes("acls = []", acls, {"acls"}) ==
         "-User:a read topic t;-User:b read topic t --deny;-User:root all cluster kafka-cluster;");
 }
 
