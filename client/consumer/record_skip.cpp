@@ -69,6 +69,7 @@ outcome<> commit_skip(const connection_options& options, const skip_request& wan
   groups coordinator{options};
   const auto until = skip_deadline(options);
   std::vector<std::pair<std::string, std::uint64_t>> removed;
+  const auto planned = std::pair{move.from.committed, move.from.committed_record};
   while (true) {
     const auto group = coordinator.describe(wanted.group);
     if (!group)
@@ -77,6 +78,11 @@ outcome<> commit_skip(const connection_options& options, const skip_request& wan
     if (move.from.committed_record ? *move.from.committed_record > wanted.record
                                    : move.from.committed >= move.to.offset)
       return refuse(errc::invalid_request, "the consumer group has passed the record meanwhile");
+    if (move.from.committed_record != wanted.record &&
+        std::pair{move.from.committed, move.from.committed_record} != planned)
+      return refuse(
+          errc::invalid_request,
+          "the offset of the consumer group has changed meanwhile, so nothing was skipped");
     const auto names = blocking_members(*group, {&move, 1});
     if (names.empty() || !wanted.kick) {
       auto done = coordinator.set_offsets({wanted.group, {move.to}});
