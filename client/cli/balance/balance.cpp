@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <set>
 #include <thread>
 
 #include <CLI/CLI.hpp>
@@ -37,6 +38,20 @@ std::size_t partitions_being_resized(const wire::cluster_description& cluster) {
     return log.replicas.size() < std::min<std::size_t>(log.replicas_wanted, active) ||
            (log.replicas_wanted != 0 && log.replicas.size() > log.replicas_wanted);
   }));
+}
+
+// A copy ends when its learner becomes a voter. The rest of the move needs its own time after that.
+bool has_finished_copy(const wire::cluster_description& before,
+                       const wire::cluster_description& after) {
+  std::set<std::pair<log_id, node_id>> learners;
+  for (const auto& log : before.logs)
+    for (const auto node : log.learners)
+      learners.emplace(log.log, node);
+  for (const auto& log : after.logs)
+    for (const auto node : log.voters)
+      if (learners.contains({log.log, node}))
+        return true;
+  return false;
 }
 
 class balance_run {
@@ -204,6 +219,8 @@ class balance_run {
 
   outcome<> describe() {
     return server_.describe_cluster().map([&](wire::cluster_description cluster) {
+      if (has_finished_copy(cluster_, cluster))
+        progress_ns_ = clock_.steady_ns();
       cluster_ = std::move(cluster);
       for (auto& node : cluster_.nodes) // A node that is to leave need not be connected.
         if (!node.connected && drain_.contains(node.id))
