@@ -208,8 +208,12 @@ void lag_progress::track(group_state& state, const client::group_view& view) con
     if (lag->bytes > 0)
       state.partitions.emplace(at.log, next);
   }
-  if (gap_ms)
-    state.commit_gap_ms = std::max(*gap_ms, state.commit_gap_ms / 4 * 3);
+  if (!gap_ms)
+    return;
+  // A stall is a habit only when it repeats, or one incident would delay the alarm of the next.
+  const auto habit_ms = *gap_ms > patience_ms ? std::min(*gap_ms, state.longest_gap_ms) : *gap_ms;
+  state.longest_gap_ms = std::max(*gap_ms, state.longest_gap_ms / 4 * 3);
+  state.commit_gap_ms = std::max(habit_ms, state.commit_gap_ms / 4 * 3);
 }
 
 void lag_progress::find_stuck(const group_state& state, watched_group& group) const {

@@ -38,7 +38,8 @@ class lag_progress {
   };
   struct group_state {
     std::uint64_t first_seen_ms = 0;
-    std::uint64_t commit_gap_ms = 0; ///< Records have recently waited so long for a commit.
+    std::uint64_t longest_gap_ms = 0; ///< Records have recently waited so long for a commit.
+    std::uint64_t commit_gap_ms = 0;  ///< So much of that time counts as the group's habit.
     std::map<log_id, partition_state> partitions{};
     double usual_lag_bytes = 0; ///< The moving average shows whether the lag grows.
     std::uint64_t problem_since_ms = 0;

@@ -69,6 +69,9 @@ TEST_CASE("lag progress: a group that stands still is stuck, until its interval 
   CHECK(story.last.stuck.at(0).client_id == "app");
   story.pass(80);
   story.commit(story.now_s);
+  CHECK(story.pass(40) == group_health::stuck); // One stall is no interval yet.
+  story.pass(80);
+  story.commit(story.now_s);
   CHECK(story.pass(120) == group_health::reading);
   CHECK(story.pass(120) == group_health::stuck);
 }
