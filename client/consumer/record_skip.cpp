@@ -167,7 +167,8 @@ outcome<> skip_record(const connection_options& options, const skip_request& wan
   }
   auto done = commit_skip(options, wanted, plan.move);
   if (!done)
-    done.error().sentence += "; the record was already copied to topic '" + wanted.copy_to + "'";
+    done.error().sentence += "; the record was already copied to topic '" + wanted.copy_to +
+                             "', so another attempt needs no copy";
   return done;
 }
 
