@@ -26,7 +26,7 @@ import { table } from "./table.js";
  * @property {boolean} [destructive]
  * @property {() => void} [afterwards] The function runs when the dialog closes after the change.
  * @typedef {{change: Change, values: Values, answer: Answer<Preview>, timer?: number,
- *   phase: "previewing" | "previewed" | "sending" | "sent"}} Dialog
+ *   asking?: boolean, phase: "previewing" | "previewed" | "sending" | "sent"}} Dialog
  */
 
 const TYPING_MS = 300;
@@ -52,8 +52,12 @@ function schedulePreview(dialog, delayMs) {
   cancelPreview(dialog);
   const timer = setTimeout(async () => {
     if (document.hidden) return schedulePreview(dialog, RECHECK_MS);
+    // Slow previews must not pile up at the node while the user types.
+    if (dialog.asking) return schedulePreview(dialog, TYPING_MS);
     const body = dialog.change.body(dialog.values);
+    dialog.asking = true;
     const answer = body ? await post(dialog.change.path, { ...body, dry_run: true }) : {};
+    dialog.asking = false;
     if (dialog.timer !== timer) return;
     dialog.answer = answer;
     dialog.phase = "previewed";
