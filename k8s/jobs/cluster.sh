@@ -4,6 +4,10 @@
 pods_path=/api/v1/namespaces/$namespace/pods
 credentials=${CREDENTIALS_DIR:-/etc/lance-client}
 
+# The filter gives the TLS mode of a pod, or of a pod template: off, optional or required.
+tls_mode='(.metadata.annotations["lance/tls"] //
+  if any(.spec.volumes[]?; .name == "tls") then "required" else "off" end)'
+
 # `read_pods` stores what `pods` evaluates. It asks for each name, as the Job may not list pods.
 read_pods() {
   get "$pods_path/$NAME-[0-8]" | jq --slurp 'map(
@@ -21,8 +25,7 @@ read_pods() {
       reason: ($container.state.waiting.reason //
                first(.status.conditions[]? | select(.status == "False") | .message // empty) //
                .status.phase),
-      tls: (.metadata.annotations["lance/tls"] //
-            if any(.spec.volumes[]; .name == "tls") then "required" else "off" end),
+      tls: '"$tls_mode"',
       auth: any(.spec.volumes[]; .name == "admin")
     })' >"$work/pods"
 }
@@ -31,6 +34,13 @@ read_pods() {
 pods() { jq --raw-output "$1" "$work/pods"; }
 members() { jq --raw-output --slurp "$1" "$work/members"; }
 read_members() { read_pods && cluster --json --timeout 10s cluster nodes >"$work/members"; }
+
+# `check_tls MODE` ends the Job if a new pod with this mode could not reach the present ones.
+check_tls() {
+  [ "$(pods "any(.started and ([.tls, \"$1\"] | sort) == [\"off\", \"required\"])")" = false ] ||
+    die "nodes that require TLS cannot reach nodes without it. First upgrade with" \
+      "--set tls.enabled=true,tls.allowPlaintext=true or to overlays/tls-optional, then to what you want."
+}
 
 # `cluster WORD...` runs lnc. While authentication is switched on or off, some pods demand the token
 # and the others reject it, so both kinds are asked in turn.

@@ -112,6 +112,14 @@ class Jobs(harness.Test):
         self.job("update", "it is forbidden")
         self.assertEqual(self.replaced, [])
 
+    def test_an_update_does_not_switch_tls_on_in_one_step(self):
+        template = self.objects["lance"]["spec"]["template"] = {"spec": {"volumes": [{"name": "tls"}]}}
+        self.job("update", "overlays/tls-optional")
+        self.assertEqual(self.replaced, [])
+        template["metadata"] = {"annotations": {"lance/tls": "optional"}}
+        self.job("update")
+        self.assertEqual(len(self.replaced), 3)
+
     def test_preparation_fails_unless_the_change_is_safe(self):
         values = {"NODES": "1", "TLS": "optional", "ALLOW_FEWER_REPLICAS": "false"}
         self.assertEqual(self.job("prepare", "allowPlaintext", **values | {"TLS": "required"}), "")
