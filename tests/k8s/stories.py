@@ -108,6 +108,18 @@ class Chart(Story):
         assert self.pod_ids() == pods
         assert "token:shop" in self.lnc("quota list")
 
+    def step_new_password(self):
+        pods = self.pod_ids()
+        fetch = "kubectl get secret lance-admin -o 'jsonpath={.data.password}' | base64 -d"
+        self.run(f"{fetch} >old-password")
+        self.manual("new password")
+        self.run("kubectl annotate pod/lance-{0,1,2} renew=files")  # The kubelet would take a minute.
+        for number in range(3):
+            login = f"kubectl exec -i lance-{number} -- lnc --token-file /dev/stdin topic list"
+            self.until(f"{fetch} | {login}")
+            self.refused(f"{login} <old-password", "exit code 4")
+        assert self.pod_ids() == pods
+
     def step_pod_down(self):
         self.connect()
         pods = self.pod_ids()
