@@ -160,6 +160,7 @@ class log_replica final : private cluster::replica_owner {
   void persist(cluster::replica& who, const cluster::vote_record& row) override;
   void send(cluster::replica& who, const cluster::message& what,
             std::span<const byte_view> beside) override;
+  [[nodiscard]] std::uint64_t fetch_bytes(const cluster::fetch_request& what) const override;
   std::optional<cluster::read_permit> permit_fetch(cluster::replica& who,
                                                    const cluster::fetch_request& what) override;
   void fetched(cluster::replica& who, const cluster::fetched_range& what) override;

@@ -22,6 +22,13 @@ bool move_pace::may_read(copy which, byte_offset log_end, std::uint64_t now_ns,
   return phase_ns >= probe_ns && now_ns >= next_read_ns_;
 }
 
+std::uint64_t move_pace::read_bytes(copy which) const {
+  constexpr std::uint64_t reads_per_s = 32;
+  const auto known = copies_.find(which);
+  return std::max<std::uint64_t>(
+      {64 * KiB, rate_ / reads_per_s, known == copies_.end() ? 0 : known->second.credit_bytes});
+}
+
 void move_pace::sent(copy which, std::uint64_t bytes, std::uint64_t now_ns) {
   // A waiting log wakes up late by a tick, and may make up for that time.
   constexpr std::uint64_t slack_ns = 20 * ms_in_ns;

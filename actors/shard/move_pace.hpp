@@ -37,6 +37,8 @@ class move_pace {
   /// Returns whether the copy may read now. After a refusal the caller asks again within 100 ms.
   [[nodiscard]] bool may_read(copy which, byte_offset log_end, std::uint64_t now_ns,
                               std::uint64_t wall_ns);
+  /// Returns how much the copy should read at once. A commit may wait behind the write of it.
+  [[nodiscard]] std::uint64_t read_bytes(copy which) const;
   void sent(copy which, std::uint64_t bytes, std::uint64_t now_ns);
 
  private:

@@ -42,6 +42,10 @@ class replica_owner {
   virtual void persist(replica& who, const vote_record& row) = 0;
   /// May be lost. `beside`: valid during the call.
   virtual void send(replica& who, const message& what, std::span<const byte_view> beside) = 0;
+  /// Returns the size of the next read of a follower's backlog, which the owner may reduce.
+  [[nodiscard]] virtual std::uint64_t fetch_bytes(const fetch_request& what) const {
+    return what.bytes_max;
+  }
   /// Permits the read of a follower's backlog. Without a permit the link is busy, and the owner
   /// calls resume_fetch() later.
   virtual std::optional<read_permit> permit_fetch(replica&, const fetch_request&) {

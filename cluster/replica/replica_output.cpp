@@ -110,6 +110,9 @@ bool replica::do_write() {
   const auto& sent = std::get<append>(incoming_.what.body);
   const auto skipped = out_.write->from.value - sent.from.value;
   const auto count = out_.write->end.value - out_.write->from.value;
+  // The backlog of a new replica must not displace the newest batches of other logs. The append
+  // that gives the replica its vote ends the bypass.
+  log_->bypass_cache(sent.end < sent.committed_end && !core_->members().votes(shared_.self));
   for (bool retried = false; written_ < count;) {
     const auto& batch = batches_[skipped + written_];
     const auto sealed = copies_->append_copy(batch.header, {&batch.payload, 1}, urgent_);
@@ -169,11 +172,13 @@ void replica::do_send() {
     for (const auto& each : out_.events)
       if (each.what == follower_news::rebased)
         forget_clean_end(each.node);
-  for (const auto& each : out_.fetch)
+  for (auto each : out_.fetch) {
+    each.bytes_max = owner_.fetch_bytes(each);
     if (auto permit = owner_.permit_fetch(*this, each))
       feed_.fetch(*log_, each, std::move(*permit));
     else
       core_->fetch_deferred(each.to);
+  }
 }
 
 void replica::send_append(const message& what) {

@@ -281,6 +281,9 @@ byte_view log::in_memory(segment_id segment, std::uint64_t position) noexcept {
 image_line& log::images() noexcept {
   return core_->writer.images();
 }
+void log::bypass_cache(bool bypassed) noexcept {
+  core_->writer.bypass_cache(bypassed);
+}
 
 // -- finding -------------------------------------------------------------------------------------
 

@@ -306,6 +306,8 @@ class log {
   [[nodiscard]] byte_view in_memory(segment_id segment, std::uint64_t position) noexcept;
   /// Takes what was read and verified.
   [[nodiscard]] image_line& images() noexcept;
+  /// While the cache is bypassed, batches leave the memory as soon as they are written.
+  void bypass_cache(bool bypassed) noexcept;
 
   /// Adds the memory that a batch touches.
   void list_memory(runtime::working_set& into) const noexcept;

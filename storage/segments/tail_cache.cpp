@@ -21,6 +21,8 @@ void tail_line::clear() {
 }
 
 void tail_line::add(segment_id segment, image_chunk chunk) {
+  if (bypassed_)
+    return;
   home_.used_ = true;
   if (extend_newest(entries_, segment, chunk))
     return;

@@ -28,6 +28,8 @@ class tail_line {
 
   /// The chunk lies behind all that were added before.
   void add(segment_id segment, image_chunk chunk);
+  /// While the line is bypassed, add() keeps nothing.
+  void set_bypassed(bool bypassed) noexcept { bypassed_ = bypassed; }
   /// The longest run of bytes of the segment's file known from `position` on; empty when none. The
   /// view holds until the next add() or drop on this cache.
   [[nodiscard]] byte_view find(segment_id segment, std::uint64_t position) noexcept;
@@ -43,6 +45,7 @@ class tail_line {
   tail_cache& home_;
   image_line images_;
   chunk_row entries_;
+  bool bypassed_ = false;
 };
 
 class tail_cache {

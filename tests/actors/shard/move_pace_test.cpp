@@ -63,6 +63,15 @@ TEST_CASE("a move after a long pause begins at the least rate") {
   CHECK(shard.run(2) == 4);
 }
 
+TEST_CASE("a slow move reads small pieces, and a fast one large ones") {
+  moving_shard shard;
+  const move_pace::copy copy{log_id{1}, node_id{4}};
+  CHECK(shard.pace.read_bytes(copy) == 128 * KiB);
+  shard.has_producer = false;
+  shard.run(3);
+  CHECK(shard.pace.read_bytes(copy) >= MiB);
+}
+
 TEST_CASE("a move copies faster than its partition grows") {
   moving_shard shard;
   shard.growth_per_ms = 100 * MiB / 1'000;

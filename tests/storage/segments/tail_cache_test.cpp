@@ -55,6 +55,21 @@ TEST_CASE("the tail cache finds nothing in the gap between two chunks", "[tail_c
   CHECK(line.find(second_segment, 10)[0] == std::byte{'c'});
 }
 
+TEST_CASE("a bypassed line displaces nothing, and holds no buffer", "[tail_cache]") {
+  cache_of world{1};
+  tail_line one{world.cache};
+  tail_line copied{world.cache};
+  one.add(first_segment, world.chunk(0, 'a'));
+  copied.set_bypassed(true);
+  copied.add(first_segment, world.chunk(0, 'b'));
+  CHECK_FALSE(one.find(first_segment, 0).empty());
+  CHECK(copied.find(first_segment, 0).empty());
+  CHECK(world.pool->lent() == 1);
+  copied.set_bypassed(false);
+  copied.add(first_segment, world.chunk(4096, 'c'));
+  CHECK_FALSE(copied.find(first_segment, 4096).empty());
+}
+
 TEST_CASE("a buffer that logs share counts once, until its last chunk goes", "[tail_cache]") {
   cache_of world{1};
   tail_line one{world.cache};
