@@ -9,6 +9,7 @@ import ctypes
 import http.client
 import json
 import os
+import re
 import sched
 import signal
 import statistics
@@ -27,6 +28,8 @@ from scale import Nodes
 
 TOPIC, GROUPS, OPEN_PAGES = "orders", 10, 100
 SAMPLE_SECONDS = 10  # The history takes a sample this often, so each window is a multiple of it.
+RELEASE_SECONDS = 20  # A lane has given unused buffers back after this time.
+REFRESH = re.compile(rb'"refresh_ms":(\d+)')  # A large answer tells its page to wait longer.
 # Each page lists its paths below /api/, with the seconds between two requests (actors/console/web).
 PAGES = {
     "now": {"now": 5, "history?range=hour": 10, "history/changes?limit=20&range=hour": 10},
@@ -70,7 +73,9 @@ def repeat(node: Broker, pages: list[dict[str, float]], end: threading.Event, ti
         if reply.status != 200:
             sys.exit(f"GET {path} failed with {reply.status}: {body!r}")
         times_ms.append((time.perf_counter() - began) * 1e3)
-        queue.enterabs(due + every, 0, ask, (connection, path, due + every, every))
+        wish = REFRESH.search(body)
+        due += max(every, int(wish[1]) / 1e3 if wish else 0)
+        queue.enterabs(due, 0, ask, (connection, path, due, every))
 
     with contextlib.ExitStack() as connections:
         for number, paths in enumerate(pages):
@@ -113,7 +118,9 @@ def cpu_percent(node: Broker, seconds: float) -> float:
 
 def memory(node: Broker) -> Iterator[Row]:
     time.sleep(SAMPLE_SECONDS + 2)
-    yield Row("memory of an idle node, MB", node.rss() / 1e6, 30)
+    yield Row("memory of a node after its start, MB", node.rss() / 1e6)
+    time.sleep(RELEASE_SECONDS)
+    yield Row("  idle, MB", node.rss() / 1e6, 30)
     with asking(node, [page("now")]):
         time.sleep(SAMPLE_SECONDS)
     yield Row("  with an open page, MB", node.rss() / 1e6)
@@ -136,7 +143,7 @@ def single_pages(node: Broker, rounds: int) -> Iterator[Row]:
     for _ in range(rounds):
         for name, found in costs.items():
             with asking(node, [page(name)] if name else []):
-                found.append(cpu_percent(node, SAMPLE_SECONDS))
+                found.append(cpu_percent(node, 2 * SAMPLE_SECONDS))
     idle = statistics.median(costs.pop(""))
     yield Row("CPU without a page, % of a core", idle)
     for name, found in costs.items():
@@ -187,7 +194,7 @@ def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./dev bench --only console")
     parser.add_argument("bindir", type=os.path.abspath, help=argparse.SUPPRESS)
     parser.add_argument("--only", choices=["console"], help=argparse.SUPPRESS)
-    parser.add_argument("--rounds", type=int, default=3, help="of two minutes each; default: 3")
+    parser.add_argument("--rounds", type=int, default=3, help="of three minutes each; default: 3")
     parser.add_argument("--quick", action="store_const", const=1, dest="rounds", help="one round")
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=1)
     parser.add_argument("--partitions", type=int, default=1000, help="default: 1000")

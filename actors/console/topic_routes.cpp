@@ -92,9 +92,10 @@ response get_topics(const request& asked) {
     else
       rows.back()["problem"] = topic.error().sentence;
   }
+  // A node of a cluster handles each description twice: it also reads the answer of the leader.
   return json_answer({{"total", topics->size()},
                       {"offset", offset},
-                      {"refresh_ms", refresh_ms_for(partitions)},
+                      {"refresh_ms", refresh_ms_for(2 * partitions)},
                       {"topics", std::move(rows)},
                       {"command", asked.command({"topic", "list"})}});
 }
