@@ -190,6 +190,10 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
     return;
   const auto& placed = log_.config.group;
   const bool internal = log_.id == meta_log || is_group_log(log_.id);
+  // Internal logs are not paced, because a node cannot open its partitions without them.
+  const auto takes_replica = [&](node_id node) {
+    return internal || shard_.pace.may_add(node, now_ns);
+  };
   const auto least_ns =
       least_term_ns(is_group_log(log_.id), shard_.options.groups.self, placed.wanted, placed.mute);
   const auto next = next_placement_step(
@@ -203,8 +207,7 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
        .caught_up = [this](node_id node) { return core().caught_up(node); },
        .long_away = core().demotion_due(shard_.now()),
        .may_hand_over = now_ns - leads_->since_ns > least_ns,
-       // Internal logs are not paced, because a node cannot open its partitions without them.
-       .takes_replica = [&](node_id node) { return internal || shard_.pace.may_add(node, now_ns); },
+       .takes_replica = std::cref(takes_replica), // A copy would allocate at each check.
        .takes_lead =
            [&](node_id node) { return leads_->wished || !shard_.pace.is_busy(node, now_ns); }});
   if (const auto* change = std::get_if<cluster::member_step>(&next)) {
