@@ -255,8 +255,9 @@ void log_replica::discard_switch(const storage::compaction_switch& change) {
 // -- followers that catch up -----------------------------------------------------------------
 
 std::uint64_t log_replica::fetch_bytes(const cluster::fetch_request& what) const {
-  return moves_to(what.to) ? std::min(what.bytes_max, shard_.moves->read_bytes({log_.id, what.to}))
-                           : what.bytes_max;
+  if (log_.id == meta_log || is_group_log(log_.id) || !moves_to(what.to))
+    return what.bytes_max;
+  return std::min(what.bytes_max, shard_.moves->read_bytes({log_.id, what.to}));
 }
 
 // The internal logs are small, and the node needs them first: they do not wait for the partitions.
