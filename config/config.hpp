@@ -160,7 +160,7 @@ struct cluster_section {
   std::uint64_t rejoin_after = 10;
   std::uint64_t quorum_timeout_ms = 5000;
   bool allow_plaintext = false;
-  std::uint64_t move_min_bytes_per_s = 4 * MiB;
+  std::uint64_t move_min_bytes_per_s = MiB;
 };
 
 struct groups_section {

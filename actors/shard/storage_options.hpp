@@ -48,7 +48,7 @@ struct storage_actor_options {
   std::uint64_t key_map_bytes = 64 * MiB;
   /// The registry outlives the actor. Without it, move_pace sees no producers.
   const runtime::metrics_registry* node_metrics = nullptr;
-  std::uint64_t move_min_bytes_per_s = 4 * MiB;
+  std::uint64_t move_min_bytes_per_s = MiB;
 };
 
 /// Memory of one shard's storage actor; made before the actor system and destroyed after it.

@@ -262,12 +262,11 @@ class balance_run {
     if (!obstacle.empty())
       return now_ns > healthy_ns_ + allowed_ns ? obstacle : "";
     healthy_ns_ = now_ns;
-    // A new leader keeps its partition for 10 s, and a copy may be as slow as 1 MiB/s.
+    // A new leader keeps its partition for 10 s, and with its pauses a copy is slower than 1 MiB/s.
     allowed_ns += 15 * s_in_ns + (schedule_ ? schedule_->handover_interval_ns() : 0);
     std::vector<std::string> names;
     for (const auto& log : cluster_.logs) {
-      if (!log.learners.empty())
-        allowed_ns += sizes_.bytes[log.log] / MiB * s_in_ns;
+      allowed_ns += 2 * log.learners.size() * sizes_.bytes[log.log] / MiB * s_in_ns;
       if (!has_placed_replicas(log) || log.leader != log.replicas.front())
         names.push_back(log.topic + "/" + std::to_string(log.partition));
     }
