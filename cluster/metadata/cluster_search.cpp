@@ -11,6 +11,8 @@ namespace {
 constexpr unsigned seconds_to_be_missed = 3;
 /// Nodes that start together need less to meet.
 constexpr unsigned ticks_to_meet_all = 3;
+/// DNS caches can hide two new nodes from each other for half of this time.
+constexpr unsigned ticks_to_meet_founders = 60;
 constexpr unsigned ticks_until_overdue = 5;
 constexpr unsigned ticks_between_reports = 60;
 
@@ -39,8 +41,13 @@ std::optional<found_cluster> cluster_search::found() const {
     return ticks_ > seconds_to_be_missed ? std::optional{found_cluster{own_, {self_}}}
                                          : std::nullopt;
   const auto cluster = formation_.outcome();
-  auto founders =
-      cluster ? formation_.founders(ticks_since_found_ < ticks_to_meet_all) : std::nullopt;
+  // A node that got its cluster after it greeted this one has probably formed it with this one. A
+  // founder that took itself for a newcomer would never learn that it votes.
+  const auto new_members = formation_.new_members_met();
+  const bool patient =
+      new_members == formation_.members_met() ||
+      ticks_since_found_ < (new_members > 0 ? ticks_to_meet_founders : ticks_to_meet_all);
+  auto founders = cluster ? formation_.founders(patient) : std::nullopt;
   return founders ? std::optional{found_cluster{*cluster, std::move(*founders)}} : std::nullopt;
 }
 

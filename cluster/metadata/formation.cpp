@@ -1,5 +1,7 @@
 #include "cluster/metadata/formation.hpp"
 
+#include <algorithm>
+
 namespace lance::cluster {
 
 formation::formation(node_id self, const uuid& own, std::span<const node_id> expected) {
@@ -13,6 +15,8 @@ void formation::met(node_id node, const uuid& identity, const uuid& of_cluster) 
     joined_ = of_cluster;
   if (!is_nil(of_cluster) && of_cluster == joined_)
     in_it_.insert(node);
+  if (is_nil(of_cluster))
+    met_without_cluster_.insert(node);
   // A node that comes back with another directory was wiped: the newer one counts.
   if (const auto known = nodes_.find(node); known != nodes_.end())
     known->second = identity;
@@ -43,6 +47,11 @@ std::optional<std::vector<node_id>> formation::founders(bool patient) const {
   if (!met_all && patient)
     return std::nullopt;
   return std::vector<node_id>{in_it_.begin(), in_it_.end()};
+}
+
+std::size_t formation::new_members_met() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      in_it_, [this](node_id node) { return met_without_cluster_.contains(node); }));
 }
 
 std::vector<node_id> formation::missing() const {

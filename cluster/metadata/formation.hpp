@@ -37,6 +37,9 @@ class formation {
   /// itself as a voter. Nothing: that is known when all nodes have been met, for which a `patient`
   /// caller waits.
   [[nodiscard]] std::optional<std::vector<node_id>> founders(bool patient) const;
+  /// Counts the nodes that were met in the cluster, and those of them that had none before.
+  [[nodiscard]] std::size_t members_met() const noexcept { return in_it_.size(); }
+  [[nodiscard]] std::size_t new_members_met() const;
   /// The nodes that it waits for.
   [[nodiscard]] std::vector<node_id> missing() const;
 
@@ -44,6 +47,7 @@ class formation {
   std::map<node_id, uuid> nodes_; ///< nil: not met yet
   uuid joined_{};
   std::set<node_id> in_it_; ///< that were met in the cluster
+  std::set<node_id> met_without_cluster_;
 };
 
 } // namespace lance::cluster

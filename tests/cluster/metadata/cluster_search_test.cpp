@@ -48,6 +48,30 @@ TEST_CASE("a node that meets a cluster joins it, and is none of its founders") {
   CHECK(found->founders == std::vector{node_id{1}});
 }
 
+TEST_CASE("a founder that meets another founder late is still a founder") {
+  const auto formed = combine(std::vector{node(1).uuid, node(2).uuid, node(3).uuid});
+  cluster_search search{node(3), three_nodes_expected};
+  search.met(node(1), {});
+  search.met(node(1), formed); // Node 1 has met both others, and greets on its second lane.
+  pass_seconds(search, 1'000);
+  CHECK_FALSE(search.found());
+  search.met(node(2), {});
+  REQUIRE(search.found());
+  CHECK(search.found()->founders == std::vector{node_id{1}, node_id{2}, node_id{3}});
+}
+
+TEST_CASE("two newcomers join a cluster in which a node is down") {
+  cluster_search search{node(5), three_nodes_expected};
+  search.met(node(4), {});
+  search.met(node(4), some_cluster);
+  search.met(node(1), some_cluster);
+  pass_seconds(search, 59);
+  CHECK_FALSE(search.found());
+  search.tick();
+  REQUIRE(search.found());
+  CHECK(search.found()->founders == std::vector{node_id{1}, node_id{4}});
+}
+
 TEST_CASE("a node that is configured alone waits for a cluster that may have lost it") {
   cluster_search search{node(1), only_itself};
   search.tick(); // at the start
