@@ -35,7 +35,10 @@ const calls = {
       // The browser logs each refused request to the API, which a page has to handle.
       const refused =
         message.text().startsWith("Failed to load") && message.location().url.includes("/api/");
-      if (message.type() === "error" && !refused)
+      // The browser fetches the tab's icon again at each navigation, also from a node that is down.
+      const icon =
+        message.text().includes("net::ERR_") && message.location().url.endsWith("/icon.svg");
+      if (message.type() === "error" && !refused && !icon)
         errors.push(`${message.text()} ${message.location().url}`);
     });
   },
