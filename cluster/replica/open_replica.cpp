@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "cluster/metadata/topology.hpp"
 #include "cluster/replica/control_entry.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
@@ -59,6 +60,7 @@ class opening {
 
  private:
   result<> find_state();
+  void correct_first_members();
   result<> derive_state();
   result<> add_run();
   result<> keep_for_others();
@@ -269,6 +271,7 @@ result<> opening::find_state() {
   const auto end = log_->durable_next();
   if (*state && (*state)->start <= end) {
     state_ = std::move(**state);
+    correct_first_members();
     if (state_.end <= end)
       return {};
     // Written before others come in the place of what is gone.
@@ -289,6 +292,16 @@ result<> opening::find_state() {
   else // the only replica: there are no others whose votes it could have missed
     state_.first_members = {batch_number{}, membership{{who_.self}, {}}};
   return {};
+}
+
+// The founders are the first voters of an internal log. The file has only some of them if this node
+// took itself for a newcomer when it wrote the file.
+void opening::correct_first_members() {
+  auto& first = state_.first_members;
+  if (policy_.log.value >= internal_logs && first.at == batch_number{} &&
+      !first.members.has(who_.self) && who_.created.votes(who_.self) &&
+      std::ranges::includes(who_.created.voters, first.members.voters))
+    first.members = who_.created;
 }
 
 // The file goes first, so what it says is decided; the segments may still be there.

@@ -939,6 +939,24 @@ TEST_CASE("a replica that others have begins with what they send, not with an em
   CHECK(found->log->start_number() == batch_number{1});
 }
 
+TEST_CASE("an internal log corrects first members that lack a founder") {
+  const membership founders{{node_id{1}, node_id{2}, node_id{3}}, {}};
+  const membership noted{{node_id{2}}, {}};
+  const bool internal = GENERATE(false, true);
+  replica_bench here{founders};
+  if (internal)
+    here.policy.log = log_id{0xffff'ffff};
+  const batch_number first{1};
+  storage::log_start start;
+  start.log = here.policy.log;
+  start.next_number = batch_number{500};
+  const auto state = replica_state::at(start.log, start.next_number, term{}, {{}, noted});
+  REQUIRE(begin_replica_at(here.door, log_place, state, start, {}, first, first));
+  const auto found = open_replica(here.environment, here.policy, here.identity());
+  REQUIRE(found);
+  CHECK(found->start.first_members.members == (internal ? founders : noted));
+}
+
 TEST_CASE("votes of a later term than the batches' must be known") {
   replica_bench here{alone};
   here.start();
