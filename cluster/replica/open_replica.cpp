@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "cluster/metadata/topology.hpp"
 #include "cluster/replica/control_entry.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
@@ -297,8 +296,9 @@ result<> opening::find_state() {
 // The founders are the first voters of an internal log. The file has only some of them if this node
 // took itself for a newcomer when it wrote the file.
 void opening::correct_first_members() {
+  constexpr std::uint32_t first_internal_log = 0xffff'0000; // The stored ids fix this value.
   auto& first = state_.first_members;
-  if (policy_.log.value >= internal_logs && first.at == batch_number{} &&
+  if (policy_.log.value >= first_internal_log && first.at == batch_number{} &&
       !first.members.has(who_.self) && who_.created.votes(who_.self) &&
       std::ranges::includes(who_.created.voters, first.members.voters))
     first.members = who_.created;
