@@ -115,6 +115,19 @@ bool was_granted(const wire::client_info& client) {
       });
 }
 
+// Returns whether healthy clients get this error, too.
+bool is_expected_error(const wire::client_error& error) noexcept {
+  // Tools describe a group to learn whether it exists, as `lnc group reset --create` does.
+  if (error.request == "describe_group" && error.code == "UNKNOWN_MEMBER")
+    return true;
+  // Each change of leader causes a few of these errors, and a restart changes leaders twice.
+  constexpr std::array<std::string_view, 6> after_election{
+      "LEADER_NOT_AVAILABLE", "NOT_LEADER_OR_FOLLOWER",    "FENCED_LEADER_EPOCH",
+      "NOT_COORDINATOR",      "COORDINATOR_NOT_AVAILABLE", "COORDINATOR_LOAD_IN_PROGRESS"};
+  return std::ranges::count(after_election, std::string_view{error.code}) > 0 &&
+         (error.times.count < 30 || error.times.last_ms < error.times.first_ms + 45'000);
+}
+
 void word_denial(problem& to, const wire::client_info& client) {
   const auto& error = client.last_error;
   const auto identity = first_identity(client.key);
@@ -174,7 +187,7 @@ std::optional<problem> error_problem(const wire::client_info& client, std::uint6
     made.title += " asks for topic " + error.name + ", which does not exist";
     made.remedy = "Correct the topic and partition in the client, or create the topic.";
     suggest("Create the topic", lnc_line("topic create", error.name));
-  } else if (lasts && !degraded && error.code != "THROTTLED") {
+  } else if (lasts && !degraded && error.code != "THROTTLED" && !is_expected_error(error)) {
     made.kind = "client_fails";
     made.title += " keeps failing with " + error.code;
     made.remedy = "Look into the log of the client.";

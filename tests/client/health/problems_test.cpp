@@ -59,6 +59,18 @@ TEST_CASE("problems: passing errors of clients are left out, and floods are boun
   CHECK(client::client_problems(report, true).size() == 5);
 }
 
+TEST_CASE("problems: a client does not fail because leaders change, or a group is new") {
+  wire::client_report report{.now_ms = 100'000};
+  auto& error = report.clients.emplace_back().last_error;
+  error = {.code = "LEADER_NOT_AVAILABLE", .times = {4, 80'000, 99'000}};
+  CHECK(client::client_problems(report, false).empty());
+  error.times = {50, 50'000, 99'000};
+  CHECK(client::client_problems(report, false).at(0).kind == "client_fails");
+  error.code = "UNKNOWN_MEMBER";
+  error.request = "describe_group";
+  CHECK(client::client_problems(report, false).empty());
+}
+
 TEST_CASE("problems: a denied client cannot have a right on all groups suggested") {
   const wire::client_report report{
       .clients = {
