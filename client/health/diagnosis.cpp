@@ -132,7 +132,11 @@ void sum_up(diagnosis& to, const cluster_findings& found, bool degraded) {
     first[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(first[0])));
     to.sentence += (degraded ? ": " : ", but ") + first;
   }
-  to.sentence += urgent > 1 ? " (and " + show_count(urgent - 1, "more problem") + ")." : ".";
+  // The groups that a node has left out may be urgent, or only advice.
+  const bool partial = std::ranges::any_of(
+      to.symptoms.nodes, [](const auto& each) { return each.second.omitted_groups > 0; });
+  const std::string opening = partial ? " (and at least " : " (and ";
+  to.sentence += urgent > 1 ? opening + show_count(urgent - 1, "more problem") + ")." : ".";
 }
 
 } // namespace

@@ -140,6 +140,19 @@ class Applications(Incidents):
         self.assertEqual(refused.exception.status, 403)
 
 
+class ManyGroups(harness.Test):
+    def test_a_flood_of_stopped_groups_is_shortened_and_says_so(self):
+        with Stage(1) as stage:
+            stage.lnc("topic", "create", "orders")
+            for number in range(60):
+                stage.lnc("group", "reset", f"g{number}", "-t", "orders", "--to", "earliest", "--create")
+            stage.write("orders", [order(0)])
+            self.assertTrue(harness.wait_until(lambda: "and at least" in stage.api.get("now")["sentence"], 25, 1))
+            said = stage.lnc("cluster", "health").errors
+            self.assertEqual(said.count("Skip it:"), 5, said)
+            self.assertIn("left out: see lnc group list", said)
+
+
 class Nodes(Incidents):
     def test_a_node_answers_while_the_others_fail(self):
         with Stage(3) as stage:

@@ -64,6 +64,9 @@ void add_sizes_to_advice(std::vector<wire::finding>& findings, const connection_
 
 // Scripts read the findings from stdout, so the further problems are notices.
 void show_warnings(context& shared, const diagnosis& seen, const cluster_picture& picture) {
+  // A flood of one kind must not scroll the first problems off the terminal.
+  constexpr std::ptrdiff_t shown_per_kind_max = 5;
+  std::vector<std::string> kinds;
   bool first = true;
   for (const auto& each : seen.problems) {
     if (each.severity == problem_severity::advice ||
@@ -71,6 +74,13 @@ void show_warnings(context& shared, const diagnosis& seen, const cluster_picture
       continue;
     if (std::exchange(first, false))
       shared.notice(printable_in_line(seen.sentence));
+    const auto earlier = std::ranges::count(kinds, each.kind);
+    kinds.push_back(each.kind);
+    if (earlier == shown_per_kind_max)
+      shared.notice("More problems of the kind " + each.kind + " are left out: see " +
+                    (each.kind.starts_with("group_") ? "lnc group list" : "--json"));
+    if (earlier >= shown_per_kind_max)
+      continue;
     shared.notice(printable_in_line(each.title + ". " + each.cause + " " + each.remedy));
     for (const auto& [label, command] : each.commands)
       shared.notice(printable_in_line("  " + label + ": " + command));
