@@ -188,8 +188,10 @@ void lag_progress::track(group_state& state, const client::group_view& view) con
       if (next.wanted && churn_within(view.group, waited_ms).rebalances == 0 &&
           (!at.owner.empty() || view.group.generation == 0))
         gap_ms = std::min(gap_ms.value_or(commit_gap_max_ms), waited_ms);
+      // An operator who moves the offset back does not show that the group reads slowly.
+      const bool rewound = at.committed < next.committed;
       // Producers choose the times of records, so the offset must confirm that they are old.
-      const bool behind = lag->age_ns >= behind_ns && at.committed < next.earlier_end;
+      const bool behind = !rewound && lag->age_ns >= behind_ns && at.committed < next.earlier_end;
       next.behind_since_ms =
           behind ? std::optional{next.behind_since_ms.value_or(now_ms_)} : std::nullopt;
       next.committed = at.committed;

@@ -90,6 +90,16 @@ TEST_CASE(
   CHECK(story.last.stuck.at(0).partition == 1);
 }
 
+TEST_CASE("lag progress: an empty group does not read slowly after a reset to an earlier offset") {
+  progress_story story;
+  story.group.members.clear();
+  story.group.partitions[0].owner = story.group.partitions[0].target = "";
+  story.pass(20);
+  story.commit(900);
+  CHECK(story.pass(25) == group_health::idle);
+  CHECK(story.pass(20) == group_health::stopped);
+}
+
 TEST_CASE("lag progress: a group without commits is stuck only if its consumers crash") {
   progress_story story;
   story.group.partitions[0].committed.reset();
