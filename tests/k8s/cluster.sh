@@ -89,7 +89,7 @@ _control_plane() {
 
   openssl req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN=api -addext "subjectAltName=IP:$api,IP:10.96.0.1" \
     -keyout api.key -out api.crt 2>/dev/null
-  local token; token=$(openssl rand -hex 16); echo "$token,admin,admin,system:masters" >tokens
+  local token; token=$(openssl rand -hex 16); echo "$token,admin,admin,system:masters" >api.csv
   cat >kubeconfig <<END
 ---
 {apiVersion: v1, kind: Config, current-context: c, users: [{name: u, user: {token: "$token"}}],
@@ -98,7 +98,7 @@ _control_plane() {
 END
   start etcd etcd --data-dir etcd --unsafe-no-fsync --logger zap --log-level error
   start api kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address $api --advertise-address $api \
-    --tls-cert-file api.crt --tls-private-key-file api.key --token-auth-file tokens --authorization-mode RBAC \
+    --tls-cert-file api.crt --tls-private-key-file api.key --token-auth-file api.csv --authorization-mode RBAC \
     --service-account-key-file api.crt --service-account-signing-key-file api.key --service-account-issuer api \
     --service-cluster-ip-range 10.96.0.0/16 --kubelet-preferred-address-types InternalIP \
     --enable-priority-and-fairness=false
