@@ -33,11 +33,11 @@ class Story(sandbox.Namespace):
             settings |= {"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512",
                          "sasl.username": "shop",
                          "sasl.password": self.secret("lance-user-shop", "password")}
-        servers = {"inside": f"lance-client.{self.name}.svc:1992"}
+        servers = {"inside": {"bootstrap.servers": f"lance-client.{self.name}.svc:1992"}}
         if port := self.run("kubectl get services -o 'jsonpath={..nodePort}'"):
-            servers["outside"] = f"192.0.2.1:{port}"
+            servers["outside"] = {"bootstrap.servers": f"192.0.2.1:{port}", "metadata.recovery.strategy": "none"}
         for where, server in servers.items():
-            self.clients.append(sandbox.Client(where, {**settings, "bootstrap.servers": server}))
+            self.clients.append(sandbox.Client(where, settings | server))
 
     def disconnect(self):
         while self.clients:
