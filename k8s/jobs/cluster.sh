@@ -22,6 +22,8 @@ read_pods() {
       started: ($container.started == true),
       ready: (.metadata.deletionTimestamp == null and
               any(.status.conditions[]?; .type == "Ready" and .status == "True")),
+      ready_since: (first(.status.conditions[]? | select(.type == "Ready" and .status == "True") |
+                          .lastTransitionTime // empty | fromdate) // 0),
       reason: ($container.state.waiting.reason //
                first(.status.conditions[]? | select(.status == "False") | .message // empty) //
                .status.phase),

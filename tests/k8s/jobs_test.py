@@ -8,6 +8,7 @@ import os
 import ssl
 import subprocess
 import threading
+import time
 from pathlib import Path
 
 import rendered
@@ -106,6 +107,13 @@ class Jobs(harness.Test):
         self.objects["lance-0"], self.stranded = pod("lance-0", "old", ready=False), ["lance-0"]
         self.job("update", "lance-0 is not ready: Pending")
         self.assertEqual(self.replaced, ["lance-0"])
+
+    def test_an_update_gives_clients_time_to_find_a_pod_that_has_returned(self):
+        returned = int(time.time())
+        self.objects["lance-0"]["status"]["conditions"][0]["lastTransitionTime"] = time.strftime(
+            "%FT%TZ", time.gmtime(returned))
+        self.job("update", "the reason of the cluster", REFUSED="--stop 2", PAUSE_SECONDS="4")
+        self.assertGreaterEqual(time.time(), returned + 4)
 
     def test_an_update_respects_a_refused_eviction(self):
         self.forbidden = ["POST"]
