@@ -23,7 +23,7 @@ namespace {
 
 struct balance_options {
   std::vector<std::uint16_t> drain;
-  std::string interval = "500ms";
+  std::string interval = "1s";
   bool allow_fewer = false;
   bool dry_run = false;
   bool yes = false;

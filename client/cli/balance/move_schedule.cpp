@@ -63,11 +63,12 @@ std::optional<partition_move> move_schedule::take(std::uint64_t now_ns) {
     return std::nullopt;
   const auto large = static_cast<std::size_t>(
       std::ranges::count_if(moving_, [](const auto& each) { return each.second >= large_bytes; }));
+  // Each sender paces only its own copies, and their least rates add up at the receiver.
+  const auto large_max = large_moving_max / (sees_producers(now_ns) && interval_ns_ > 0 ? 2 : 1);
   const auto next = std::ranges::find_if(waiting_, [&](const partition_move& move) {
     if (sees_producers(now_ns) && now_ns < next_handover_ns_ && interrupts_producers(move))
       return false;
-    return !moving_.contains(move.log) &&
-           (move.copied_bytes < large_bytes || large < large_moving_max);
+    return !moving_.contains(move.log) && (move.copied_bytes < large_bytes || large < large_max);
   });
   if (next == waiting_.end())
     return std::nullopt;
@@ -89,7 +90,7 @@ bool move_schedule::interrupts_producers(const partition_move& move) const {
 
 // Kafka's clients need some tenths of a second to follow a new leader. The fewer partitions they
 // write to, the larger is the share of records that one handover delays. With the default interval,
-// a delay of 0.5 s hits at most 0.5% of the records of ten or more partitions.
+// a delay of 0.5 s hits at most 0.25% of the records of ten or more partitions.
 std::uint64_t move_schedule::handover_interval_ns() const {
   constexpr std::size_t few_partitions = 10;
   constexpr std::size_t many_partitions = 200;

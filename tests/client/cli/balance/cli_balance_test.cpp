@@ -175,6 +175,12 @@ TEST_CASE(
   CHECK(take_all(small, 61) == 1);
   CHECK(take_all(small, 120) == move_schedule::moving_max - 2);
   CHECK(small.remaining() == 200);
+  auto beside_producers = schedule_for(cluster, GiB);
+  cluster.logs[7].end = byte_offset{200};
+  beside_producers.observe(cluster, 60 * s_in_ns);
+  CHECK(take_all(beside_producers, 60) == 1);
+  CHECK(take_all(beside_producers, 61) == 1);
+  CHECK(take_all(beside_producers, 62) == 0);
 }
 
 TEST_CASE("balance: leaders change more slowly where producers write to few partitions") {
