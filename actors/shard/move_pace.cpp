@@ -52,7 +52,9 @@ void move_pace::sample(std::uint64_t now_ns, std::uint64_t phase_ns) {
   const auto elapsed_ns = now_ns - std::exchange(sampled_ns_, now_ns);
   std::erase_if(copies_,
                 [&](const auto& each) { return now_ns > each.second.asked_ns + forget_after_ns; });
-  if (copies_.empty()) { // The load may have changed since the previous move.
+  // The load may have changed since the previous move. Short copies at the rate of an idle node
+  // meet no probe, and would never notice that producers have begun.
+  if (copies_.empty() || (elapsed_ns > 2 * s_in_ns && usual_.count() == 0)) {
     usual_ = window_ = {};
     probed_ns_ = 0;
     rate_ = rate_min_;

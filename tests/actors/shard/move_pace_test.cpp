@@ -54,11 +54,11 @@ TEST_CASE("a move speeds up while it delays no producer, and slows down when it 
   CHECK(shard.run(5) < 12);
 }
 
-TEST_CASE("a move after a long pause begins at the least rate") {
+TEST_CASE("a move after a pause begins at the least rate") {
   moving_shard shard;
   shard.has_producer = false;
   shard.run(5);
-  shard.now_ns += 60 * s_in_ns;
+  shard.now_ns += GENERATE(5U, 60U) * s_in_ns;
   shard.has_producer = true;
   CHECK(shard.run(2) == 4);
 }
