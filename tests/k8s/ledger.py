@@ -54,12 +54,11 @@ class Ledger:
         reader = Consumer({**self.settings, "enable.partition.eof": True,
                            "enable.auto.commit": False})
         reader.assign([TopicPartition(TOPIC, partition, 0) for partition in range(PARTITIONS)])
-        # The reader may never see an end while another client writes, so the present ends count.
-        ends = [reader.get_watermark_offsets(TopicPartition(TOPIC, partition), 60)[1]
-                for partition in range(PARTITIONS)]
+        # The reader may never see an end while another client writes, so a newer record counts as one.
+        began_ms = time.time() * 1000
         values, ended = [], set()
         while len(ended) < PARTITIONS and (record := reader.poll(60)) is not None:
-            if record.error() or record.offset() >= ends[record.partition()]:
+            if record.error() or record.timestamp()[1] > began_ms:
                 ended.add(record.partition())
             elif record.value().startswith(self.prefix):
                 values.append(record.value())
