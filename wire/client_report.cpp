@@ -9,7 +9,9 @@ bool contains_query(std::string_view text, std::string_view query) noexcept {
   const auto lower = [](char letter) {
     return letter >= 'A' && letter <= 'Z' ? letter - 'A' + 'a' : letter;
   };
-  return query.empty() || !std::ranges::search(text, query, {}, lower, lower).empty();
+  const auto same = [&](char left, char right) { return lower(left) == lower(right); };
+  return query.empty() ||
+         std::search(text.begin(), text.end(), query.begin(), query.end(), same) != text.end();
 }
 
 void select_topics(client_flow& flow, const client_query& query) {
@@ -17,7 +19,7 @@ void select_topics(client_flow& flow, const client_query& query) {
     return std::tie(b.traffic.bytes_per_s, a.name) < std::tie(a.traffic.bytes_per_s, b.name);
   });
   if (!query.topics.empty() || !query.text.empty())
-    std::ranges::stable_partition(flow.topics, [&](const client_topic& each) {
+    std::stable_partition(flow.topics.begin(), flow.topics.end(), [&](const client_topic& each) {
       return query.topics.empty() ? contains_query(each.name, query.text)
                                   : std::ranges::count(query.topics, each.name) > 0;
     });

@@ -101,7 +101,8 @@ cluster_clients merge_client_reports(std::vector<wire::node_report> reports,
     wire::select_topics(each.reads, query);
     all.clients.push_back(std::move(each));
   }
-  std::ranges::stable_partition(all.clients, [](const auto& each) { return each.connections > 0; });
+  std::stable_partition(all.clients.begin(), all.clients.end(),
+                        [](const auto& each) { return each.connections > 0; });
   for (auto& [key, each] : refusals)
     all.refusals.push_back(std::move(each));
   std::ranges::sort(all.refusals, std::greater{},
