@@ -90,6 +90,17 @@ partition_replicas find_replicas(const node_view& view, log_id log,
     else if (!is_up(view, id))
       found.offline.push_back(id.value);
   }
+  // During a move, Kafka lists the replicas that leave behind the wanted ones.
+  const auto add_leaving = [&](node_id id) {
+    if (std::ranges::count(placed, id) == 0 && is_in_sync(id)) {
+      found.all.push_back(id.value);
+      found.in_sync.push_back(id.value);
+    }
+  };
+  if (reported)
+    std::ranges::for_each(report->in_sync, add_leaving);
+  else if (leader.node)
+    add_leaving(*leader.node);
   return found;
 }
 

@@ -39,7 +39,9 @@ void leader_map::placed(log_id log, std::span<const node_id> replicas) {
   }
   auto& known = logs_[log.value];
   const bool elsewhere = std::ranges::count(replicas, self_) == 0;
-  if (elsewhere) // else the replica here may have named a leader already
+  // A replica that stays may have named a leader already. A leader that leaves serves its clients
+  // until the new replicas are complete, and reports the end of its term itself.
+  if (elsewhere && !known.here)
     known = {};
   known.elsewhere = elsewhere;
   known.replicas.assign(replicas.begin(), replicas.end());
@@ -101,7 +103,7 @@ std::optional<term> leader_map::leader_term(log_id log) const {
   if (found == logs_.end())
     return metadata_ ? std::nullopt : std::optional{term{}};
   const auto& known = found->second;
-  if (known.elsewhere || (metadata_ && !known.heard))
+  if ((known.elsewhere && !known.here) || (metadata_ && !known.heard))
     return std::nullopt;
   return known.led_in;
 }
@@ -122,7 +124,7 @@ bool leader_map::any_partition_led() const {
   return std::ranges::any_of(logs_, [this](const auto& each) {
     const auto& [log, known] = each;
     const auto* report = report_of(log_id{log});
-    const bool heard = !known.elsewhere && (known.here || (known.leader && known.leader != self_));
+    const bool heard = known.here || (!known.elsewhere && known.leader && known.leader != self_);
     return !known.replicas.empty() && (heard || (report != nullptr && report->leads()));
   });
 }

@@ -134,6 +134,19 @@ class Limits(Balancing):
         self.remove([2, 3])
         self.assertEqual((self.consume("single"), self.consume("triple")), (values, values))
 
+    def test_a_partition_serves_while_all_its_replicas_move(self):
+        self.begin(3, 3)
+        self.lnc("topic", "create", "single", "--replicas=1")
+        self.lnc("cluster", "move", "single/0", "1", "--wait")
+        self.cluster.stop([3])  # The move cannot end while its target is down.
+        self.lnc("cluster", "move", "single/0", "3")
+        self.assertTrue(harness.wait_until(lambda: [3] in self.placements(), every=0.2))
+        values = sorted(self.produce("single", [str(n) for n in range(50)]))
+        self.assertEqual(self.consume("single"), values)
+        self.cluster.start([3])
+        self.assertTrue(harness.wait_until(lambda: [3] in [log["voters"] for log in self.logs()], 60, every=0.2))
+        self.assertEqual(self.consume("single"), values)
+
     def test_zones_large_partitions_and_nodes_that_are_down(self):
         self.begin(5, 3, lambda number: {"LANCE_CLUSTER_RACK": "aabcc"[number - 1],
                                          "LANCE_CLUSTER_MOVE_MIN_BYTES_PER_S": "1MiB"})

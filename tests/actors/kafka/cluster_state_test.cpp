@@ -97,6 +97,19 @@ TEST_CASE("Metadata: a replica is in sync only by the report of the present lead
   CHECK(node.replicas().all == broker_ids{1, 2, 3});
 }
 
+TEST_CASE("Metadata: the replicas that leave are listed while they serve", "[kafka]") {
+  seen_cluster node{GENERATE(as<std::uint16_t>{}, 1, 2, 3, 4)};
+  node.leaders.led(node.log, term{5}, node_id{1}, node.self == node_id{1});
+  node.report(1, 5, {1, 2, 3});
+  node.leaders.placed(node.log, std::vector{node_id{4}, node_id{3}});
+  CHECK(node.leader() == std::pair{1, 5});
+  CHECK(node.replicas().all == broker_ids{4, 3, 1, 2});
+  CHECK(node.replicas().in_sync == broker_ids{3, 1, 2});
+  node.leaders.led(node.log, term{6}, node_id{4}, node.self == node_id{4});
+  node.report(4, 6, {4, 3});
+  CHECK(node.replicas().all == broker_ids{4, 3});
+}
+
 TEST_CASE("Metadata: a leader that is not connected is not named", "[kafka]") {
   seen_cluster node{2};
   node.leaders.led(node.log, term{5}, node_id{1}, false);

@@ -125,9 +125,20 @@ TEST_CASE("a replica that comes here is believed, in either order of the two wor
 
 TEST_CASE("a replica that goes away takes what its member said with it", "[leader_map]") {
   leader_map map{us};
-  map.led(orders, term{9}, us, true);
+  map.led(orders, term{9}, two, false);
   const std::vector<node_id> both{three, two};
   map.placed(orders, both);
+  CHECK(map.where(orders) == whereabouts{place::node, three});
+}
+
+TEST_CASE("a leader that loses its place serves until its term ends", "[leader_map]") {
+  leader_map map{us};
+  map.led(orders, term{9}, us, true);
+  map.placed(orders, std::vector{three, two});
+  CHECK(map.where(orders) == whereabouts{place::here, us});
+  CHECK(map.leader_term(orders) == term{9});
+  CHECK(map.any_partition_led());
+  map.led(orders, term{9}, std::nullopt, false);
   CHECK(map.where(orders) == whereabouts{place::node, three});
 }
 
