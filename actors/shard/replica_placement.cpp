@@ -68,6 +68,13 @@ bool must_leave(node_id leader, const std::vector<node_id>& wanted,
   return !names(wanted, leader) || names(mute, leader);
 }
 
+// Each handover interrupts the producers, so a move waits for a preferred leader that still copies.
+bool awaits_preferred_leader(const placement_facts& facts) {
+  const auto preferred = facts.wanted.front();
+  return !facts.internal_log && facts.mute.empty() && facts.members.learns(preferred) &&
+         facts.connected(preferred);
+}
+
 // The preferred leader. A leader that loses its replica or its vote hands over to any wanted one.
 std::optional<node_id> next_leader(const placement_facts& facts) {
   const auto& wanted = facts.wanted;
@@ -80,7 +87,7 @@ std::optional<node_id> next_leader(const placement_facts& facts) {
   };
   const auto end =
       must_leave(facts.self, wanted, facts.mute) ? wanted.end() : std::next(wanted.begin());
-  if (wanted.front() == facts.self)
+  if (wanted.front() == facts.self || awaits_preferred_leader(facts))
     return std::nullopt;
   const auto found = std::find_if(wanted.begin(), end, could_lead);
   return found == end ? std::nullopt : std::optional{*found};

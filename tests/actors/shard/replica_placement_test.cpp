@@ -136,6 +136,16 @@ TEST_CASE("a leader that is to lose its replica hands over to any wanted one") {
   CHECK(log.next() == placement_step{n3});
 }
 
+TEST_CASE("a leader that moves hands over once, unless its successor is down") {
+  placed_log log{.members = {{n1, n2, n3}, {n4}}, .wanted = {n4, n2, n3}, .behind = {n4}};
+  CHECK(log.next() == placement_step{});
+  log.disconnected = {n4};
+  CHECK(log.next() == placement_step{n2});
+  log.disconnected.clear();
+  log.members = {{n1, n2, n3, n4}, {}};
+  CHECK(log.next() == placement_step{n4});
+}
+
 TEST_CASE("a busy node does not get the log, and another one does if the leader has to leave") {
   placed_log log{.members = {{n1, n2, n3}, {}}, .wanted = {n2, n1, n3}, .busy = {n2}};
   CHECK(log.next() == placement_step{});
