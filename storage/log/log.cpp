@@ -282,7 +282,7 @@ image_line& log::images() noexcept {
   return core_->writer.images();
 }
 void log::bypass_cache(bool bypassed) noexcept {
-  core_->writer.bypass_cache(bypassed);
+  core_->writer.set_backlog(bypassed);
 }
 
 // -- finding -------------------------------------------------------------------------------------

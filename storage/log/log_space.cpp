@@ -55,10 +55,12 @@ std::uint64_t log_space::ahead() const noexcept {
                     std::min(shared_.environment.chosen.first_allocate_bytes, most), most);
 }
 
-// Zeros are worth their writes where many groups follow: not for a record now and then.
+// Zeros are worth their writes where many groups follow: not for a record now and then. A backlog
+// does not count: no producer waits for its flushes, but those of other logs wait behind its zeros.
 std::uint64_t log_space::zeros_ahead() const noexcept {
   const auto most = shared_.environment.chosen.preallocate_bytes;
-  return accepted_ < most / 64 ? 0 : std::min(most, align_up(accepted_, block_bytes));
+  const auto expected = std::min(accepted_, since_backlog_);
+  return expected < most / 64 ? 0 : std::min(most, align_up(expected, block_bytes));
 }
 
 bool log_space::active_lacks(const space_needs& needs) const noexcept {
@@ -136,6 +138,7 @@ void log_space::accepted(std::uint64_t bytes, std::uint64_t now_ns) noexcept {
     window_ns_ = now_ns;
   }
   awake_ = true;
+  since_backlog_ = in_backlog_ ? 0 : since_backlog_ + bytes;
   window_bytes_ += bytes;
   accepted_ = std::max(accepted_, window_bytes_);
 }

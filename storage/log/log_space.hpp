@@ -58,6 +58,8 @@ class log_space {
   // -- keeping space -----------------------------------------------------------------------------
   /// So many bytes were accepted: the log is awake from now on.
   void accepted(std::uint64_t bytes, std::uint64_t now_ns) noexcept;
+  /// A backlog consists of old batches that a new replica copies.
+  void set_backlog(bool in_backlog) noexcept { in_backlog_ = in_backlog; }
   /// Starts the next allocation that is due, if none is under way.
   void keep(const space_needs& needs);
   /// The appender copies a batch of `bytes`, into the active segment or the one behind it, however
@@ -119,6 +121,8 @@ class log_space {
   std::uint64_t accepted_ = 0;
   std::uint64_t window_bytes_ = 0;
   std::uint64_t window_ns_ = 0;
+  std::uint64_t since_backlog_ = 0; // The log got these bytes after the last batch of a backlog.
+  bool in_backlog_ = false;
   bool awake_ = false;
   bool short_ = false;
   bool awaited_ = false;   // by accepted batches: the allocation under way

@@ -100,7 +100,10 @@ class log_writer final : private writer_host, private deferral_host {
   [[nodiscard]] const log_policy& policy() const noexcept { return policy_; }
   [[nodiscard]] byte_view in_memory(segment_id segment, std::uint64_t position) noexcept;
   [[nodiscard]] image_line& images() noexcept { return line_.images(); }
-  void bypass_cache(bool bypassed) noexcept { line_.set_bypassed(bypassed); }
+  void set_backlog(bool in_backlog) noexcept {
+    line_.set_bypassed(in_backlog);
+    space_.set_backlog(in_backlog);
+  }
   /// Adds the memory outside the writer that submit() touches.
   void list_memory(runtime::working_set& into) const noexcept {
     queue_.list_memory(into);

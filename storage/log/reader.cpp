@@ -257,9 +257,10 @@ std::uint64_t read_operation::progress::room() const noexcept {
              : operation->into.size() - copied;
 }
 
-// Whether the cache takes the batch when it was read.
+// Returns whether the cache takes the batch when it was read. A replica that catches up reads each
+// image once, and its backlog would displace what consumers read.
 bool read_operation::progress::kept(const index_entry& one) const noexcept {
-  return !packed &&
+  return !packed && operation->shape != read_shape::image &&
          one.file_end() - one.position <= from->images().bound_bytes() / largest_kept_part;
 }
 

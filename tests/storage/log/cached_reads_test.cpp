@@ -139,6 +139,24 @@ TEST_CASE("what was read ahead is in memory afterwards, each batch read once", "
   CHECK(here.done().disk == 0);
 }
 
+TEST_CASE("a replica that catches up uses the cache, but does not fill it", "[cached_reads]") {
+  cached_world here;
+  const auto copy_from_disk = [&] {
+    cached_world::consumer replica{0, all_bytes / 2};
+    replica.read.shape = read_shape::image;
+    replica.read.start_number = batch_number{1};
+    (void)here.done();
+    (void)here.bench.read(replica.read, replica.read.done);
+    REQUIRE(replica.read.outcome);
+    return here.done().disk;
+  };
+  const auto first = copy_from_disk();
+  CHECK(first > all_bytes / 4);
+  CHECK(copy_from_disk() == first);
+  REQUIRE(here.bench.read_bytes(0, all_bytes));
+  CHECK(copy_from_disk() == 0);
+}
+
 TEST_CASE("without a cache every consumer reads the disk itself", "[cached_reads]") {
   cached_world here;
   here.bench.images().set_bound(0);
