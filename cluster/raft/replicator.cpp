@@ -30,10 +30,8 @@ void replicator::begin(term now, const replica_log& own, std::uint64_t now_ns) {
   tail_bytes_ = 0;
   round_ = 0;
   set_members(own, now_ns);
-  for (auto& view : views_) { // These replicas are not new: they followed the previous leader.
+  for (auto& view : views_) // These replicas are not new: they followed the previous leader.
     view.recovering = view.away;
-    view.added_at = batch_number{1};
-  }
 }
 
 void replicator::set_members(const replica_log& own, std::uint64_t now_ns) {

@@ -200,6 +200,9 @@ class replica_bench final : public storage::log_owner, public replica_owner {
       made.beside.insert(made.beside.end(), piece.begin(), piece.end());
     outbox.push_back(std::move(made));
   }
+  std::uint64_t fetch_bytes(const fetch_request& what) const override {
+    return fetch_limit.value_or(what.bytes_max);
+  }
   void lead(replica&, const storage::append_start& start, term in_term) override {
     ingestion = std::make_unique<storage::appender>(start, environment.chosen, *pool,
                                                     storage::stamp_identity{node_id{1}, 1});
@@ -244,6 +247,7 @@ class replica_bench final : public storage::log_owner, public replica_owner {
   std::vector<std::byte> control;
   record_number deletes_before; ///< with `control`
   batch_number committed;
+  std::optional<std::uint64_t> fetch_limit;
   std::uint16_t batch_flags = 0;
   bool votes_sound = true;
   bool hold_votes = false;
