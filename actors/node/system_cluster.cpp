@@ -23,19 +23,6 @@ std::string name_of(const config::config& values) {
   return values.cluster.id.empty() ? default_cluster_name : values.cluster.id;
 }
 
-// A founder that met another founder late may have noted itself as a newcomer, and then knows
-// nothing of its vote. The uuid of a cluster is derived from those of its founders, and proves it.
-void correct_founders(cluster::cluster_notes& notes) {
-  std::vector<node_id> ids;
-  std::vector<uuid> identities;
-  for (const auto& row : notes.nodes) {
-    ids.push_back(row.id);
-    identities.push_back(row.uuid);
-  }
-  if (ids.size() > notes.founders.size() && combine(identities) == notes.cluster)
-    notes.founders = std::move(ids);
-}
-
 // This node among them.
 std::vector<node_id> member_ids(const config::peer_plan& plan, node_id self) {
   std::vector<node_id> ids{self};
@@ -110,7 +97,7 @@ result<> cluster_parts::read_directory(std::string& explanation) {
   }
   notes_ = std::move(*notes);
   if (notes_)
-    correct_founders(*notes_);
+    cluster::correct_founders(*notes_);
   const auto refuse_votes = [&](const error& why, const char* state) {
     explanation = home_.path() + "/votes.log " + state +
                   ", and without it this node could vote twice in a term: restore it, or move this "

@@ -71,4 +71,15 @@ result<> write_cluster_notes(storage::disk& door, const std::string& data_dir,
       door, storage::layout::join(data_dir, storage::layout::cluster_name), encode(notes));
 }
 
+void correct_founders(cluster_notes& notes) {
+  std::vector<node_id> ids;
+  std::vector<uuid> identities;
+  for (const auto& row : notes.nodes) {
+    ids.push_back(row.id);
+    identities.push_back(row.uuid);
+  }
+  if (ids.size() > notes.founders.size() && combine(identities) == notes.cluster)
+    notes.founders = std::move(ids);
+}
+
 } // namespace lance::cluster
