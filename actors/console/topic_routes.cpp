@@ -1,7 +1,6 @@
 // The routes show topics with their partitions and settings (docs/api/topics.md).
 #include <algorithm>
 #include <array>
-#include <cctype>
 
 #include "actors/console/command_words.hpp"
 #include "actors/console/history_routes.hpp"
@@ -9,6 +8,7 @@
 #include "actors/console/refresh_time.hpp"
 #include "client/admin/retention.hpp"
 #include "cluster/health/judge.hpp"
+#include "wire/client_report.hpp"
 #include "wire/known_settings.hpp"
 
 namespace lance::actors::console {
@@ -73,11 +73,7 @@ response get_topics(const request& asked) {
   auto topics = server.list_topics();
   if (!topics)
     return tl::unexpected{topics.error()};
-  const auto lower = [](unsigned char letter) { return std::tolower(letter); };
-  if (!part.empty())
-    std::erase_if(*topics, [&](const wire::topic_info& each) {
-      return std::ranges::search(each.name, part, {}, lower, lower).empty();
-    });
+  std::erase_if(*topics, [&](const auto& each) { return !wire::contains_query(each.name, part); });
   std::ranges::sort(*topics, {}, &wire::topic_info::name);
   const auto rates = topic_rates(asked);
   std::uint64_t partitions = 0;
