@@ -109,11 +109,14 @@ class Jobs(harness.Test):
         self.assertEqual(self.replaced, ["lance-0"])
 
     def test_an_update_gives_clients_time_to_find_a_pod_that_has_returned(self):
-        returned = int(time.time())
+        # The pod's time lies ahead, so that the whole pause remains on a slow machine, too.
+        returned = int(time.time()) + 3600
+        (self.folder / "sleep").write_text('#!/bin/sh\necho "sleep $*" >>"$SERVICE_ACCOUNT_DIR/commands"\n')
+        (self.folder / "sleep").chmod(0o755)
         self.objects["lance-0"]["status"]["conditions"][0]["lastTransitionTime"] = time.strftime(
             "%FT%TZ", time.gmtime(returned))
-        self.job("update", "the reason of the cluster", REFUSED="--stop 2", PAUSE_SECONDS="4")
-        self.assertGreaterEqual(time.time(), returned + 4)
+        commands = self.job("update", "the reason of the cluster", REFUSED="--stop 2", PAUSE_SECONDS="4")
+        self.assertRegex(commands, r"sleep 4\n.*--stop 2")
 
     def test_an_update_respects_a_refused_eviction(self):
         self.forbidden = ["POST"]
