@@ -17,11 +17,17 @@ struct moving_log {
     for (auto* each : {&leader, &learner}) {
       auto& chosen = each->environment.chosen;
       chosen.segment_bytes = chosen.allocate_bytes = chosen.preallocate_bytes = 4 * MiB;
+      each->chosen.append_bytes = 8 * batch_bytes;
       each->start();
     }
     leader.lead_alone();
     for (std::size_t i = 0; i < backlog_batches; ++i)
       leader.append(batch_bytes);
+    // In a new term the leader reads the backlog from its segments.
+    leader.one->step_down(leader.now());
+    leader.settle();
+    leader.outbox.clear();
+    leader.lead_alone();
   }
 
   void run() {
@@ -77,9 +83,6 @@ TEST_CASE("the owner of a replica chooses the size of the reads of a backlog") {
 TEST_CASE("a learner from before the election gets its vote only after its backlog") {
   moving_log log;
   REQUIRE(backlog_batches < log.leader.chosen.promote_batches);
-  log.leader.one->step_down(log.leader.now());
-  log.leader.settle();
-  log.leader.lead_alone();
   CHECK_FALSE(log.leader.one->core().caught_up(node_id{2}));
   log.run();
   CHECK(log.leader.one->core().caught_up(node_id{2}));
