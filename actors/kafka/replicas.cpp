@@ -169,6 +169,17 @@ handle_list_partition_reassignments(request_context& host,
 
 namespace {
 
+// A cancelled move keeps its leader and the replicas that were to leave. Some new replicas may vote
+// already, and the placement does not record which ones are new.
+std::vector<node_id> replicas_after_cancel(const wire::cluster_log& log) {
+  auto kept = log.voters;
+  std::ranges::stable_sort(kept, {}, [&](node_id node) {
+    return std::pair{node != log.leader, std::ranges::count(log.replicas, node)};
+  });
+  kept.resize(std::min(kept.size(), log.replicas.size()));
+  return kept;
+}
+
 task<outcome> move(request_context& host, const wire::cluster_log& log,
                    const std::optional<std::vector<std::int32_t>>& replicas) {
   wire::move_replicas_request wanted{log.topic, log.partition, {}};
@@ -180,7 +191,7 @@ task<outcome> move(request_context& host, const wire::cluster_log& log,
       wanted.replicas.emplace_back(static_cast<std::uint16_t>(id));
     }
   } else if (moves(log)) {
-    wanted.replicas = log.voters; // where they are
+    wanted.replicas = replicas_after_cancel(log);
   } else {
     co_return outcome{error_code::no_reassignment_in_progress,
                       "the partition is not being reassigned"};

@@ -252,7 +252,9 @@ void metadata_actor::admin_part::transfer(const reply_address& to,
   auto places = placed->replicas;
   const auto at = std::ranges::find(places, asked.node);
   if (at == places.end())
-    return actor_.refuse(to, errc::invalid_request, "that node has no replica of this partition");
+    return actor_.refuse(to, errc::invalid_request,
+                         placed->on(asked.node) ? "the replica on that node is moving away"
+                                                : "that node has no replica of this partition");
   std::rotate(places.begin(), at, std::next(at));
   change(to, actor_.contents_.places.plan_places(placed->log, std::move(places)), "",
          [asked] { return wire::encode(asked); });

@@ -9,13 +9,19 @@ import concurrent.futures
 import json
 import os
 import subprocess
+import sys
 import threading
 import time
 
 import clusters
 import harness
 
+sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
+import raw  # noqa: E402
+from raw_line import after, few, pack, short  # noqa: E402
+
 UNAVAILABLE = 5
+ALTER_REASSIGNMENTS = 45
 
 
 class Balancing(clusters.Test):
@@ -146,6 +152,23 @@ class Limits(Balancing):
         self.cluster.start([3])
         self.assertTrue(harness.wait_until(lambda: [3] in [log["voters"] for log in self.logs()], 60, every=0.2))
         self.assertEqual(self.consume("single"), values)
+
+    def test_kafka_cancels_a_move_that_is_half_done(self):
+        self.begin(5, 3)
+        self.lnc("topic", "create", "triple")
+        self.lnc("cluster", "transfer", "triple/0", "3")
+        self.cluster.add(4)
+        self.cluster.add(5)
+        self.cluster.stop([4])
+        self.lnc("cluster", "move", "triple/0", "3,4,5")
+        self.wait_row("triple", lambda row: (row["leader"], row["voters"]) == (3, [1, 2, 3, 5]), 60)
+        self.assertIn("moving away", self.lnc("cluster", "transfer", "triple/0", "2", code=None).errors)
+        no_tags = no_replicas = b"\0"
+        topics = few([short("triple") + few([pack("i", 0) + no_replicas + no_tags]) + no_tags])
+        answer = raw.ask(self.cluster[3].client_address, ALTER_REASSIGNMENTS, 0,
+                         no_tags + pack("i", 20_000) + topics + no_tags)
+        self.assertEqual(after(answer, "bihSbSbi"), 0)
+        self.wait_row("triple", lambda row: (row["replicas"], row["voters"]) == ([3, 1, 2], [1, 2, 3]), 60)
 
     def test_zones_large_partitions_and_nodes_that_are_down(self):
         self.begin(5, 3, lambda number: {"LANCE_CLUSTER_RACK": "aabcc"[number - 1],
