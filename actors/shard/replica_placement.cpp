@@ -69,10 +69,10 @@ bool must_leave(node_id leader, const std::vector<node_id>& wanted,
 }
 
 // Each handover interrupts the producers, so a move waits for a preferred leader that still copies.
+// Internal logs do not wait, because a draining node must lose its vote in them soon.
 bool awaits_preferred_leader(const placement_facts& facts) {
   const auto preferred = facts.wanted.front();
-  return !facts.internal_log && facts.mute.empty() && facts.members.learns(preferred) &&
-         facts.connected(preferred);
+  return !facts.internal_log && facts.members.learns(preferred) && facts.connected(preferred);
 }
 
 // The preferred leader. A leader that loses its replica or its vote hands over to any wanted one.
