@@ -90,7 +90,7 @@ partition_replicas find_replicas(const node_view& view, log_id log,
     else if (!is_up(view, id))
       found.offline.push_back(id.value);
   }
-  // During a move, Kafka lists the replicas that leave behind the wanted ones.
+  // During a move, Kafka lists the leaving replicas after the wanted ones.
   const auto add_leaving = [&](node_id id) {
     if (std::ranges::count(placed, id) == 0 && is_in_sync(id)) {
       found.all.push_back(id.value);

@@ -38,7 +38,7 @@ result<> write_cluster_notes(storage::disk& door, const std::string& data_dir,
                              const cluster_notes& notes);
 
 /// A founder that met another founder late may have noted itself as a newcomer, and then knows
-/// nothing of its vote. The uuid of a cluster is derived from those of its founders, and proves it.
+/// nothing of its vote. All noted nodes become founders if their uuids yield that of the cluster.
 void correct_founders(cluster_notes& notes);
 
 } // namespace lance::cluster

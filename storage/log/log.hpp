@@ -306,7 +306,7 @@ class log {
   [[nodiscard]] byte_view in_memory(segment_id segment, std::uint64_t position) noexcept;
   /// Takes what was read and verified.
   [[nodiscard]] image_line& images() noexcept;
-  /// A backlog bypasses the cache: its batches leave the memory once written, and get no zeros.
+  /// A backlog bypasses the cache, and no zeros are preallocated for its batches.
   void bypass_cache(bool bypassed) noexcept;
 
   /// Adds the memory that a batch touches.

@@ -58,7 +58,7 @@ class log_space {
   // -- keeping space -----------------------------------------------------------------------------
   /// So many bytes were accepted: the log is awake from now on.
   void accepted(std::uint64_t bytes, std::uint64_t now_ns) noexcept;
-  /// A backlog consists of old batches that a new replica copies.
+  /// While a new replica copies its backlog, the batches do not count for zeros_ahead().
   void set_backlog(bool in_backlog) noexcept { in_backlog_ = in_backlog; }
   /// Starts the next allocation that is due, if none is under way.
   void keep(const space_needs& needs);
