@@ -45,9 +45,14 @@ outcome<std::vector<outcome<admin::extent>>> admin::extents(std::span<const log_
     return refuse(errc::unsupported, "the server does not offer fetch_partitions", node());
   std::vector<outcome<extent>> all;
   all.reserve(logs.size());
-  for (; !logs.empty(); logs = logs.subspan(std::min(logs.size(), logs_per_request)))
-    if (auto added = add_extents(logs.first(std::min(logs.size(), logs_per_request)), all); !added)
+  for (auto rest = logs; !rest.empty();
+       rest = rest.subspan(std::min(rest.size(), logs_per_request)))
+    if (auto added = add_extents(rest.first(std::min(rest.size(), logs_per_request)), all); !added)
       return tl::unexpected{added.error()};
+  // During an upgrade, a leader of version 0.1.0 answers for one log at a time.
+  for (std::size_t at = 0; at < all.size(); ++at)
+    if (!all[at] && all[at].error().code == errc::unsupported)
+      all[at] = place_of(logs[at]);
   return all;
 }
 

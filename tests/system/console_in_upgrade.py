@@ -27,7 +27,8 @@ def check_before_finish(test, topic, group):
         test.assertEqual(len(api.get("now")["nodes"]), 3)
         test.assertEqual({each["node"] for each in api.get("clients")["missing"]}, older)
         test.assertIn(topic, [each["name"] for each in api.get("topics")["topics"]])
-        test.assertEqual(len(api.get("records", topic=topic, limit=3)["records"]), 3)
+        page = api.get("records", topic=topic, limit=3)
+        test.assertEqual(len(page["records"]), 3, page)
         test.assertTrue(harness.wait_until(
             lambda api=api: group in [each["name"] for each in api.get("groups")["groups"]], 30, 0.5))
         test.assertEqual(api.get("group", name=group)["name"], group)
