@@ -135,13 +135,13 @@ outcome<cluster_sizes> measure_cluster(const context& shared, admin& server,
   std::vector<log_id> logs(cluster.logs.size());
   std::ranges::transform(cluster.logs, logs.begin(), &wire::cluster_log::log);
   const auto extents = server.extents(logs);
-  if (!extents)
+  if (!extents && extents.error().code != errc::unsupported) // Version 0.1.0 reports only the ends.
     return tl::unexpected{extents.error()};
   // Both sizes are upper bounds: offsets include what compaction has removed, and files include
   // space that is allocated ahead.
   for (std::size_t at = 0; at < logs.size(); ++at) {
     const auto& log = cluster.logs[at];
-    const auto& extent = (*extents)[at];
+    const auto extent = extents ? (*extents)[at] : tl::unexpected{extents.error()};
     auto bytes = extent ? extent->last.offset.value - extent->first.offset.value : log.end.value;
     if (const auto files = on_disk.find({log.topic, log.partition}); files != on_disk.end())
       bytes = std::min(bytes, files->second);
