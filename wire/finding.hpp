@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/types.hpp"
 #include "wire/layout.hpp"
 
 namespace lance::wire {
@@ -16,8 +17,18 @@ inline constexpr std::size_t finding_concerns_max = 100;
 inline constexpr std::size_t concern_bytes_max =
     300; ///< the longest name of a topic, and a partition
 
+struct concerned_partition {
+  std::string topic{};
+  std::uint32_t partition = 0;
+  static void layout(auto& self, auto& io) {
+    io("topic", self.topic, {.bytes_max = concern_bytes_max});
+    io("partition", self.partition);
+  }
+  friend bool operator==(const concerned_partition&, const concerned_partition&) = default;
+};
+
 struct finding {
-  std::string kind{};                  ///< for scripts: `no_leader`; the list is in docs/tools.md
+  std::string kind{};                  ///< for scripts: `no_leader`; problem_kinds.cpp has the list
   std::string problem{};               ///< a sentence
   std::string remedy{};                ///< what helps, with the command
   bool degraded = true;                ///< false: advice; what it tells of can be healthy
@@ -27,6 +38,9 @@ struct finding {
   /// The topics have a replica on the nodes of `concerns`, or a partition among its partitions.
   std::vector<std::string> topics{};
   std::uint32_t topic_count = 0; ///< The count includes the topics that `topics` has no room for.
+  // The concerns are also here as data. Versions before 0.5.0 send only their names.
+  std::vector<node_id> nodes{};
+  std::vector<concerned_partition> partitions{};
   static void layout(auto& self, auto& io) {
     io("kind", self.kind);
     io("problem", self.problem);
@@ -39,6 +53,8 @@ struct finding {
     io("topics", self.topics,
        {.sparse = true, .bytes_max = concern_bytes_max, .count_max = finding_concerns_max});
     io("topic_count", self.topic_count, {.sparse = true});
+    io("nodes", self.nodes, {.sparse = true, .count_max = finding_concerns_max});
+    io("partitions", self.partitions, {.sparse = true, .count_max = finding_concerns_max});
   }
   friend bool operator==(const finding&, const finding&) = default;
 };

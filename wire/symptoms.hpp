@@ -10,6 +10,7 @@
 
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
+#include "runtime/types.hpp"
 #include "wire/layout.hpp"
 
 namespace lance::wire {
@@ -22,6 +23,41 @@ struct symptoms_query {
   static void layout(auto& self, auto& io) {
     io("all_groups", self.all_groups, {.sparse = true});
     io("group", self.group, {.sparse = true});
+  }
+};
+
+struct suggested_command {
+  std::string label{};
+  std::string command{}; ///< The line is quoted for the shell.
+  static void layout(auto& self, auto& io) {
+    io("label", self.label);
+    io("command", self.command);
+  }
+};
+
+/// A node has judged and worded this problem itself. The row of its kind (problem_kinds.hpp) adds
+/// the title, the severity and a command.
+struct warning {
+  std::string kind{};
+  std::string subject{}; ///< The subject is a name. With `nodes` and no subject, these are named.
+  std::string cause{};
+  std::string remedy{};
+  std::vector<suggested_command> commands{};
+  std::uint64_t age_ms = 0;
+  std::vector<node_id> nodes{};
+  // A caller gets the warning only if it may see all these topics and groups.
+  std::vector<std::string> topics{};
+  std::vector<std::string> groups{};
+  static void layout(auto& self, auto& io) {
+    io("kind", self.kind);
+    io("subject", self.subject, {.sparse = true});
+    io("cause", self.cause);
+    io("remedy", self.remedy);
+    io("commands", self.commands, {.sparse = true});
+    io("age_ms", self.age_ms);
+    io("nodes", self.nodes, {.sparse = true});
+    io("topics", self.topics, {.sparse = true});
+    io("groups", self.groups, {.sparse = true});
   }
 };
 
@@ -81,6 +117,8 @@ struct group_symptoms {
   bool catching_up = false;
   std::uint32_t rebalances = 0; ///< The count covers the last minute.
   std::string last_departure{}; ///< The clause names the member that left last, and how.
+  /// A group of any status may have warnings. They travel in node_symptoms::warnings.
+  std::vector<warning> warnings{};
   static void layout(auto& self, auto& io) {
     io("name", self.name);
     io("protocol", self.protocol);
@@ -192,6 +230,8 @@ struct node_symptoms {
   std::vector<share_symptoms> shares{}; ///< The list has only shares that are nearly full.
   /// The node has groups, and they never expire because an older version has made the cluster.
   bool keeps_groups = false;
+  std::vector<warning> warnings{};
+  std::uint32_t omitted_warnings = 0;
   static void layout(auto& self, auto& io) {
     io("version", self.version);
     io("groups", self.groups);
@@ -201,6 +241,8 @@ struct node_symptoms {
     io("certificate", self.certificate, {.sparse = true});
     io("shares", self.shares, {.sparse = true});
     io("keeps_groups", self.keeps_groups, {.sparse = true});
+    io("warnings", self.warnings, {.sparse = true});
+    io("omitted_warnings", self.omitted_warnings, {.sparse = true});
   }
 };
 

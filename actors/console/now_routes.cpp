@@ -19,16 +19,11 @@ std::string_view node_state_word(const wire::cluster_node& node, const client::d
     return "joining";
   if (!node.connected)
     return "offline";
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 5> words{
-      {{"not_joined", "joining"},
-       {"disk_full", "disk_full"},
-       {"node_unready", "unready"},
-       {"node_impaired", "impaired"},
-       {"stalled", "stalled"}}};
-  for (const auto& [kind, word] : words)
+  for (const auto& row : wire::problem_kinds())
     for (const auto& each : seen.problems)
-      if (each.kind == kind && std::ranges::count(each.nodes, node.id) > 0)
-        return word;
+      if (!row.node_state.empty() && each.kind == row.word &&
+          std::ranges::count(each.nodes, node.id) > 0)
+        return row.node_state;
   return "healthy";
 }
 

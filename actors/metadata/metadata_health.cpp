@@ -304,9 +304,9 @@ metadata_actor::health_part::compaction_facts(const std::vector<node_id>& report
       continue;
     const auto* placed = tables.places.find(condition->compaction->log);
     if (const auto* topic = placed == nullptr ? nullptr : tables.topics.find(placed->topic))
-      facts.blocked.push_back(
-          {node, cluster::name_of(with_names ? topic->name : hidden_name, placed->partition),
-           *condition->compaction});
+      facts.blocked.push_back({node,
+                               {with_names ? topic->name : hidden_name, placed->partition},
+                               *condition->compaction});
   }
   return facts;
 }

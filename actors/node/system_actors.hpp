@@ -25,7 +25,7 @@
 #include "actors/clients/report_service.hpp"
 #include "actors/compaction/compaction_thread.hpp"
 #include "actors/groups/lag_watch.hpp"
-#include "actors/groups/symptom_reporter.hpp"
+#include "actors/health/symptom_reporter.hpp"
 #include "actors/history/recorder.hpp"
 #include "actors/kafka/request_metrics.hpp"
 #include "actors/messages/group_logs.hpp"

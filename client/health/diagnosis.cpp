@@ -134,8 +134,9 @@ void sum_up(diagnosis& to, const cluster_findings& found, bool degraded) {
     to.sentence += (degraded ? ": " : ", but ") + first;
   }
   // The groups that a node has left out may be urgent, or only advice.
-  const bool partial = std::ranges::any_of(
-      to.symptoms.nodes, [](const auto& each) { return each.second.omitted_groups > 0; });
+  const bool partial = std::ranges::any_of(to.symptoms.nodes, [](const auto& each) {
+    return each.second.omitted_groups + each.second.omitted_warnings > 0;
+  });
   const std::string opening = partial ? " (and at least " : " (and ";
   to.sentence += urgent > 1 ? opening + show_count(urgent - 1, "more problem") + ")." : ".";
 }

@@ -1,8 +1,9 @@
 #include "client/health/node_problems.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
+#include <set>
+#include <tuple>
 
 #include "client/records/units.hpp"
 #include "runtime/shell_word.hpp"
@@ -22,66 +23,34 @@ std::string node_words(const std::vector<node_id>& nodes) {
   return text;
 }
 
-std::string capitalized(std::string text) {
-  if (!text.empty() && !text.starts_with("lnc "))
-    text[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(text[0])));
-  return text;
-}
-
-std::vector<node_id> nodes_among(const std::vector<std::string>& concerns) {
-  constexpr std::string_view prefix = "node ";
-  std::vector<node_id> nodes;
-  for (const auto& each : concerns)
+// Versions before 0.5.0 name the nodes and partitions of a finding only as `node 3` and `orders/0`.
+wire::finding with_released_concerns(wire::finding finding, wire::problem_subject subject) {
+  if (!finding.nodes.empty() || !finding.partitions.empty())
+    return finding;
+  const auto read = [](std::string_view digits, auto& number) {
+    return std::from_chars(digits.data(), digits.data() + digits.size(), number).ec == std::errc{};
+  };
+  for (const std::string_view each : finding.concerns) {
+    const auto at = each.find_last_of(" /");
+    if (at == std::string_view::npos)
+      continue;
     if (node_id node{};
-        each.starts_with(prefix) &&
-        std::from_chars(each.data() + prefix.size(), each.data() + each.size(), node.value).ec ==
-            std::errc{})
-      nodes.push_back(node);
-  return nodes;
+        subject == wire::problem_subject::nodes && read(each.substr(at + 1), node.value))
+      finding.nodes.push_back(node);
+    if (std::uint32_t number = 0;
+        subject == wire::problem_subject::partitions && read(each.substr(at + 1), number))
+      finding.partitions.push_back({std::string{each.substr(0, at)}, number});
+  }
+  return finding;
 }
 
-// In a title, `@` stands for the nodes, topics or partitions of the finding.
-constexpr auto finding_titles = std::to_array<std::pair<std::string_view, std::string_view>>({
-    {"disk_full", "The disk of @ is full"},
-    {"no_majority", "The cluster has no majority without @"},
-    {"no_leader", "There is no leader for @"},
-    {"node_offline", "@ is offline"},
-    {"link_cut", "There is no connection between @"},
-    {"node_drained", "@ is drained and offline"},
-    {"node_missing", "@ has never connected"},
-    {"node_impaired", "@ has a slow disk or bad links"},
-    {"node_unready", "@ is not ready"},
-    {"not_joined", "@ belongs to no cluster yet"},
-    {"stalled", "Requests stall on @"},
-    {"elections_repeat", "Elections repeat on @"},
-    {"corrupted", "Data of @ is corrupted"},
-    {"read_only", "No records can be written to @"},
-    {"records_missing", "Records of @ are missing"},
-    {"replica_incomplete", "A replica of @ is not complete yet"},
-    {"replica_lags", "A replica of @ lags"},
-    {"few_replicas", "There are too few replicas of @"},
-    {"one_disk", "There is only one replica of @"},
-    {"two_replicas", "There are only two replicas of @"},
-    {"compaction_blocked", "Compaction of @ is blocked"},
-    {"compaction_off", "Compaction of @ is off"},
-    {"tombstones_held", "Tombstones stay in @"},
-    {"transaction_stuck", "A transaction cannot end, and readers wait"},
-    {"transaction_open", "A transaction is still open, and readers wait"},
-    {"tee_waits", "A tee cannot copy @"},
-});
-
-std::string title_of(const wire::finding& finding, const std::vector<node_id>& nodes) {
-  const auto* known =
-      std::ranges::find(finding_titles, finding.kind, [](const auto& each) { return each.first; });
-  std::string title{known == finding_titles.end() ? "" : known->second};
-  const auto at = title.find('@');
-  if (title.empty() || (at != std::string::npos && finding.concerns.empty()))
+std::string finding_title(const wire::finding& finding, const wire::problem_kind& row) {
+  const bool names = row.title.find('@') != std::string_view::npos;
+  if (row.title.empty() || (names && finding.concerns.empty()))
     return capitalized(finding.problem.substr(0, finding.problem.find(':')));
-  if (at != std::string::npos)
-    title.replace(at, 1,
-                  nodes.empty() ? and_more(finding.concerns.front(), finding.count)
-                                : node_words(nodes));
-  return capitalized(title);
+  return title_of(row, !names                  ? ""
+                       : finding.nodes.empty() ? and_more(finding.concerns.front(), finding.count)
+                                               : node_words(finding.nodes));
 }
 
 class node_advisor {
@@ -90,18 +59,21 @@ class node_advisor {
                std::uint64_t now_ms)
       : found_(found), symptoms_(symptoms.nodes), now_ms_(now_ms) {}
 
-  [[nodiscard]] problem from_finding(const wire::finding& finding) const {
-    const auto& kind = finding.kind;
-    const bool transaction = kind.starts_with("transaction_");
+  [[nodiscard]] problem from_finding(const wire::finding& received) const {
+    const auto& kind = received.kind;
+    const auto& row = wire::problem_kind_of(kind);
+    const auto finding = with_released_concerns(received, row.subject);
+    const bool transaction = row.subject == wire::problem_subject::transactions;
     problem made{.kind = kind,
                  .severity = finding.degraded ? problem_severity::critical
-                             : transaction    ? problem_severity::warning
-                                              : problem_severity::advice,
+                             : row.severity == problem_severity::warning ? row.severity
+                                                                         : problem_severity::advice,
+                 .title = finding_title(finding, row),
                  .cause = capitalized(finding.problem) + ".",
                  .remedy = capitalized(finding.remedy),
-                 .nodes = transaction ? std::vector<node_id>{} : nodes_among(finding.concerns),
-                 .topics = {finding.topics}};
-    made.title = title_of(finding, made.nodes);
+                 .nodes = finding.nodes,
+                 .topics = {finding.topics},
+                 .partitions = finding.partitions};
     if (kind == "tee_waits") { // The finding has the tee's last error in place of a remedy.
       made.cause += " " + made.remedy;
       made.remedy = "Repair the target, or the network to it. The tee continues automatically.";
@@ -109,13 +81,15 @@ class node_advisor {
     if (finding.age_secs)
       made.since_ms = now_ms_ - *finding.age_secs * 1000;
     auto& topics = made.topics.names;
-    if (topics.empty() && made.nodes.empty() && !transaction)
-      for (const auto& concern : finding.concerns)
-        topics.push_back(concern.substr(0, concern.find('/')));
+    if (topics.empty() && row.subject == wire::problem_subject::topics)
+      topics = finding.concerns;
+    if (topics.empty())
+      for (const auto& each : finding.partitions)
+        topics.push_back(each.topic);
     if (kind == "transaction_open" && !finding.concerns.empty())
       made.commands.push_back({"Abort it (its records are discarded)",
                                lnc_line("transaction abort", finding.concerns.front())});
-    add_commands(made, topics.empty() ? "" : topics.front());
+    add_commands(made, row, topics.empty() ? "" : topics.front());
     const bool internal = std::ranges::any_of(topics, wire::is_internal_log_name);
     const bool unspecific = topics.empty() && !found_.cluster;
     const auto dropped = std::erase_if(topics, [](const auto& name) {
@@ -125,9 +99,17 @@ class node_advisor {
     made.topics.total = finding.topic_count - std::min<std::size_t>(finding.topic_count, dropped);
     if (finding.degraded && !transaction && kind != "tee_waits" &&
         (!topics.empty() || internal || unspecific))
-      made.reach = kind == "disk_full" || kind == "read_only" ? problem_reach::writers
-                                                              : problem_reach::topic_users;
+      made.reach = row.spares_readers ? problem_reach::writers : problem_reach::topic_users;
     return made;
+  }
+
+  // Several nodes may report the same warning. The first of them words it.
+  void add_warnings(std::vector<problem>& to) const {
+    std::set<std::tuple<std::string, std::string, std::vector<node_id>>> added;
+    for (const auto& [node, symptoms] : symptoms_)
+      for (const auto& each : symptoms.warnings)
+        if (added.emplace(each.kind, each.subject, each.nodes).second)
+          to.push_back(from_warning(each));
   }
 
   void add_certificates(std::vector<problem>& to, bool expired) const {
@@ -202,6 +184,23 @@ class node_advisor {
   }
 
  private:
+  [[nodiscard]] problem from_warning(const wire::warning& warning) const {
+    const bool of_nodes = warning.subject.empty() && !warning.nodes.empty();
+    auto made = problem_of(warning.kind, of_nodes ? node_words(warning.nodes) : warning.subject);
+    made.cause = warning.cause;
+    made.remedy = warning.remedy;
+    made.since_ms = now_ms_ - std::min(now_ms_, warning.age_ms);
+    made.nodes = warning.nodes;
+    made.topics.names = warning.topics;
+    made.groups.names = warning.groups;
+    if (of_nodes && wire::problem_kind_of(warning.kind).on_node == wire::node_step::check)
+      made.commands.push_back(doctor_command(warning.nodes.front()));
+    made.commands.insert(made.commands.begin(), warning.commands.begin(), warning.commands.end());
+    if (made.commands.empty())
+      made.commands.push_back({"Show the nodes and partitions", "lnc cluster status"});
+    return made;
+  }
+
   // A batch may wait for the flush before its own, so a disk explains several times its duration.
   void explain_slow_acks(problem& to, const wire::ack_symptoms& worst) const {
     const bool only_tail = worst.ack_us * 20 < worst.ack_p99_us;
@@ -259,54 +258,36 @@ class node_advisor {
                             ")\" | sort -h | tail"});
   }
 
-  void add_commands(problem& to, const std::string& topic) const {
-    const auto& kind = to.kind;
-    const bool named = wire::valid_topic_name(topic);
-    if (kind == "disk_full" && !to.nodes.empty()) {
+  void add_commands(problem& to, const wire::problem_kind& row, const std::string& topic) const {
+    if (to.kind == "disk_full" && !to.nodes.empty()) {
       to.cause = "Producers are rejected there until space is freed.";
       return explain_disk(to);
     }
-    if (kind == "no_leader" || kind == "tombstones_held")
+    const bool of_nodes = row.subject == wire::problem_subject::nodes;
+    if (!of_nodes && row.on_node == wire::node_step::start)
       to.nodes = offline_nodes();
-    if (!to.nodes.empty() && kind != "upgrade_not_finished")
-      add_node_commands(to);
-    if (kind == "upgrade_not_finished")
-      to.commands.push_back(
-          {"Finish the upgrade (there is no way back)", "lnc cluster upgrade --finish"});
-    else if (kind.starts_with("transaction_"))
-      to.commands.push_back({"Show the transactions", "lnc transaction list"});
-    else if (kind == "tee_waits")
-      to.commands.push_back({"Show the tees and their errors", "lnc tee list"});
-    else if (kind == "read_only" && (named || topic == default_topic))
-      to.commands.push_back({"When the disk works again", lnc_line("topic unfence", topic)});
-    else if (kind == "compaction_off" && named)
-      to.commands.push_back(
-          {"Keep only the newest values", lnc_line("topic set", topic, "--compact")});
-    else if ((kind == "one_disk" || kind == "two_replicas") && named &&
-             found_.status.node_count >= 3)
-      to.commands.push_back(
-          {"Keep three replicas", lnc_line("topic set", topic, "--replicas 3 --mode L2")});
-    else if (named && to.commands.empty() && !wire::is_internal_log_name(topic))
+    if (!to.nodes.empty() && row.on_node != wire::node_step::none)
+      to.commands.push_back(row.on_node == wire::node_step::check ? doctor_command(to.nodes.front())
+                                                                  : start_command(to.nodes));
+    const bool named = wire::valid_topic_name(topic);
+    const bool needs_name = row.command.line.find('@') != std::string_view::npos;
+    const bool too_few_nodes =
+        (to.kind == "one_disk" || to.kind == "two_replicas") && found_.status.node_count < 3;
+    if (needs_name && of_nodes && !to.nodes.empty())
+      to.commands.push_back(command_of(row, std::to_string(to.nodes.front().value)));
+    else if (!row.command.line.empty() && !too_few_nodes &&
+             (!needs_name || (!of_nodes && (named || topic == default_topic))))
+      return to.commands.push_back(command_of(row, topic));
+    if (named && to.commands.empty() && !wire::is_internal_log_name(topic))
       to.commands.push_back({"Show its partitions", lnc_line("topic describe", topic)});
     else
       to.commands.push_back({"Show the nodes and partitions", "lnc cluster status"});
   }
 
-  void add_node_commands(problem& to) const {
-    const auto node = to.nodes.front();
-    const auto id = std::to_string(node.value);
-    const auto pod = pod_of(node);
-    if (to.kind == "node_drained")
-      to.commands.push_back({"If it will not return", "lnc cluster remove " + id});
-    else if (to.kind == "stalled" || to.kind == "node_unready" || to.kind == "not_joined" ||
-             to.kind == "elections_repeat" || to.kind == "link_cut" || to.kind == "node_impaired")
-      to.commands.push_back(doctor_command(node));
-    else if (pod.empty())
-      to.commands.push_back({"On " + node_words(to.nodes), "systemctl start lance"});
-    else
-      to.commands.push_back({"Show why its pod does not run", "kubectl describe pod " + pod});
-    if (to.kind == "node_offline")
-      to.commands.push_back({"If it will not return", "lnc cluster drain " + id + " --wait"});
+  [[nodiscard]] suggested_command start_command(const std::vector<node_id>& nodes) const {
+    if (const auto pod = pod_of(nodes.front()); !pod.empty())
+      return {"Show why its pod does not run", "kubectl describe pod " + pod};
+    return {"On " + node_words(nodes), "systemctl start lance"};
   }
 
   [[nodiscard]] suggested_command doctor_command(node_id node) const {
@@ -356,6 +337,7 @@ std::vector<problem> node_problems(const cluster_findings& found, const cluster_
   for (const auto& each : found.findings)
     problems.push_back(advisor.from_finding(each));
   advisor.add_slow_acks(problems);
+  advisor.add_warnings(problems);
   advisor.add_low_disks(problems);
   advisor.add_certificates(problems, false);
   return problems;

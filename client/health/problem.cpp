@@ -1,6 +1,7 @@
 #include "client/health/problem.hpp"
 
 #include <algorithm>
+#include <cctype>
 
 #include "runtime/shell_word.hpp"
 
@@ -12,6 +13,42 @@ void affected_names::shorten() {
   names.erase(std::unique(names.begin(), names.end()), names.end());
   total = std::max(total, names.size());
   names.resize(std::min(names.size(), names_max));
+}
+
+problem problem_of(std::string_view kind, const std::string& subject) {
+  const auto& row = wire::problem_kind_of(kind);
+  problem made{.kind = std::string{kind}, .title = title_of(row, subject)};
+  if (row.word.empty()) // Only a newer node knows the kind, and it stays a warning.
+    made.title = "A node reports " + made.kind + (subject.empty() ? "" : " for " + subject);
+  else
+    made.severity = row.severity;
+  if (!row.command.line.empty())
+    made.commands.push_back(command_of(row, subject));
+  return made;
+}
+
+std::string title_of(const wire::problem_kind& row, const std::string& subject) {
+  std::string title{row.title};
+  if (const auto at = title.find('@'); at != std::string::npos)
+    title.replace(at, 1, subject);
+  return capitalized(std::move(title));
+}
+
+suggested_command command_of(const wire::problem_kind& row, std::string_view name) {
+  constexpr std::string_view program = "lnc ";
+  const auto line = row.command.line;
+  const auto at = line.find(" @");
+  if (at == std::string_view::npos)
+    return {std::string{row.command.label}, std::string{line}};
+  return {std::string{row.command.label},
+          lnc_line(line.substr(program.size(), at - program.size()), name,
+                   std::string{line.substr(std::min(line.size(), at + 3))})};
+}
+
+std::string capitalized(std::string text) {
+  if (!text.empty() && !text.starts_with("lnc "))
+    text[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(text[0])));
+  return text;
 }
 
 void make_safe_to_paste(problem& shown) {

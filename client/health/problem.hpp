@@ -2,7 +2,6 @@
 // helps. docs/api/now.md explains the members. The functions are pure, for any thread.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,22 +9,14 @@
 #include <vector>
 
 #include "runtime/types.hpp"
+#include "wire/finding.hpp"
+#include "wire/problem_kinds.hpp"
+#include "wire/symptoms.hpp"
 
 namespace lance::client {
 
-enum class problem_severity : std::uint8_t { critical, warning, advice };
-[[nodiscard]] constexpr std::array<std::string_view, 3> words_of(problem_severity) noexcept {
-  return {"critical", "warning", "advice"};
-}
-
-struct suggested_command {
-  std::string label{};
-  std::string command{}; ///< The line is quoted for the shell.
-  static void layout(auto& self, auto& io) {
-    io("label", self.label);
-    io("command", self.command);
-  }
-};
+using wire::problem_severity;
+using wire::suggested_command;
 
 struct affected_names {
   std::vector<std::string> names{};
@@ -61,6 +52,7 @@ struct problem {
   affected_names groups{};
   affected_names clients{};
   problem_reach reach = problem_reach::named;
+  std::vector<wire::concerned_partition> partitions{};
   static void layout(auto& self, auto& io) {
     io("kind", self.kind);
     io("severity", self.severity);
@@ -70,11 +62,21 @@ struct problem {
     io("commands", self.commands);
     io("since_ms", self.since_ms);
     io("nodes", self.nodes);
+    io("partitions", self.partitions, {.sparse = true});
     io("topics", self.topics);
     io("groups", self.groups);
     io("clients", self.clients);
   }
 };
+
+/// Returns a problem with the title, severity and command of the kind's row (problem_kinds.hpp).
+[[nodiscard]] problem problem_of(std::string_view kind, const std::string& subject);
+/// Returns the row's title, with `subject` in place of `@`.
+[[nodiscard]] std::string title_of(const wire::problem_kind& row, const std::string& subject);
+/// Returns the row's command, with the quoted name in place of `@`.
+[[nodiscard]] suggested_command command_of(const wire::problem_kind& row, std::string_view name);
+/// Returns the text with a capital letter, unless it begins with a command.
+[[nodiscard]] std::string capitalized(std::string text);
 
 /// Removes each command that is not safe to paste, and says so in the remedy. The texts lose their
 /// control characters, because they may quote commands too. Every problem passes this function

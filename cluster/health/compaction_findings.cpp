@@ -13,9 +13,9 @@ namespace {
 
 wire::finding blocked_finding(const compaction_facts::blocked_replica& replica, bool standalone) {
   const auto& report = replica.report;
-  wire::finding made{
-      .kind = "compaction_blocked", .count = report.count, .concerns = {replica.partition}};
-  made.problem = name_of(replica.node) + " cannot compact " + replica.partition;
+  auto made = about_partitions("compaction_blocked", {}, {}, {replica.partition});
+  made.count = report.count;
+  made.problem = name_of(replica.node) + " cannot compact " + made.concerns.front();
   if (report.state == wire::compaction_state::disk_space) {
     made.problem += ": its disk has no space for an output file";
     made.remedy =
@@ -39,17 +39,18 @@ void find_held_tombstones(const health_facts& facts, std::vector<wire::finding>&
   for (const auto& node : facts.cluster->nodes) {
     if (node.connected)
       continue;
-    std::vector<std::string> partitions;
+    partition_list partitions;
     for (const auto index : facts.compaction.compacted_logs)
       if (const auto& log = facts.cluster->logs.at(index); contains(log.replicas, node.id))
-        partitions.push_back(name_of(log));
+        partitions.push_back({log.topic, log.partition});
     if (!partitions.empty())
-      to.push_back(advice(about(tombstones_held_kind,
-                                "tombstones stay in " + some_of(partitions) + " while " +
-                                    name_of(node.id) + " is offline; they cost only disk space",
-                                "start the node, or move its replicas: lnc cluster drain " +
-                                    std::to_string(node.id.value),
-                                partitions)));
+      to.push_back(advice(
+          about_partitions(tombstones_held_kind,
+                           "tombstones stay in " + some_of(names_of(partitions)) + " while " +
+                               name_of(node.id) + " is offline; they cost only disk space",
+                           "start the node, or move its replicas: lnc cluster drain " +
+                               std::to_string(node.id.value),
+                           partitions)));
   }
 }
 

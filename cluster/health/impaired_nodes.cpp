@@ -11,12 +11,12 @@ namespace {
 wire::finding impaired_node(node_id node, wire::impairment cause) {
   const auto text = text_of(cause);
   const auto name = name_of(node);
-  return about("node_impaired",
-               std::string{text.label} + ": " + name + " " + std::string{text.problem} +
-                   "; other nodes lead where they can",
-               std::string{text.remedy} + "; " + name +
-                   " leads again 1 to 10 minutes after the last sign of the fault",
-               {name});
+  return about_nodes("node_impaired",
+                     std::string{text.label} + ": " + name + " " + std::string{text.problem} +
+                         "; other nodes lead where they can",
+                     std::string{text.remedy} + "; " + name +
+                         " leads again 1 to 10 minutes after the last sign of the fault",
+                     {node});
 }
 
 } // namespace

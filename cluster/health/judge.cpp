@@ -15,10 +15,7 @@ namespace {
 
 void add_topics_on_nodes(wire::finding& finding, const health_facts& facts,
                          const wire::cluster_description& cluster) {
-  node_ids nodes;
-  for (const auto& node : cluster.nodes)
-    if (std::ranges::count(finding.concerns, name_of(node.id)) > 0)
-      nodes.push_back(node.id);
+  const auto& nodes = finding.nodes;
   if (nodes.empty())
     return;
   std::set<std::string_view> topics;

@@ -32,7 +32,7 @@ struct leaving_replicas {
 struct compaction_facts {
   struct blocked_replica {
     node_id node;
-    std::string partition; ///< The name has the form `orders/0`.
+    wire::concerned_partition partition;
     wire::blocked_compaction report;
   };
   std::vector<blocked_replica> blocked = {}; ///< Each node reports at most one.

@@ -30,49 +30,45 @@ std::string nodes_counted(std::size_t count) {
   return std::to_string(count) + (count == 1 ? " node" : " nodes");
 }
 
-std::vector<std::string> names_of(const node_ids& nodes) {
-  std::vector<std::string> names;
-  for (const auto node : nodes)
-    names.push_back(name_of(node));
-  return names;
-}
-
 // Partitions for which the same is to be done, told together. The command is that of the first.
 class same_remedy {
  public:
-  void add(const std::string& name, const std::string& why, const std::string& remedy) {
+  /// `partition` is a row of the cluster, or a troubled partition of this node.
+  void add(const auto& partition, const std::string& why, const std::string& remedy) {
+    const auto name = name_of(partition.topic, partition.partition);
     auto of_any = remedy; // the same command for another partition is the same remedy
     if (const auto at = of_any.find(name); at != std::string::npos)
       of_any.erase(at, name.size());
     auto& group = groups_[{why, of_any}];
-    if (group.names.empty())
+    if (group.partitions.empty())
       group = {{}, remedy, of_any != remedy};
-    group.names.push_back(name);
+    group.partitions.push_back({partition.topic, partition.partition});
   }
   void tell(std::vector<finding>& to, std::string_view kind, const std::string& label) const {
     std::size_t told = 0;
-    std::vector<std::string> rest;
+    partition_list rest;
     for (const auto& [key, group] : groups_) {
       const auto& why = key.first;
+      const auto& named = group.partitions;
       if (++told > remedies_max) {
-        rest.insert(rest.end(), group.names.begin(), group.names.end());
+        rest.insert(rest.end(), named.begin(), named.end());
         continue;
       }
-      to.push_back(about(
-          kind, label + ": " + some_of(group.names) + (why.empty() ? "" : "; " + why),
+      to.push_back(about_partitions(
+          kind, label + ": " + some_of(names_of(named)) + (why.empty() ? "" : "; " + why),
           group.remedy +
-              (group.names_one && group.names.size() > 1 ? ", and the same for the others" : ""),
-          group.names));
+              (group.names_one && named.size() > 1 ? ", and the same for the others" : ""),
+          named));
     }
     if (!rest.empty())
-      to.push_back(about(kind, label + ": " + std::to_string(rest.size()) + " more partitions",
-                         "as above, with their own nodes: lnc cluster status --json names them",
-                         rest));
+      to.push_back(about_partitions(
+          kind, label + ": " + std::to_string(rest.size()) + " more partitions",
+          "as above, with their own nodes: lnc cluster status --json names them", rest));
   }
 
  private:
   struct told_together {
-    std::vector<std::string> names;
+    partition_list partitions;
     std::string remedy;
     bool names_one = false; ///< the remedy is for one partition
   };
@@ -94,9 +90,9 @@ std::string remedy_for(wire::unready_reason why, node_id node) {
 }
 
 finding unready_node(node_id node, wire::unready_reason why) {
-  auto found =
-      about("node_unready", "not ready: " + name_of(node) + " " + std::string{text_of(why).problem},
-            remedy_for(why, node), {name_of(node)});
+  auto found = about_nodes("node_unready",
+                           "not ready: " + name_of(node) + " " + std::string{text_of(why).problem},
+                           remedy_for(why, node), {node});
   found.degraded = why != wire::unready_reason::withdrawn;
   return found;
 }
@@ -116,7 +112,7 @@ class cluster_look {
         if (!log.leader) {
           const auto [cause, remedy] = logs == &facts_.internal ? recovery.for_internal_log(log)
                                                                 : recovery.for_partition(log);
-          without.add(name_of(log), cause, remedy);
+          without.add(log, cause, remedy);
         }
     without.tell(to, "no_leader", "no leader");
   }
@@ -125,42 +121,42 @@ class cluster_look {
     same_remedy rebuilt;
     for (const auto& log : cluster_.logs)
       if (!log.damaged.empty())
-        rebuilt.add(name_of(log), "replica on " + nodes_named(log.damaged),
-                    way_to_an_intact_replica(log));
+        rebuilt.add(log, "replica on " + nodes_named(log.damaged), way_to_an_intact_replica(log));
     rebuilt.tell(to, "corrupted", "corrupted and not rebuilt yet");
   }
 
   void absent_nodes(std::vector<finding>& to) const {
     for (const auto node : view_.replaced())
-      to.push_back(about("node_offline",
-                         "being replaced: " + name_of(node) + ", which has an empty data directory",
-                         "it joins automatically when all logs have continued without its previous "
-                         "replicas; if some of them have no leader, solve that first",
-                         {name_of(node)}));
+      to.push_back(
+          about_nodes("node_offline",
+                      "being replaced: " + name_of(node) + ", which has an empty data directory",
+                      "it joins automatically when all logs have continued without its previous "
+                      "replicas; if some of them have no leader, solve that first",
+                      {node}));
     for (const auto& node : cluster_.nodes) {
       if (contains(view_.replaced(), node.id))
         continue;
       const auto id = std::to_string(node.id.value);
-      const std::vector<std::string> named{name_of(node.id)};
+      const node_ids named{node.id};
       const auto has =
           std::to_string(node.replicas) + (node.replicas == 1 ? " replica" : " replicas");
       const bool drains = node.state == wire::node_state::draining && !node.connected;
       if (node.state == wire::node_state::lost || (drains && node.replicas > 0))
-        to.push_back(about("node_offline", "offline: node " + id + ", which has " + has,
-                           drains
-                               ? "start it, or wait until its replicas are on other nodes; then: "
+        to.push_back(
+            about_nodes("node_offline", "offline: node " + id + ", which has " + has,
+                        drains ? "start it, or wait until its replicas are on other nodes; then: "
                                  "lnc cluster remove " +
                                      id
                                : "start it; if it will not return: lnc cluster drain " + id +
                                      " --wait, then lnc cluster remove " + id,
-                           named));
+                        named));
       else if (drains)
-        to.push_back(advice(about("node_drained", "drained and offline: node " + id,
-                                  "if it will not return: lnc cluster remove " + id, named)));
+        to.push_back(advice(about_nodes("node_drained", "drained and offline: node " + id,
+                                        "if it will not return: lnc cluster remove " + id, named)));
       if (node.state == wire::node_state::joining)
-        to.push_back(about("node_missing", "never connected: node " + id + ", which was added",
-                           "start it (its log says what prevents it), or: lnc cluster remove " + id,
-                           named));
+        to.push_back(about_nodes(
+            "node_missing", "never connected: node " + id + ", which was added",
+            "start it (its log says what prevents it), or: lnc cluster remove " + id, named));
     }
   }
 
@@ -180,7 +176,7 @@ class cluster_look {
           if (!log.voters.empty() && !contains(log.voters, node) && view_.online(node))
             missing.push_back(node);
         if (log.leader && !missing.empty())
-          copied.add(name_of(log), "on " + nodes_named(missing),
+          copied.add(log, "on " + nodes_named(missing),
                      "the leader sends the records: wait until the partition is no longer listed");
       }
     copied.tell(to, "replica_incomplete", "replica not complete yet");
@@ -188,7 +184,7 @@ class cluster_look {
     for (const auto& log : cluster_.logs)
       for (const auto& follower : log.lag)
         if (log.leader && follower.behind() && view_.online(follower.node))
-          lags.add(name_of(log), "on " + nodes_named({follower.node}),
+          lags.add(log, "on " + nodes_named({follower.node}),
                    "the replica catches up; if the lag grows, run on that node: lance doctor");
     lags.tell(to, "replica_lags", "replica with lag");
   }
@@ -321,13 +317,13 @@ void full_disks(const health_facts& facts, node_ids full, std::vector<finding>& 
   if (full.empty() && facts.status.disk_full)
     full.push_back(facts.status.node);
   if (!full.empty())
-    to.push_back(
-        about("disk_full",
-              "disk full: " + nodes_named(full) + (full.size() == 1 ? " is" : " are") +
-                  " read-only until disk space is freed",
-              "find the largest topics (lnc topic list), then lower their retention: lnc topic "
-              "set TOPIC --max-bytes SIZE, or delete them: lnc topic delete TOPIC",
-              names_of(full)));
+    to.push_back(about_nodes(
+        "disk_full",
+        "disk full: " + nodes_named(full) + (full.size() == 1 ? " is" : " are") +
+            " read-only until disk space is freed",
+        "find the largest topics (lnc topic list), then lower their retention: lnc topic "
+        "set TOPIC --max-bytes SIZE, or delete them: lnc topic delete TOPIC",
+        full));
 }
 
 // Returns the way out if `__meta` has lost its majority with replaced disks, and else nothing. A
@@ -378,10 +374,10 @@ void no_majority(const health_facts& facts, std::vector<finding>& to) {
   else if (status.no_majority_secs >= wire::majority_patience_secs)
     remedy += ". If the other nodes are lost for good: stop node " +
               std::to_string(status.node.value) + ", then run there: lance new-cluster";
-  to.push_back(about("no_majority",
-                     "no majority: " + std::to_string(status.healthy_nodes) + " of " +
-                         std::to_string(status.node_count) + " nodes are healthy",
-                     std::move(remedy), names_of(gone)));
+  to.push_back(about_nodes("no_majority",
+                           "no majority: " + std::to_string(status.healthy_nodes) + " of " +
+                               std::to_string(status.node_count) + " nodes are healthy",
+                           std::move(remedy), gone));
 }
 
 // The nodes of a running cluster do not connect to one that they do not know: from here they look
@@ -394,15 +390,15 @@ void not_joined(const health_facts& facts, std::vector<finding>& to) {
       gone.emplace_back(id);
   const auto id = std::to_string(status.node.value);
   to.push_back(
-      about("not_joined", "waiting: node " + id + " belongs to no cluster yet",
-            "to join a running cluster, add it there: lnc cluster add " + id + " " +
-                facts.joins_at + " --server A_NODE_OF_THE_CLUSTER" +
-                (gone.empty() ? ""
-                              : "; a new cluster forms when " + nodes_named(gone) +
-                                    (gone.size() == 1 ? " is" : " are") + " started, too") +
-                ". If it replaces a lost disk it needs no command: lnc cluster status on "
-                "another node says what it waits for",
-            {name_of(status.node)}));
+      about_nodes("not_joined", "waiting: node " + id + " belongs to no cluster yet",
+                  "to join a running cluster, add it there: lnc cluster add " + id + " " +
+                      facts.joins_at + " --server A_NODE_OF_THE_CLUSTER" +
+                      (gone.empty() ? ""
+                                    : "; a new cluster forms when " + nodes_named(gone) +
+                                          (gone.size() == 1 ? " is" : " are") + " started, too") +
+                      ". If it replaces a lost disk it needs no command: lnc cluster status on "
+                      "another node says what it waits for",
+                  {status.node}));
 }
 
 void no_metadata_leader(const health_facts& facts, std::vector<finding>& to) {
@@ -424,18 +420,19 @@ void no_metadata_leader(const health_facts& facts, std::vector<finding>& to) {
       remedy += ". If nodes are lost for good: stop all nodes, choose the one with the most "
                 "records, then run there: lance new-cluster";
   }
-  to.push_back(about("no_leader", "no leader: __meta/0, the cluster's metadata", std::move(remedy),
-                     {"__meta/0"}));
+  to.push_back(about_partitions("no_leader", "no leader: __meta/0, the cluster's metadata",
+                                std::move(remedy), {{"__meta", 0}}));
 }
 
 void find_cut_links(const health_facts& facts, std::vector<finding>& to) {
   for (const auto& [one, other] : facts.cut_links)
-    to.push_back(about("link_cut",
-                       "no connection: " + name_of(one) + " and " + name_of(other) +
-                           " both run, but do not reach each other",
-                       "check the network and the firewalls between their peer ports, in both "
-                       "directions; their logs have the reason (peer_not_reached, peer_refused)",
-                       {name_of(one), name_of(other)}));
+    to.push_back(
+        about_nodes("link_cut",
+                    "no connection: " + name_of(one) + " and " + name_of(other) +
+                        " both run, but do not reach each other",
+                    "check the network and the firewalls between their peer ports, in both "
+                    "directions; their logs have the reason (peer_not_reached, peer_refused)",
+                    {one, other}));
 }
 
 void unhealthy_partitions(const health_facts& facts, std::vector<finding>& to) {
@@ -443,22 +440,21 @@ void unhealthy_partitions(const health_facts& facts, std::vector<finding>& to) {
   same_remedy corrupted;
   same_remedy missing;
   for (const auto& each : facts.partitions) {
-    const auto name = name_of(each.topic, each.partition);
     const bool internal = wire::is_internal_log_name(each.topic);
     const auto unfence = runtime::lnc_command("topic unfence", each.topic);
     if (each.state == "fenced")
-      read_only.add(name, "a write to the disk failed", "check the disk, then: " + unfence);
+      read_only.add(each, "a write to the disk failed", "check the disk, then: " + unfence);
     else if (each.state == "damaged" || each.state == "corrupt")
-      corrupted.add(name, each.state == "damaged" ? "read-only" : "",
+      corrupted.add(each, each.state == "damaged" ? "read-only" : "",
                     internal ? internal_log_remedy(each.topic)
                              : std::string{"stop the node, "} + segment_repair_steps);
     else if (each.state == "incomplete")
-      missing.add(name, "another program deleted their files",
+      missing.add(each, "another program deleted their files",
                   internal ? internal_log_remedy(each.topic)
                            : "stop the node, put the files back and start it; else consumers pass "
                              "over these records (the event records_missing names them)");
     else if (each.state == "not_open")
-      read_only.add(name, "it could not be opened",
+      read_only.add(each, "it could not be opened",
                     "the log of the node says why; then: " + unfence);
   }
   read_only.tell(to, "read_only", "read-only");
@@ -478,10 +474,10 @@ void unfinished_upgrade(const health_facts& facts, std::vector<finding>& to) {
                  "refused";
   if (status.formats < status.newest_formats && status.newest_formats >= runtime::kafka_level)
     to.push_back(
-        advice(about("upgrade_not_finished", "upgrade not finished: until then " + what_waits,
-                     "when all nodes run this version and you do not want to go back to "
-                     "the previous one: lnc cluster upgrade --finish",
-                     {name_of(status.node)})));
+        advice(about_nodes("upgrade_not_finished", "upgrade not finished: until then " + what_waits,
+                           "when all nodes run this version and you do not want to go back to "
+                           "the previous one: lnc cluster upgrade --finish",
+                           {status.node})));
 }
 
 void find_all(const health_facts& facts, const cluster_view* view, std::vector<finding>& to) {

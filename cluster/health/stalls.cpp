@@ -11,13 +11,10 @@ namespace {
 wire::finding stalled_node(node_id node, wire::stall_cause cause, bool lacks_cpu) {
   const auto text = text_of(cause, lacks_cpu);
   const auto name = name_of(node);
-  return {"stalled",
-          "stalled: on " + name + ", " + std::string{text.problem},
-          std::string{text.remedy} + "; the event requests_stalled in the log of " + name +
-              " has details",
-          true,
-          1,
-          {name}};
+  return about_nodes("stalled", "stalled: on " + name + ", " + std::string{text.problem},
+                     std::string{text.remedy} + "; the event requests_stalled in the log of " +
+                         name + " has details",
+                     {node});
 }
 
 } // namespace
@@ -82,17 +79,13 @@ void find_repeated_elections(const health_facts& facts, std::vector<wire::findin
   }
   if (nodes.empty())
     return;
-  std::vector<std::string> names;
-  names.reserve(nodes.size());
-  for (const auto node : nodes)
-    names.push_back(name_of(node));
-  to.push_back(about("elections_repeat",
-                     "repeated elections: " + nodes_named(nodes) +
-                         (nodes.size() == 1 ? " loses" : " lose") +
-                         " the same leaderships again and again",
-                     "check the CPU limit and the load of all nodes (lance doctor), then the "
-                     "network between them; the event leadership_lost has the cause",
-                     std::move(names)));
+  to.push_back(about_nodes("elections_repeat",
+                           "repeated elections: " + nodes_named(nodes) +
+                               (nodes.size() == 1 ? " loses" : " lose") +
+                               " the same leaderships again and again",
+                           "check the CPU limit and the load of all nodes (lance doctor), then the "
+                           "network between them; the event leadership_lost has the cause",
+                           nodes));
 }
 
 } // namespace lance::cluster

@@ -50,17 +50,44 @@ std::string name_of(const wire::cluster_log& log) {
   return name_of(log.topic, log.partition);
 }
 
+std::vector<std::string> names_of(const partition_list& partitions) {
+  std::vector<std::string> names;
+  names.reserve(partitions.size());
+  for (const auto& each : partitions)
+    names.push_back(name_of(each.topic, each.partition));
+  return names;
+}
+
 wire::finding about(std::string_view kind, std::string problem, std::string remedy,
                     std::vector<std::string> concerns) {
   wire::finding made{std::string{kind}, std::move(problem), std::move(remedy), true,
                      static_cast<std::uint32_t>(concerns.size())};
-  std::set<std::string_view> topics;
-  for (const std::string_view concern : concerns)
-    if (const auto slash = concern.find('/'); slash != std::string_view::npos)
-      topics.insert(concern.substr(0, slash));
-  set_topics(made, topics);
   concerns.resize(std::min(concerns.size(), wire::finding_concerns_max));
   made.concerns = std::move(concerns);
+  return made;
+}
+
+wire::finding about_nodes(std::string_view kind, std::string problem, std::string remedy,
+                          std::vector<node_id> nodes) {
+  std::vector<std::string> names;
+  names.reserve(nodes.size());
+  for (const auto node : nodes)
+    names.push_back(name_of(node));
+  auto made = about(kind, std::move(problem), std::move(remedy), std::move(names));
+  nodes.resize(made.concerns.size());
+  made.nodes = std::move(nodes);
+  return made;
+}
+
+wire::finding about_partitions(std::string_view kind, std::string problem, std::string remedy,
+                               partition_list partitions) {
+  auto made = about(kind, std::move(problem), std::move(remedy), names_of(partitions));
+  std::set<std::string_view> topics;
+  for (const auto& each : partitions)
+    topics.insert(each.topic);
+  set_topics(made, topics);
+  partitions.resize(made.concerns.size());
+  made.partitions = std::move(partitions);
   return made;
 }
 

@@ -10,6 +10,8 @@
 
 namespace lance::cluster {
 
+using partition_list = std::vector<wire::concerned_partition>;
+
 /// `1,2,3`; `none`.
 [[nodiscard]] std::string node_list(const std::vector<node_id>& nodes);
 /// `node 2`; `nodes 1,3`.
@@ -23,10 +25,16 @@ namespace lance::cluster {
 /// `orders/0`.
 [[nodiscard]] std::string name_of(const std::string& topic, std::uint32_t partition);
 [[nodiscard]] std::string name_of(const wire::cluster_log& log);
+[[nodiscard]] std::vector<std::string> names_of(const partition_list& partitions);
 
 /// Returns a problem that counts all `concerns`, and names the first of them.
 [[nodiscard]] wire::finding about(std::string_view kind, std::string problem, std::string remedy,
                                   std::vector<std::string> concerns);
+/// The next two functions also put the nodes or partitions into the finding as data.
+[[nodiscard]] wire::finding about_nodes(std::string_view kind, std::string problem,
+                                        std::string remedy, std::vector<node_id> nodes);
+[[nodiscard]] wire::finding about_partitions(std::string_view kind, std::string problem,
+                                             std::string remedy, partition_list partitions);
 /// Counts the topics in the finding, and names the first of them.
 void set_topics(wire::finding& finding, const std::set<std::string_view>& topics);
 /// Returns the finding as advice, which leaves the cluster healthy.

@@ -49,8 +49,8 @@ ROOMS = {
     "client": ["records", "net", "admin", "producer", "consumer", "health"],
     "client/cli": ["input", "output", "servers", "balance", "commands", "backup", "apply"],
     "actors": ["messages", "auth", "clients", "net", "kafka", "ops", "peers", "compaction", "shard",
-               "tees", "journal", "metadata", "transactions", "groups", "history", "console",
-               "node", "doctor"],
+               "tees", "journal", "metadata", "transactions", "groups", "history", "health",
+               "console", "node", "doctor"],
 }
 
 # The files that talk to the kernel; what stands beside them decides and can be tested without it.

@@ -5,6 +5,9 @@
 remedies.toml needs an entry for each kind of problem, and for each log event with a command. Each
 command in the sources of health and of remedies must be in the `runs` of an entry, unless it only
 shows something. An entry with `runs` names the test, which must exist.
+
+Each kind also needs a row in the table of health, and a line in the manual. The metric of a row
+must exist.
 """
 
 import pathlib
@@ -14,17 +17,20 @@ import tomllib
 from collections.abc import Iterator
 
 TABLE = "tests/checks/remedies.toml"
-FOLDERS = ("actors", "client/health", "cluster", "runtime", "storage")
-HEALTH = ("client/health/", "cluster/health/")
+ROWS = "wire/problem_kinds.cpp"
+FOLDERS = ("actors", "client/health", "cluster", "runtime", "storage", "wire")
+HEALTH = ("actors/health/", "client/health/", "cluster/health/", ROWS)
+# These kinds only say why a node may be stopped or not, so they have no row.
+STOP_KINDS = {"interrupted", "needed", "stopped", "unknown"}
 
 NOUNS = "acl|client|cluster|group|quota|segment|tee|token|topic|transaction"
 VERBS = "apply|backup|consume|export|import|produce|restore"
 COMMAND = re.compile(rf'(?:\blnc |\blnc_(?:line|command)\(\s*")'
                      rf"((?:{NOUNS}) [a-z][a-z-]*|{VERBS})"
                      r"|\b(lance (?:doctor|new-cluster))|\b(unfence_command)\(")
-KIND = re.compile(r'\b(?:about|make|remark)\(\s*"(\w+)"|\.tell\(to, "(\w+)"'
+KIND = re.compile(r'\b(?:about\w*|make|remark|problem_of)\(\s*"(\w+)"|\.tell\(to, "(\w+)"'
                   r'|\breturn \{"(\w+)",\s*"\3:'
-                  r'|kind\s+=\s+(?:[^;,?]*\?\s*"(\w+)"\s*:\s*)?"(\w+)"')
+                  r'|(?:kind|word)\s+=\s+(?:[^;,?]*\?\s*"(\w+)"\s*:\s*)?"(\w+)"')
 EVENT = re.compile(r'\blog\([^;"]*"(\w+)",\s*\{\{(.*?)\}\}\);', re.DOTALL)
 
 
@@ -75,8 +81,25 @@ def faults(root: pathlib.Path) -> list[str]:
     return found
 
 
+def row_faults(root: pathlib.Path) -> list[str]:
+    def read(*names: str) -> str:
+        return "".join((root / name).read_text(encoding="utf-8") for name in names)
+
+    rows = {row.partition('"')[0]: row for row in read(ROWS).split('.word = "')[1:]}
+    kinds = set(tomllib.loads(read(TABLE))["problems"]) - STOP_KINDS
+    manual, metrics = read("docs/monitoring.md", "docs/tools.md"), read("config/metrics.md")
+    gauges = set(re.findall(r'found\(gauge::\w+, "(\w+)"', read("runtime/metrics.cpp")))
+    counted = {word for word, row in rows.items() if "findings_metric" in row}
+    return ([f"the problem {kind} has no row in {ROWS}" for kind in sorted(kinds - set(rows))]
+            + [f"the manual lacks the problem {word}" for word in rows if f"`{word}`" not in manual]
+            + [f"the row and the gauge of {word} differ" for word in sorted(gauges ^ counted)]
+            + [f"there is no metric {name}" for name in re.findall(r'"(lance_\w+)"', read(ROWS))
+               if f"`{name}" not in metrics])
+
+
 def main() -> int:
-    found = faults(pathlib.Path(sys.argv[1]) if sys.argv[1:] else pathlib.Path(__file__).parents[2])
+    root = pathlib.Path(sys.argv[1]) if sys.argv[1:] else pathlib.Path(__file__).parents[2]
+    found = faults(root) + row_faults(root)
     for each in found:
         print(f"{each}: see {TABLE}")
     return 1 if found else 0

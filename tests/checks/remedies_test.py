@@ -19,13 +19,13 @@ TREE = {
 
 
 class Plants(unittest.TestCase):
-    def faults(self, changes):
+    def faults(self, changes, check=remedies.faults):
         with tempfile.TemporaryDirectory() as folder:
             for name, text in (TREE | changes).items():
                 path = pathlib.Path(folder, name)
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_text(text, encoding="utf-8")
-            return remedies.faults(pathlib.Path(folder))
+            return check(pathlib.Path(folder))
 
     def test_a_tree_whose_remedies_have_tests_passes(self):
         self.assertEqual(self.faults({}), [])
@@ -43,6 +43,20 @@ class Plants(unittest.TestCase):
                  "needs `tests`")):
             with self.subTest(said):
                 (fault,) = self.faults({name: text})
+                self.assertIn(said, fault)
+
+    def test_each_plant_in_the_table_of_health_is_named(self):
+        rows = {remedies.ROWS: '{.word = "full", .metric = "lance_disk"}', "docs/tools.md": "",
+                "docs/monitoring.md": "`full`", "config/metrics.md": "`lance_disk`",
+                "runtime/metrics.cpp": ""}
+        self.assertEqual(self.faults(rows, remedies.row_faults), [])
+        for name, text, said in (
+                (remedies.ROWS, "", "has no row"),
+                ("docs/monitoring.md", "", "the manual lacks"),
+                ("config/metrics.md", "", "no metric lance_disk"),
+                ("runtime/metrics.cpp", 'found(gauge::found_full, "full")', "gauge of full")):
+            with self.subTest(said):
+                (fault,) = self.faults(rows | {name: text}, remedies.row_faults)
                 self.assertIn(said, fault)
 
 

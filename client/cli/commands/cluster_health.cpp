@@ -14,7 +14,6 @@
 #include "client/cli/servers/cluster_look.hpp"
 #include "client/cli/servers/compaction_look.hpp"
 #include "client/health/diagnosis.hpp"
-#include "client/health/share_problems.hpp"
 #include "cluster/health/compaction_findings.hpp"
 #include "wire/json_layout.hpp"
 
@@ -40,10 +39,7 @@ std::vector<wire::finding> without_advice(std::vector<wire::finding> findings) {
 // transactions for which readers wait, and what compaction does not remove.
 std::vector<wire::finding> urgent_advice(std::vector<wire::finding> findings) {
   std::erase_if(findings, [](const auto& each) {
-    return each.degraded ||
-           (each.kind != "one_disk" && each.kind != "two_replicas" &&
-            each.kind != "transaction_open" && each.kind != cluster::compaction_off_kind &&
-            each.kind != cluster::tombstones_held_kind);
+    return each.degraded || !wire::problem_kind_of(each.kind).listed;
   });
   return findings;
 }
@@ -70,10 +66,11 @@ void show_warnings(context& shared, const diagnosis& seen, const cluster_picture
   std::vector<std::string> kinds;
   bool first = true;
   for (const auto& each : seen.problems) {
-    if (each.kind == groups_never_expire_kind)
+    const bool printed = std::ranges::count(picture.findings, each.kind, &wire::finding::kind) > 0;
+    if (each.severity == problem_severity::advice && !printed &&
+        wire::problem_kind_of(each.kind).listed)
       shared.notice(each.title + ". " + each.cause + " " + each.remedy);
-    if (each.severity == problem_severity::advice ||
-        std::ranges::count(picture.findings, each.kind, &wire::finding::kind) > 0)
+    if (each.severity == problem_severity::advice || printed)
       continue;
     if (std::exchange(first, false))
       shared.notice(printable_in_line(seen.sentence));

@@ -9,7 +9,7 @@ namespace lance::cluster {
 TEST_CASE("compaction findings: a blocked replica degrades the cluster, and precedes advice") {
   health_facts facts{};
   facts.compaction.blocked = {
-      {node_id{2}, "users/3", {log_id{7}, wire::compaction_state::disk_space, 4}}};
+      {node_id{2}, {"users", 3}, {log_id{7}, wire::compaction_state::disk_space, 4}}};
   std::vector<wire::finding> found{{.kind = "one_disk", .degraded = false}};
   find_compaction_problems(facts, found);
   REQUIRE(found.size() == 2);

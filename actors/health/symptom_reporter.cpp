@@ -1,4 +1,4 @@
-#include "actors/groups/symptom_reporter.hpp"
+#include "actors/health/symptom_reporter.hpp"
 
 #include <algorithm>
 #include <cmath>
@@ -18,6 +18,7 @@ constexpr std::chrono::milliseconds storage_patience{700};
 constexpr std::uint64_t topic_users_kept_ms = 5'000;
 /// No page shows more problems.
 constexpr std::size_t troubled_groups_max = 50;
+constexpr std::size_t warnings_of_kind_max = 20;
 
 std::uint64_t symptom_clock_ms() noexcept {
   return client::deadline::now_ns() / ms_in_ns;
@@ -69,7 +70,7 @@ void add_group_symptoms(wire::node_symptoms& to, const lag_book::groups& groups,
     return std::pair{each->symptoms.status, each->symptoms.lag_ms};
   });
   const auto now_ms = symptom_clock_ms();
-  std::size_t bytes = 64 * KiB; // The other members of the report need less.
+  std::size_t bytes = 512 * KiB; // The other members of the report need less.
   for (const auto* each : chosen) {
     auto symptoms = each->symptoms;
     if (!visible.has_all_topics())
@@ -153,10 +154,40 @@ result<std::string> symptom_reporter::report(const report_call& call) {
   if (const auto left = metrics_.value(runtime::gauge::tls_certificate_expiry); left != 0)
     found.certificate = {call.visible.has_all_topics() ? certificate_file_ : "", left < 0,
                          static_cast<std::uint64_t>(std::abs(left))};
-  if (!query->all_groups && query->group.empty())
+  if (!query->all_groups && query->group.empty()) {
     add_shares(found, call.visible);
+    add_warnings(found, call);
+  }
   add_group_symptoms(found, *lags_.last(), *query, call.visible);
   return encode(found);
+}
+
+void symptom_reporter::add_warnings(wire::node_symptoms& to, const report_call& call) const {
+  std::map<std::string, std::size_t> counts;
+  const auto add = [&](const wire::warning& each) -> wire::warning* {
+    const auto& visible = call.visible;
+    if (!std::ranges::all_of(each.topics, [&](const auto& name) { return visible.has(name); }) ||
+        !std::ranges::all_of(each.groups,
+                             [&](const auto& name) { return visible.has_group(name); }))
+      return nullptr;
+    if (++counts[each.kind] <= warnings_of_kind_max)
+      return &to.warnings.emplace_back(each);
+    ++to.omitted_warnings;
+    return nullptr;
+  };
+  std::vector<wire::warning> own;
+  for (const auto& source : sources_)
+    source(call, own);
+  std::ranges::for_each(own, add);
+  const auto groups = lags_.last();
+  for (const auto& group : *groups) {
+    const auto& name = group.symptoms.name;
+    for (const auto& each : group.symptoms.warnings)
+      if (auto* added = call.visible.has_group(name) ? add(each) : nullptr) {
+        added->age_ms += symptom_clock_ms() - group.measured_ms;
+        added->groups.push_back(name);
+      }
+  }
 }
 
 void symptom_reporter::add_shares(wire::node_symptoms& to, const visible_names& visible) {

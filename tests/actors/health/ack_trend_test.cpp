@@ -1,6 +1,6 @@
 #include <catch2/catch.hpp>
 
-#include "actors/groups/ack_trend.hpp"
+#include "actors/health/ack_trend.hpp"
 #include "runtime/types.hpp"
 
 namespace lance::actors {

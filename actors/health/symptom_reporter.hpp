@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "actors/clients/report_service.hpp"
-#include "actors/groups/ack_trend.hpp"
 #include "actors/groups/lag_book.hpp"
 #include "actors/groups/share_board.hpp"
+#include "actors/health/ack_trend.hpp"
 #include "actors/messages/partition_facts.hpp"
 
 namespace lance::actors {
@@ -22,12 +22,17 @@ class symptom_reporter {
   /// The function asks for the replicas of the node. The future is not valid while the node starts.
   using replica_source = std::function<std::future<std::vector<partition_facts>>()>;
 
+  /// A source appends the node's warnings of one subject. It runs on several threads at once.
+  using warning_source = std::function<void(const report_call&, std::vector<wire::warning>&)>;
+
   /// `lags`, `metrics` and `shares` outlive the reporter. `certificate_file` is the setting
   /// tls.cert.
   symptom_reporter(client::dialer own_node, const lag_book& lags,
                    const runtime::metrics_registry& metrics, std::string certificate_file,
                    const share_board& shares, replica_source replicas);
 
+  /// All sources must be added before the first report.
+  void add_source(warning_source source) { sources_.push_back(std::move(source)); }
   /// Looks at the metrics, unless the last look was within seconds. The thread that measures the
   /// lag calls the function, so that an idle node needs no further timer.
   void sample();
@@ -38,6 +43,7 @@ class symptom_reporter {
  private:
   void add_largest_topic(wire::disk_symptoms& disk, const visible_names& visible) const;
   void add_shares(wire::node_symptoms& to, const visible_names& visible);
+  void add_warnings(wire::node_symptoms& to, const report_call& call) const;
   void find_topic_users();
 
   const client::dialer own_node_;
@@ -46,6 +52,7 @@ class symptom_reporter {
   const std::string certificate_file_;
   const share_board& shares_;
   const replica_source ask_replicas_;
+  std::vector<warning_source> sources_;
   std::mutex topics_mutex_; ///< The mutex guards the next four members.
   std::future<std::vector<partition_facts>> replicas_;
   std::uint64_t replicas_due_ms_ = 0;

@@ -1,4 +1,4 @@
-#include "actors/groups/ack_trend.hpp"
+#include "actors/health/ack_trend.hpp"
 
 #include <algorithm>
 
