@@ -318,6 +318,8 @@ struct group_member_info {
   std::vector<std::string> topics{};
   std::string client{}; ///< of Kafka's: the client id
   std::string host{};   ///< and where it connects from
+  /// Only the coordinator knows the max.poll.interval.ms of a Kafka client: it is not sent.
+  std::uint32_t poll_interval_ms = 0;
   static void layout(auto& self, auto& io) {
     io("name", self.name);
     io("number", self.number);

@@ -11,6 +11,7 @@
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
+#include "wire/group_causes.hpp"
 #include "wire/layout.hpp"
 
 namespace lance::wire {
@@ -20,7 +21,9 @@ inline constexpr std::string_view symptoms_report = "symptoms";
 struct symptoms_query {
   bool all_groups = false; ///< Without the flag, only groups with a problem are reported.
   std::string group{};     ///< A name selects one group, with all its stuck partitions.
+  bool with_keys = false;  ///< A hot key is named, if the caller may read its topic.
   static void layout(auto& self, auto& io) {
+    io("with_keys", self.with_keys, {.sparse = true});
     io("all_groups", self.all_groups, {.sparse = true});
     io("group", self.group, {.sparse = true});
   }
@@ -88,6 +91,8 @@ struct stuck_partition {
   std::string client_id{};
   std::string host{};
   std::uint32_t departures = 0; ///< A departure is a member that left or timed out.
+  /// So many consumers have started on the record, and have ended without a commit.
+  std::uint32_t failed_attempts = 0;
   static void layout(auto& self, auto& io) {
     io("topic", self.topic);
     io("partition", self.partition);
@@ -97,6 +102,7 @@ struct stuck_partition {
     io("client_id", self.client_id);
     io("host", self.host);
     io("departures", self.departures);
+    io("failed_attempts", self.failed_attempts);
   }
 };
 
@@ -119,6 +125,8 @@ struct group_symptoms {
   std::string last_departure{}; ///< The clause names the member that left last, and how.
   /// A group of any status may have warnings. They travel in node_symptoms::warnings.
   std::vector<warning> warnings{};
+  std::optional<slowest_partition> slowest{}; ///< Only a group that lags has the value.
+  std::optional<member_loop> loop{};
   static void layout(auto& self, auto& io) {
     io("name", self.name);
     io("protocol", self.protocol);
@@ -135,6 +143,8 @@ struct group_symptoms {
     io("catching_up", self.catching_up, {.sparse = true});
     io("rebalances", self.rebalances, {.sparse = true});
     io("last_departure", self.last_departure, {.sparse = true});
+    io("slowest", self.slowest, {.sparse = true});
+    io("loop", self.loop, {.sparse = true});
   }
 };
 

@@ -60,6 +60,27 @@ json nodes_json(const client::cluster_findings& found, const client::diagnosis& 
   return rows;
 }
 
+// The first page must show something when it is needed most.
+response answer_overloaded() {
+  client::diagnosis seen{
+      .state = "unknown",
+      .sentence = "The state of the cluster is unknown: this node is overloaded or hangs.",
+      .time_ms = runtime::real_clock{}.wall_ns() / ms_in_ns};
+  seen.problems.push_back(
+      {.kind = "stalled",
+       .severity = client::problem_severity::critical,
+       .title = "This node is overloaded or hangs",
+       .cause = "The node has not answered the requests of its own console for seconds.",
+       .remedy = "Open the console of another node, and check the CPU and the disk of this one.",
+       .commands = {{"On this node, check the machine", "lance doctor"}}});
+  seen.symptoms.notices.emplace_back("The nodes, groups and clients could not be listed.");
+  auto body = wire::json_writer::value_of(seen);
+  body["cluster"] = "";
+  body["node"] = nullptr;
+  body["nodes"] = json::array();
+  return json_answer(std::move(body));
+}
+
 response answer_now(const request& asked) {
   const auto servers = client::limited(asked.node, now_request_wait);
   auto found = client::ask_findings(servers, false, now_election_wait);
@@ -67,15 +88,14 @@ response answer_now(const request& asked) {
     found = client::ask_findings(client::limited(asked.node, 2 * now_request_wait), false,
                                  now_election_wait);
   if (!found && found.error().code == errc::timed_out)
-    return client::refuse(errc::timed_out, "this node is overloaded or hangs: open the console of "
-                                           "another node, and run here: lance doctor");
+    return answer_overloaded();
   if (!found)
     return tl::unexpected{found.error()};
   if (!found->judged)
     found->notice = "cannot judge a cluster that an older version leads: see lnc cluster health";
   if (found->notice.empty())
     std::ranges::move(client::waiting_tees(servers), std::back_inserter(found->findings));
-  auto seen = client::diagnose(servers, *found);
+  auto seen = client::diagnose(servers, *found, asked.serves_records && !asked.hides_payloads);
   for (auto& problem : seen.problems)
     for (auto& each : problem.commands)
       each.command = asked.addressed(each.command);

@@ -43,6 +43,7 @@ wire::group_member_info info_of(const cluster::classic_row& row,
   told.session_timeout_ms = member.session_timeout_ms;
   told.client = member.client;
   told.host = member.host;
+  told.poll_interval_ms = member.rebalance_timeout_ms;
   if (row.protocol_type == consumer_protocol_type && !member.protocols.empty())
     told.topics = subscribed_topics(member.protocols.front().metadata);
   // The member may have sent any bytes, and readers refuse a description with a name that is none.

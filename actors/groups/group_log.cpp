@@ -670,6 +670,7 @@ wire::group_description group_log::described(const cluster::group_table::group_s
           at != told.members.end()) {
         at->client = consumer.client;
         at->host = consumer.host;
+        at->poll_interval_ms = consumer.rebalance_timeout_ms;
       }
   }
   if (recent != nullptr)

@@ -164,6 +164,7 @@ void lag_progress::look(lag_book::groups& groups, std::uint64_t now_ms) {
     groups_.insert(before.extract(name));
     auto& state = groups_.try_emplace(name, group_state{.first_seen_ms = now_ms}).first->second;
     group.measured_ms = now_ms;
+    state.turnover.look(group.view.group, now_ms);
     track(state, group.view);
     judge(state, group);
   }
@@ -254,8 +255,10 @@ void lag_progress::find_stuck(const group_state& state, watched_group& group) co
   std::ranges::sort(found, std::ranges::greater{});
   group.symptoms.stuck_count = static_cast<std::uint32_t>(found.size());
   found.resize(std::min(found.size(), stuck_max));
-  for (const auto& [waited_ms, age_ns, index] : found)
-    group.symptoms.stuck.push_back(stuck_at(view, index, waited_ms));
+  for (const auto& [waited_ms, age_ns, index] : found) {
+    auto& stuck = group.symptoms.stuck.emplace_back(stuck_at(view, index, waited_ms));
+    stuck.failed_attempts = state.turnover.failed_attempts(view.group, waited_ms);
+  }
 }
 
 void lag_progress::judge(group_state& state, watched_group& group) const {
@@ -265,11 +268,20 @@ void lag_progress::judge(group_state& state, watched_group& group) const {
   for (const auto& [log, each] : state.partitions)
     behind_ms = std::max(behind_ms, now_ms_ - each.behind_since_ms.value_or(now_ms_));
   const auto recent = churn_within(group.view.group, storm_window_ms);
-  if (!symptoms.stuck.empty()) {
+  state.spread.look(group.view, behind_ms > 0);
+  const auto loop =
+      group.members > 0 || recent.departures > 0 ? state.turnover.loop(now_ms_) : std::nullopt;
+  // A consumer that exceeds its poll interval loses its commits, and no record is to blame.
+  if (loop && (loop->poll_interval_ms > 0 || symptoms.stuck.empty())) {
+    symptoms.stuck.clear();
+    symptoms.stuck_count = 0;
+    symptoms.status = group_health::unstable;
+    symptoms.age_ms = loop->age_ms;
+    symptoms.loop = loop;
+  } else if (!symptoms.stuck.empty()) {
     symptoms.age_ms = symptoms.stuck.front().age_ms;
-    // A group that was stuck stays so when its consumer dies, or is stopped to skip the record.
-    const bool tried = group.members > 0 || state.status == group_health::stuck ||
-                       churn_within(group.view.group, symptoms.age_ms).returns > 0;
+    // A group whose consumers have failed on the record stays stuck between their restarts.
+    const bool tried = group.members > 0 || symptoms.stuck.front().failed_attempts > 1;
     symptoms.status = tried ? group_health::stuck : group_health::stopped;
   } else if (is_storm(recent, group)) {
     symptoms.status = group_health::unstable;
@@ -278,6 +290,7 @@ void lag_progress::judge(group_state& state, watched_group& group) const {
   } else if (behind_ms >= confirmation_ms) {
     symptoms.status = group_health::lagging;
     symptoms.age_ms = behind_ms;
+    symptoms.slowest = state.spread.slowest(group.view);
     symptoms.catching_up = static_cast<double>(group.total.bytes) < state.usual_lag_bytes;
   } else if (symptoms.partitions == 0 ||
              std::ranges::any_of(group.view.lags, [](const auto& lag) { return !!lag; })) {

@@ -10,6 +10,8 @@
 #include <string>
 
 #include "actors/groups/lag_book.hpp"
+#include "actors/groups/lag_spread.hpp"
+#include "actors/groups/member_turnover.hpp"
 
 namespace lance::actors {
 
@@ -44,6 +46,8 @@ class lag_progress {
     double usual_lag_bytes = 0; ///< The moving average shows whether the lag grows.
     std::uint64_t problem_since_ms = 0;
     wire::group_health status = wire::group_health::unknown;
+    member_turnover turnover{};
+    lag_spread spread{};
   };
 
   void track(group_state& state, const client::group_view& view) const;

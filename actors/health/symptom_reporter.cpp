@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::uint64_t symptom_interval_ms = 4'500;
 constexpr std::chrono::milliseconds storage_patience{700};
+constexpr std::chrono::milliseconds key_patience{500};
 /// A look at all replicas costs time in the shards, so its result is used for so long.
 constexpr std::uint64_t topic_users_kept_ms = 5'000;
 /// No page shows more problems.
@@ -39,6 +40,8 @@ void hide_topics(wire::group_symptoms& symptoms, const client::group_view& view,
   symptoms.lag_ms = total.age_ns / ms_in_ns;
   std::erase_if(symptoms.topics, [&](const auto& topic) { return !visible.has(topic); });
   std::erase_if(symptoms.stuck, [&](const auto& each) { return !visible.has(each.topic); });
+  if (symptoms.slowest && !visible.has(symptoms.slowest->topic))
+    symptoms.slowest.reset();
   const bool all_stuck_hidden = symptoms.stuck_count > 0 && symptoms.stuck.empty();
   symptoms.stuck_count = static_cast<std::uint32_t>(symptoms.stuck.size());
   if (all_stuck_hidden || (symptoms.status == wire::group_health::lagging && total.bytes == 0))
@@ -48,7 +51,9 @@ void hide_topics(wire::group_symptoms& symptoms, const client::group_view& view,
 // Returns an upper bound. Escapes can double a name, and make a client id six times as long.
 std::size_t json_bytes_of(const wire::group_symptoms& group) noexcept {
   auto bytes = 200 + 2 * group.name.size() + 6 * group.last_departure.size();
-  bytes += is_problem(group.status) ? 200 : 0;
+  bytes += is_problem(group.status) ? 350 : 0;
+  if (const auto& at = group.slowest) // The key that is added later has at most 500 bytes.
+    bytes += 750 + at->topic.size() + 6 * at->client_id.size();
   for (const auto& topic : group.topics)
     bytes += topic.size() + 3;
   for (const auto& client : group.clients)
@@ -159,7 +164,23 @@ result<std::string> symptom_reporter::report(const report_call& call) {
     add_warnings(found, call);
   }
   add_group_symptoms(found, *lags_.last(), *query, call.visible);
+  if (!query->all_groups)
+    add_key_samples(found, call, query->with_keys);
   return encode(found);
+}
+
+// Keys matter only where more consumers cannot be the remedy.
+void symptom_reporter::add_key_samples(wire::node_symptoms& to, const report_call& call,
+                                       bool with_keys) {
+  const auto until = client::deadline::after(key_patience);
+  for (auto& group : to.groups) {
+    auto& at = group.slowest;
+    if (!at || (!at->uneven && group.members < group.partitions))
+      continue;
+    at->keys = keys_.sample(at->topic, at->partition, until);
+    if (at->keys && !(with_keys && call.rights.has(cluster::rights::read_topic, at->topic)))
+      at->keys->key.clear();
+  }
 }
 
 void symptom_reporter::add_warnings(wire::node_symptoms& to, const report_call& call) const {

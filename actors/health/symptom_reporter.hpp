@@ -13,6 +13,7 @@
 #include "actors/groups/lag_book.hpp"
 #include "actors/groups/share_board.hpp"
 #include "actors/health/ack_trend.hpp"
+#include "actors/health/key_sampler.hpp"
 #include "actors/messages/partition_facts.hpp"
 
 namespace lance::actors {
@@ -44,9 +45,11 @@ class symptom_reporter {
   void add_largest_topic(wire::disk_symptoms& disk, const visible_names& visible) const;
   void add_shares(wire::node_symptoms& to, const visible_names& visible);
   void add_warnings(wire::node_symptoms& to, const report_call& call) const;
+  void add_key_samples(wire::node_symptoms& to, const report_call& call, bool with_keys);
   void find_topic_users();
 
   const client::dialer own_node_;
+  key_sampler keys_{own_node_};
   const lag_book& lags_;
   const runtime::metrics_registry& metrics_;
   const std::string certificate_file_;

@@ -143,9 +143,10 @@ void sum_up(diagnosis& to, const cluster_findings& found, bool degraded) {
 
 } // namespace
 
-diagnosis diagnose(const connection_options& servers, const cluster_findings& found) {
+diagnosis diagnose(const connection_options& servers, const cluster_findings& found,
+                   bool with_keys) {
   admin server{servers};
-  diagnosis made{.symptoms = ask_symptoms(server, {})};
+  diagnosis made{.symptoms = ask_symptoms(server, {.with_keys = with_keys})};
   made.time_ms = runtime::real_clock{}.wall_ns() / ms_in_ns;
   if (!found.notice.empty())
     made.symptoms.notices.push_back("The node " + found.notice);

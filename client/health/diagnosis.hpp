@@ -27,7 +27,9 @@ struct diagnosis {
 };
 
 /// Adds what the nodes know of groups, clients, disks and certificates to the findings. The call
-/// blocks until `servers.until` at the latest. A request that fails becomes a notice.
-[[nodiscard]] diagnosis diagnose(const connection_options& servers, const cluster_findings& found);
+/// blocks until `servers.until` at the latest. A request that fails becomes a notice. With
+/// `with_keys`, a problem names a hot key if the caller may read its topic.
+[[nodiscard]] diagnosis diagnose(const connection_options& servers, const cluster_findings& found,
+                                 bool with_keys = true);
 
 } // namespace lance::client

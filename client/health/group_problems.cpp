@@ -14,6 +14,11 @@ constexpr std::uint64_t retired_after_ms = 86'400'000;
 /// A group's last commit and the coordinator's look at it are up to so far apart.
 constexpr std::uint64_t look_slack_ms = 10'000;
 
+/// One consumer may end for any reason. The record is a suspect when so many have ended on it.
+constexpr std::uint32_t suspicious_attempts = 2;
+/// A partition is hot if it gets so much of what an even spread would give it.
+constexpr std::uint32_t hot_percent_of_even = 170;
+
 std::string place_of(const wire::stuck_partition& at) {
   return (at.record ? "record " + std::to_string(*at.record) + " of " : "a record of ") + at.topic +
          "/" + std::to_string(at.partition);
@@ -28,19 +33,18 @@ suggested_command describe_command(const wire::group_symptoms& group) {
   return {"Show its members and their lag", lnc_line("group describe", group.name)};
 }
 
-void add_record_commands(problem& to, const wire::group_symptoms& group) {
+void add_record_commands(problem& to, const wire::group_symptoms& group, bool with_skip) {
   const auto& at = group.stuck.front();
   if (!at.record)
     return;
   const auto partition = topic_option(at.topic) + " --partition " + std::to_string(at.partition);
   const auto record = std::to_string(*at.record);
-  // A consumer that crashes and restarts may be a member again when the command runs.
-  const bool kick = group.status == wire::group_health::stuck;
   to.commands.push_back({"Read the record", "lnc consume " + partition + " --offset record:" +
                                                 record + " --count 1 --format full"});
-  to.commands.push_back(
-      {"Skip it", lnc_line("group skip", group.name,
-                           partition + " --record " + record + (kick ? " --kick" : ""))});
+  // A consumer that crashes and restarts may be a member again when the command runs.
+  if (with_skip)
+    to.commands.push_back({"Skip it", lnc_line("group skip", group.name,
+                                               partition + " --record " + record + " --kick")});
 }
 
 // The lag ends in front of an open transaction, so its records never make a group look stuck. Only
@@ -61,14 +65,18 @@ problem held_problem(const wire::group_symptoms& group, const wire::transaction_
 
 problem stuck_problem(const wire::group_symptoms& group) {
   const auto& at = group.stuck.front();
+  const bool suspect = at.failed_attempts >= suspicious_attempts;
   problem made{.kind = "group_stuck",
                .title = "Group " + group.name + " is stuck on " + place_of(at),
-               .remedy = "Repair or restart the consumer, or skip the record. If the consumer "
-                         "commits in batches, it may fail on a later record."};
-  if (at.departures > 0 || at.member.empty())
-    made.cause = "Its consumer has crashed or left" +
-                 (at.departures > 1 ? " at least " + show_count(at.departures, "time") : "") +
+               .remedy = suspect ? "Repair the consumer, or skip the record. If the consumer "
+                                   "commits in batches, it may fail on a later record."
+                                 : "Nothing shows yet that the record is to blame. Look into the "
+                                   "log of the consumer, and restart it if it hangs."};
+  if (suspect)
+    made.cause = "Its consumer has crashed or left at least " + show_count(at.departures, "time") +
                  " without committing this record.";
+  else if (group.members == 0 || at.member.empty())
+    made.cause = "Its consumer has crashed or left without committing this record.";
   else
     made.cause = "Consumer " + (at.client_id.empty() ? at.member : at.client_id) +
                  (at.host.empty() ? "" : " at " + at.host) + " has not committed it for " +
@@ -77,8 +85,8 @@ problem stuck_problem(const wire::group_symptoms& group) {
   made.cause += group.stuck_count > 1
                     ? ", and is stuck in " + show_count(group.stuck_count, "partition") + "."
                     : ".";
-  add_record_commands(made, group);
-  if (made.commands.empty() || group.stuck_count > 1)
+  add_record_commands(made, group, suspect);
+  if (made.commands.size() < 2 || group.stuck_count > 1)
     made.commands.push_back(describe_command(group));
   return made;
 }
@@ -89,15 +97,59 @@ problem stopped_problem(const wire::group_symptoms& group) {
       .title = "Group " + group.name + " lags by " + backlog_of(group) + " and has no consumer",
       .cause = "It stopped at " + place_of(group.stuck.front()) +
                (group.last_departure.empty() ? "" : ", when " + group.last_departure) + ".",
-      .remedy = "Start its consumers. If they crash on this record, skip it. If the group is no "
-                "longer needed: " +
-                lnc_line("group delete", group.name),
+      .remedy = "Start its consumers.",
       .commands = {describe_command(group)}};
   // Records can carry old times, so a departure that the coordinator has seen counts for more.
-  if ((group.last_departure.empty() ? group.lag_ms : group.age_ms) > retired_after_ms)
+  if ((group.last_departure.empty() ? group.lag_ms : group.age_ms) > retired_after_ms) {
     made.severity = problem_severity::advice;
-  add_record_commands(made, group);
+    made.remedy += " If the group is no longer needed: " + lnc_line("group delete", group.name);
+  }
+  add_record_commands(made, group, false);
   return made;
+}
+
+std::string partition_name(const wire::slowest_partition& at) {
+  return at.topic + "/" + std::to_string(at.partition);
+}
+
+suggested_command newest_records_command(const wire::slowest_partition& at) {
+  return {"Watch the keys of the partition", "lnc consume " + topic_option(at.topic) +
+                                                 " --partition " + std::to_string(at.partition) +
+                                                 " --offset latest --count 20 --format full"};
+}
+
+void explain_hot_partition(problem& to, const wire::slowest_partition& at) {
+  const bool hot_key = at.keys && at.keys->has_hot_key();
+  if (at.uneven)
+    to.cause += " Partition " + partition_name(at) + " gets " +
+                std::to_string(at.write_percent.value_or(0)) + " % of the topic's bytes.";
+  if (hot_key)
+    to.cause += (at.keys->key.empty() ? " One key" : " The key " + at.keys->key) + " has " +
+                std::to_string(at.keys->percent) + " % of the newest " +
+                show_count(at.keys->records, "record") + " in " + partition_name(at) + ".";
+  to.remedy = hot_key ? "All records of a key go to one partition, so more consumers or partitions "
+                        "do not help. Let the producers use a finer key, or make the consumer of "
+                        "this partition faster."
+                      : "Check the keys and the partitioner of the producers, or make the consumer "
+                        "of this partition faster.";
+  to.commands.push_back(newest_records_command(at));
+}
+
+// Partitions cannot be removed again, and new ones move keys. So they are proposed only if the lag
+// is even, and a sample shows that the keys would spread.
+void explain_busy_consumers(problem& to, const wire::group_symptoms& group) {
+  const auto& at = group.slowest;
+  if (at && at->keys && at->keys->has_hot_key())
+    return explain_hot_partition(to, *at);
+  to.remedy = "Each partition has its consumer, so make the consumers faster.";
+  if (!at || !at->keys || group.topics.size() != 1 ||
+      group.partitions * 2 > wire::topic_partitions_max)
+    return;
+  to.remedy = "Make the consumers faster, or add partitions and start more consumers. The backlog "
+              "stays in the present partitions.";
+  to.commands.push_back({"Add partitions (keys then move; there is no way back)",
+                         lnc_line("topic set", group.topics.front(),
+                                  "--partitions " + std::to_string(group.partitions * 2))});
 }
 
 problem lagging_problem(const wire::group_symptoms& group) {
@@ -110,24 +162,55 @@ problem lagging_problem(const wire::group_symptoms& group) {
   made.cause += ", with " + show_count(group.members, "member") + " for " +
                 show_count(group.partitions, "partition") + ". The oldest unread record is " +
                 show_seconds(group.lag_ms / 1000) + " old.";
-  if (group.members < group.partitions)
-    return made;
-  made.remedy = "Make the consumers faster, or add partitions and start more consumers.";
-  if (group.topics.size() == 1 && group.partitions * 2 <= wire::topic_partitions_max)
-    made.commands.push_back({"Add partitions (keys then move)",
-                             lnc_line("topic set", group.topics.front(),
-                                      "--partitions " + std::to_string(group.partitions * 2))});
+  const auto& at = group.slowest;
+  const bool uneven = at && at->uneven;
+  const bool spare_partitions = group.members < group.partitions;
+  if (uneven)
+    made.title += ", most of all in " + partition_name(*at);
+  if (uneven && at->write_percent.value_or(0) * at->topic_partitions >= hot_percent_of_even) {
+    explain_hot_partition(made, *at);
+  } else if (group.catching_up) {
+    made.remedy = spare_partitions ? "Wait, or start more consumers, up to one for each partition."
+                                   : "Wait: the backlog shrinks.";
+  } else if (uneven) {
+    made.cause += " The producers do not favour " + partition_name(*at) + ".";
+    made.remedy =
+        "Look into the log and the machine of " +
+        (at->client_id.empty() ? "its consumer" : "consumer " + at->client_id) +
+        (spare_partitions ? ", or start more consumers, up to one for each partition." : ".");
+  } else if (!spare_partitions) {
+    explain_busy_consumers(made, group);
+  }
   return made;
 }
 
 problem unstable_problem(const wire::group_symptoms& group) {
-  return {.kind = "group_rebalances",
-          .title = "Group " + group.name + " keeps rebalancing",
-          .cause = "Members leave and join again: " + show_count(group.rebalances, "rebalance") +
-                   " within a minute. Most recently, " + group.last_departure + ".",
-          .remedy = "Look into the log of this consumer: it restarts, or takes longer than "
-                    "max.poll.interval.ms or its session timeout.",
-          .commands = {{"Show who causes the rebalances", lnc_line("group describe", group.name)}}};
+  problem made{
+      .kind = "group_rebalances",
+      .title = "Group " + group.name + " keeps rebalancing",
+      .cause = "Members leave and join again: " + show_count(group.rebalances, "rebalance") +
+               " within a minute.",
+      .remedy = "Look into the log of this consumer: it restarts, or takes longer than "
+                "max.poll.interval.ms or its session timeout.",
+      .commands = {{"Show who causes the rebalances", lnc_line("group describe", group.name)}}};
+  if (const auto& loop = group.loop) {
+    made.cause = "A consumer has dropped out " + show_count(loop->departures, "time") +
+                 " in a row, last " + show_seconds(loop->lifetime_ms / 1000) + " after it joined";
+    if (loop->poll_interval_ms > 0) {
+      made.cause += ". That fits a consumer that does not poll within its max.poll.interval.ms "
+                    "of " +
+                    std::to_string(loop->poll_interval_ms) + ".";
+      made.remedy = "Raise max.poll.interval.ms, or let the consumer work on fewer records between "
+                    "two polls (max.poll.records). The log of the consumer confirms the cause.";
+    } else {
+      made.cause += ", because its heartbeats stopped.";
+      made.remedy = "Look into the log of this consumer: it crashes, pauses or loses its network. "
+                    "With a group.instance.id it may also exceed max.poll.interval.ms.";
+    }
+  }
+  if (!group.last_departure.empty())
+    made.cause += " Most recently, " + group.last_departure + ".";
+  return made;
 }
 
 } // namespace
@@ -170,7 +253,8 @@ problem transaction_problem(const wire::transaction_info& transaction, std::uint
       .cause = "Its producer has neither committed nor aborted it for " +
                show_seconds(transaction.age_ms / 1000) +
                ". Consumers with read_committed cannot pass it.",
-      .remedy = "If the producer is gone or hangs, abort the transaction. It times out in " +
+      .remedy = "Abort the transaction only if its producer is gone or hangs: a producer that "
+                "still works would lose these records. It times out in " +
                 show_seconds((timeout_ms - std::min(timeout_ms, transaction.age_ms)) / 1000) + ".",
       .commands = {{"Abort it (its records are discarded)",
                     lnc_line("transaction abort", transaction.id)}},
