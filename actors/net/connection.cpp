@@ -182,7 +182,8 @@ bool connection::has_send_buffer() {
 
 void connection::replied(std::size_t count) {
   const auto& slot = *replies_.front_ready();
-  host_.replied(slot.kind, slot.began_ns, count);
+  // The delay of a quota says nothing about the speed of the node.
+  host_.replied(slot.kind, std::max(slot.began_ns, client.released_ns), count);
   for (; count > 0; --count)
     replies_.pop();
 }

@@ -80,6 +80,7 @@ struct client_notes {
   std::string quota_client;           ///< cluster::client_word(); empty: its protocol has no ids
   std::string counted_as;             ///< the identity of which it is one connection
   std::uint64_t held_until_ns = 0;    ///< over quota; 0: it is not
+  std::uint64_t released_ns = 0;      ///< A quota has last delayed a request until this time.
   bool over_quota_noted = false;      ///< for the request in hand
   std::uint64_t fetch = 0;            ///< the last one of many partitions; 0: none
   std::uint64_t older_fetch = 0;      ///< the last Fetch, FetchBatches or OffsetLookup; 0: none

@@ -88,6 +88,8 @@ std::uint64_t network_actor::quota_wait(connection& from, const client_frame& fr
   const auto bytes = batch ? stored_bytes(header, pieces, options_.max_frame_bytes) : 0;
   const auto& client = from.client.quota_client;
   const auto wait = quotas.wait_ns(way, name, topic, now_ns_, line_of(from), bytes, client);
+  if (wait == 0 && from.client.over_quota_noted)
+    from.client.released_ns = now_ns_;
   if (wait == 0 && batch)
     quotas.take(way, name, topic, bytes, now_ns_, line_of(from), client);
   return wait;
@@ -141,6 +143,8 @@ void network_actor::hold(connection& which, std::uint64_t wait_ns) {
 
 // A request that is held is counted once, however often it asks.
 void network_actor::note_over_quota(connection& which, std::uint64_t wait_ns, bool held) {
+  if (!held)
+    which.client.released_ns = now_ns_;
   if (std::exchange(which.client.over_quota_noted, true) && held)
     return;
   ++which.client.activity.throttled;
