@@ -18,6 +18,8 @@ namespace {
 constexpr const char* hidden_name = "(hidden)";
 /// To judge very many partitions takes long: the result is used for so many times as long.
 constexpr std::uint64_t judged_again_after = 20;
+/// A new leader of `__meta` has the reports of all leaders within this time.
+constexpr std::uint64_t report_patience_secs = 10;
 
 bool is_trouble(std::string_view state) noexcept {
   return state == "fenced" || state == "damaged" || state == "corrupt" || state == "not_open" ||
@@ -370,6 +372,18 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
   facts.internal.push_back(internal_row(meta_log, meta_name, 0));
   for (std::uint32_t number = 0; number < actor_.group_logs(); ++number)
     facts.internal.push_back(internal_row(group_log_at(number), groups_name, number));
+  const auto is_present = [&](node_id node) { return std::ranges::count(reporting, node) > 0; };
+  for (const auto* rows : {&all.logs, &facts.internal})
+    for (const auto& row : *rows) {
+      if (row.leader || row.leaderless_secs >= report_patience_secs)
+        continue;
+      const auto* report = actor_.leaders_.report_of(row.log);
+      const auto present =
+          static_cast<std::size_t>(std::ranges::count_if(row.replicas, is_present));
+      if (report != nullptr && report->leads() && is_present(report->leader) &&
+          present > row.replicas.size() / 2)
+        facts.unreported.insert(row.log);
+    }
   return facts;
 }
 

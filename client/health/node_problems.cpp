@@ -91,13 +91,15 @@ class node_advisor {
                                lnc_line("transaction abort", finding.concerns.front())});
     add_commands(made, row, topics.empty() ? "" : topics.front());
     const bool internal = std::ranges::any_of(topics, wire::is_internal_log_name);
+    // Partitions keep their leaders while the cluster elects a leader for its metadata.
+    const bool only_metadata = kind == "no_leader" && topics.size() == 1 && topics[0] == "__meta";
     const bool unspecific = topics.empty() && !found_.cluster;
     const auto dropped = std::erase_if(topics, [](const auto& name) {
       return !wire::valid_topic_name(name) || wire::is_internal_log_name(name) ||
              name == default_topic;
     });
     made.topics.total = finding.topic_count - std::min<std::size_t>(finding.topic_count, dropped);
-    if (finding.degraded && !transaction && kind != "tee_waits" &&
+    if (finding.degraded && !transaction && kind != "tee_waits" && !only_metadata &&
         (!topics.empty() || internal || unspecific))
       made.reach = row.spares_readers ? problem_reach::writers : problem_reach::topic_users;
     return made;
@@ -227,9 +229,10 @@ class node_advisor {
                    {"Show who writes most", "lnc client list"}};
   }
 
+  // Records are proposed for deletion only if topics are known to take most of the disk.
   void explain_disk(problem& to) const {
-    to.remedy = "Shorten the retention of the largest topic, delete a topic or other files, or "
-                "enlarge the disk. The node needs no restart.";
+    to.remedy = "Find out whether topics or other files fill the disk, or enlarge it. The node "
+                "needs no restart.";
     to.commands = {{"Show the sizes of the topics", "lnc topic list"}};
     const auto known = symptoms_.find(to.nodes.front());
     if (known == symptoms_.end())
@@ -237,9 +240,12 @@ class node_advisor {
     const auto& disk = known->second.disk;
     to.cause +=
         " " + show_bytes(disk.free_bytes) + " of " + show_bytes(disk.total_bytes) + " are free.";
-    if (disk.largest_partitions > 0) {
+    const auto used = disk.total_bytes - std::min(disk.total_bytes, disk.free_bytes);
+    if (disk.largest_partitions > 0 && disk.topics_bytes * 2 >= used) {
       to.cause += " The largest topic is " + disk.largest_topic + ", with " +
                   show_bytes(disk.largest_bytes) + ".";
+      to.remedy = "Shorten the retention of the largest topic, delete a topic or other files, or "
+                  "enlarge the disk. The node needs no restart.";
       const auto half =
           std::max<std::uint64_t>(1, disk.largest_bytes / disk.largest_partitions / 2 / MiB);
       to.commands.insert(to.commands.begin(),
@@ -247,15 +253,17 @@ class node_advisor {
                               ", down to this size for each partition",
                           lnc_line("topic set", disk.largest_topic,
                                    "--max-bytes " + std::to_string(half) + "MiB")});
+    } else if (!disk.data_dir.empty()) { // Only a caller that sees all topics has the directory.
+      to.cause += " Other files than topics take " +
+                  show_bytes(used - std::min(used, disk.topics_bytes)) + ", and all topics only " +
+                  show_bytes(disk.topics_bytes) + ".";
+      to.remedy = "Move or remove the files of other programs, or enlarge the disk. The node needs "
+                  "no restart.";
+      to.commands.insert(to.commands.begin(),
+                         {"On " + node_words({known->first}) + ", find the other files",
+                          "du -xh -d 2 \"$(stat -c %m " + runtime::shell_word(disk.data_dir) +
+                              ")\" | sort -h | tail"});
     }
-    const auto used = disk.total_bytes - std::min(disk.total_bytes, disk.free_bytes);
-    if (disk.data_dir.empty() || disk.topics_bytes * 4 >= used)
-      return;
-    to.cause += " Other files than topics take " + show_bytes(used - disk.topics_bytes) + ".";
-    to.commands.insert(to.commands.begin(),
-                       {"On " + node_words({known->first}) + ", find the other files",
-                        "du -xh -d 2 \"$(stat -c %m " + runtime::shell_word(disk.data_dir) +
-                            ")\" | sort -h | tail"});
   }
 
   void add_commands(problem& to, const wire::problem_kind& row, const std::string& topic) const {

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -67,6 +68,9 @@ struct health_facts {
   std::vector<std::pair<node_id, node_id>> cut_links = {};
   bool leader_is_relayed = false; ///< `__meta` has a leader, which only other nodes reach.
   std::optional<wire::impairment> impaired = std::nullopt; ///< The judging node says so of itself.
+  /// The leaders of these logs are known to all nodes, but have not reported to a new leader of
+  /// `__meta` yet.
+  std::set<log_id> unreported = {};
 };
 
 /// Returns the nodes that have or get a replica: the wanted ones, and those that are leaving and

@@ -107,9 +107,13 @@ class cluster_look {
   void leaderless(std::vector<finding>& to) const {
     same_remedy without;
     const recovery_advice recovery{facts_, view_};
+    // The cluster must not look healthy before all leaders have reported, because scripts then read
+    // their rows. A lost node keeps it degraded anyway.
+    const bool node_is_lost =
+        std::ranges::count(cluster_.nodes, wire::node_state::lost, &wire::cluster_node::state) > 0;
     for (const auto* logs : {&cluster_.logs, &facts_.internal})
       for (const auto& log : *logs)
-        if (!log.leader) {
+        if (!log.leader && !(node_is_lost && facts_.unreported.contains(log.log))) {
           const auto [cause, remedy] = logs == &facts_.internal ? recovery.for_internal_log(log)
                                                                 : recovery.for_partition(log);
           without.add(log, cause, remedy);
@@ -169,6 +173,7 @@ class cluster_look {
   // Replicas that are placed and not complete. absent_nodes() has those of offline nodes.
   void incomplete(std::vector<finding>& to) const {
     same_remedy copied;
+    same_remedy moved;
     for (const auto* logs : {&cluster_.logs, &facts_.internal})
       for (const auto& log : *logs) {
         node_ids missing;
@@ -176,17 +181,23 @@ class cluster_look {
           if (!log.voters.empty() && !contains(log.voters, node) && view_.online(node))
             missing.push_back(node);
         if (log.leader && !missing.empty())
-          copied.add(log, "on " + nodes_named(missing),
-                     "the leader sends the records: wait until the partition is no longer listed");
+          (moves_at_full_strength(log) ? moved : copied)
+              .add(log, "on " + nodes_named(missing),
+                   "the leader sends the records: wait until the partition is no longer listed");
       }
     copied.tell(to, "replica_incomplete", "replica not complete yet");
+    std::vector<finding> moves;
+    moved.tell(moves, "replica_incomplete", "replica is being moved");
     same_remedy lags;
     for (const auto& log : cluster_.logs)
       for (const auto& follower : log.lag)
-        if (log.leader && follower.behind() && view_.online(follower.node))
+        if (log.leader && follower.behind() && view_.online(follower.node) &&
+            (contains(log.voters, follower.node) || !moves_at_full_strength(log)))
           lags.add(log, "on " + nodes_named({follower.node}),
                    "the replica catches up; if the lag grows, run on that node: lance doctor");
     lags.tell(to, "replica_lags", "replica with lag");
+    for (auto& each : moves)
+      to.push_back(advice(std::move(each)));
   }
 
   // Topics with fewer replicas than they want, each by the partition that has the fewest.
@@ -276,6 +287,13 @@ class cluster_look {
   }
 
  private:
+  // Returns whether the previous replicas of a move still keep as many copies as the new ones will.
+  [[nodiscard]] bool moves_at_full_strength(const wire::cluster_log& log) const {
+    const auto moving = facts_.moving.find(log.log);
+    return moving != facts_.moving.end() && moving->second.lost.empty() &&
+           complete_replicas(log, cluster_.nodes) >= log.replicas.size();
+  }
+
   // `all`: the other topics may get the same.
   static std::string set_command(const std::vector<std::string>& topics, bool all,
                                  const std::string& what) {
@@ -321,6 +339,7 @@ void full_disks(const health_facts& facts, node_ids full, std::vector<finding>& 
         "disk_full",
         "disk full: " + nodes_named(full) + (full.size() == 1 ? " is" : " are") +
             " read-only until disk space is freed",
+        "if other programs fill the disk, remove their files; otherwise "
         "find the largest topics (lnc topic list), then lower their retention: lnc topic "
         "set TOPIC --max-bytes SIZE, or delete them: lnc topic delete TOPIC",
         full));
