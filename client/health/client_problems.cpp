@@ -4,9 +4,9 @@
 #include <map>
 #include <utility>
 
-#include "client/records/text.hpp"
 #include "client/records/units.hpp"
 #include "runtime/shell_word.hpp"
+#include "wire/acl.hpp"
 #include "wire/control_json.hpp"
 
 namespace lance::client {
@@ -60,14 +60,9 @@ constexpr std::array<refusal_wording, 13> refusal_wordings{{
 }};
 
 void add_login_command(problem& to, const wire::client_refusal& refusal) {
-  if (refusal.reason == "wrong_password" && valid_utf8(as_bytes(refusal.user))) {
-    std::string users = "users=[{name=";
-    append_json_string(users, refusal.user);
-    to.commands.push_back({"Or set the user's password to the exported $PASSWORD",
-                           "printf %s " +
-                               runtime::shell_word(users + ",password_env=\"PASSWORD\"}]") +
-                               " | lnc apply -"});
-  } else if (refusal.reason.ends_with("_token") || refusal.reason == "unknown_user") {
+  // No command sets a password. Any stranger can fail a login, and a new password would lock out
+  // the clients that have the right one.
+  if (refusal.reason.ends_with("_token") || refusal.reason == "unknown_user") {
     to.commands.push_back({"List the users and tokens", "lnc token list --cluster"});
   } else if (refusal.reason == "too_many_connections" || refusal.reason == "node_full") {
     to.commands.push_back({"Show the connections of each client", "lnc client list"});
@@ -108,12 +103,106 @@ std::string first_identity(const wire::client_key& client) {
 // Returns whether the client has done since what it was denied.
 bool was_granted(const wire::client_info& client) {
   const auto& error = client.last_error;
-  if (error.resource != "topic" || (error.operation != "read" && error.operation != "write"))
-    return false;
-  return std::ranges::any_of(
-      (error.operation == "read" ? client.reads : client.writes).topics, [&](const auto& each) {
-        return each.name == error.name && each.last_ms > error.times.last_ms + 2'000;
-      });
+  const auto has_used = [&](const wire::client_flow& flow) {
+    return std::ranges::any_of(flow.topics, [&](const auto& each) {
+      return each.name == error.name && each.last_ms > error.times.last_ms + 2'000;
+    });
+  };
+  const bool describes = error.operation == "describe";
+  return error.resource == "topic" &&
+         (((describes || error.operation == "read") && has_used(client.reads)) ||
+          ((describes || error.operation == "write") && has_used(client.writes)));
+}
+
+struct needed_grant {
+  std::string_view label;
+  std::string_view operation;
+};
+
+// Clients describe a resource before they use it, so the right to describe would only lead to the
+// next denial. The rights to read and to write include it.
+std::vector<needed_grant> grants_for(const wire::client_info& client) {
+  const auto& error = client.last_error;
+  const auto is_one_of = [&](std::initializer_list<std::string_view> requests) {
+    return std::ranges::count(requests, std::string_view{error.request}) > 0;
+  };
+  if (error.operation != "describe")
+    return {{"Grant the right", error.operation}};
+  if (error.resource == "group" && is_one_of({"FindCoordinator", "OffsetFetch"}))
+    return {{"If it is a consumer, grant the right", "read"},
+            {"If it only watches the group", "describe"}};
+  if (error.resource == "topic" && is_one_of({"ConsumerGroupHeartbeat"}))
+    return {{"Grant the right", "read"}};
+  if (error.resource == "topic" && is_one_of({"ListOffsets", "OffsetFetch"}))
+    return {{"If it is a consumer, grant the right", "read"},
+            {"If it only watches the topic", "describe"}};
+  if (error.resource == "topic") {
+    std::vector<needed_grant> grants{{"Grant the right to a producer", "write"},
+                                     {"Or to a consumer", "read"}};
+    if (client.reads.traffic.bytes > 0 && client.writes.traffic.bytes == 0)
+      grants = {{"Grant the right to a consumer", "read"}, {"Or to a producer", "write"}};
+    return grants;
+  }
+  if (error.resource == to_text(wire::acl_resource::transactional_id) &&
+      is_one_of({"FindCoordinator"}))
+    return {{"Grant the right", "write"}};
+  return {{"Grant the right", error.operation}};
+}
+
+struct error_wording {
+  std::string_view code;
+  std::string_view title; ///< The title follows the client's name.
+  std::string_view cause;
+  std::string_view remedy;
+  bool of_transactions = false;
+};
+
+constexpr error_wording fenced_producer_wording{
+    "PRODUCER_FENCED", "is fenced again and again",
+    "Each producer that starts with a transactional.id fences the previous one, so two that share "
+    "an id stop each other. A transaction that exceeds transaction.timeout.ms is fenced, too.",
+    "Give each running producer its own transactional.id. If it has one, let it commit sooner, or "
+    "raise transaction.timeout.ms.",
+    true};
+
+constexpr std::array error_wordings{
+    fenced_producer_wording,
+    error_wording{"INCONSISTENT_GROUP_PROTOCOL", "shares no assignor with its group",
+                  "The members of a group need a common assignor, and the same kind of protocol.",
+                  "Give the client the partition.assignment.strategy and group.protocol of the "
+                  "other members, or another group.id. To change the assignor, first deploy all "
+                  "members with both."},
+    error_wording{"UNSUPPORTED_ASSIGNOR", "asks for an unknown assignor",
+                  "With group.protocol=consumer the coordinator assigns the partitions.",
+                  "Remove group.remote.assignor from the client, or set it to uniform or range."},
+    error_wording{"FENCED_INSTANCE_ID", "shares its group.instance.id with another consumer",
+                  "Each consumer that starts with an instance id fences the previous one.",
+                  "Give each running consumer its own group.instance.id."},
+    error_wording{"UNRELEASED_INSTANCE_ID", "shares its group.instance.id with another consumer",
+                  "The member that has the instance id has not left the group.",
+                  "Give each running consumer its own group.instance.id."}};
+
+void word_failure(problem& to, const wire::client_error& error) {
+  to.kind = "client_fails";
+  // Produce and the older versions of other requests have their own code for a fenced producer.
+  const std::string_view code = error.code == "INVALID_PRODUCER_EPOCH"
+                                    ? fenced_producer_wording.code
+                                    : std::string_view{error.code};
+  const auto* known = std::ranges::find(error_wordings, code, &error_wording::code);
+  if (known == error_wordings.end()) {
+    to.title += " keeps failing with " + error.code;
+    to.remedy = "Look into the log of the client.";
+    return;
+  }
+  to.title += " " + std::string{known->title};
+  to.cause += " " + std::string{known->cause};
+  to.remedy = known->remedy;
+  if (known->of_transactions)
+    to.commands.insert(to.commands.begin(),
+                       {"Show the transactional ids", "lnc transaction list --all"});
+  else if (error.resource == "group" && !error.name.empty())
+    to.commands.insert(to.commands.begin(),
+                       {"Show the other members", lnc_line("group describe", error.name)});
 }
 
 // Returns whether healthy clients get this error, too.
@@ -144,12 +233,17 @@ void word_denial(problem& to, const wire::client_info& client) {
   if (error.operation.empty() || error.name.empty() || error.name == "*" || identity == "anonymous")
     return;
   const auto principal = "User:" + identity.substr(identity.starts_with("token:") ? 6 : 0);
-  auto words = runtime::shell_word(error.operation) + " " + runtime::shell_word(error.resource);
-  std::ranges::replace(words, '_', '-');
-  to.commands.insert(
-      to.commands.begin(),
-      {"Grant the right",
-       lnc_line("acl add " + runtime::shell_word(principal) + " " + words, error.name)});
+  for (const auto& [label, operation] : grants_for(client)) {
+    auto words = runtime::shell_word(operation) + " " + runtime::shell_word(error.resource);
+    std::ranges::replace(words, '_', '-');
+    to.commands.insert(
+        to.commands.end() - 1,
+        {std::string{label},
+         lnc_line("acl add " + runtime::shell_word(principal) + " " + words, error.name)});
+  }
+  if (error.operation == "describe" && error.resource == "topic")
+    to.remedy += " Producers and consumers both describe a topic first, so choose the right for "
+                 "this client's work. A consumer also needs the right to read its group.";
 }
 
 std::optional<problem> error_problem(const wire::client_info& client, std::uint64_t now_ms,
@@ -189,9 +283,7 @@ std::optional<problem> error_problem(const wire::client_info& client, std::uint6
     made.remedy = "Correct the topic and partition in the client, or create the topic.";
     suggest("Create the topic", lnc_line("topic create", error.name));
   } else if (lasts && !degraded && error.code != "THROTTLED" && !is_expected_error(error)) {
-    made.kind = "client_fails";
-    made.title += " keeps failing with " + error.code;
-    made.remedy = "Look into the log of the client.";
+    word_failure(made, error);
   } else {
     return std::nullopt;
   }
