@@ -16,7 +16,16 @@ from collections.abc import Callable
 from typing import Any
 
 from broker import Broker, pretending, program
-from cores_model import GB, Assumptions, Costs, Placement, limits, replicated
+from cores_model import (
+    GB,
+    Assumptions,
+    Costs,
+    Placement,
+    limits,
+    needs,
+    produced_at_full_network,
+    replicated,
+)
 from questions import KIB, ONE_A_FRAME, WARM_FRAMES, Program
 
 CORES = (2, 4, 8, 16, 32, 64)
@@ -124,6 +133,23 @@ def show(name: str, costs: Costs, placed: list[Placement], line: float,
         for resource, rate in limits(costs, placed[-1], line, assumed).items()), flush=True)
 
 
+def show_needs(name: str, writing: Costs, reading: Costs, keyed: bool,
+               assumed: Assumptions) -> None:
+    print(f"\n{name}{', 1,000 partitions' if keyed else ''}: what one node needs with "
+          f"{assumed.replicas:g} replicas and {assumed.readers:g} reader(s)")
+    rates = {"the network is full": produced_at_full_network(assumed),
+             f"producers alone send {assumed.network_gbit_s:g} Gbit/s": assumed.network_gbit_s / 8}
+    for case, rate in rates.items():
+        for tls, chosen in (("without", dataclasses.replace(assumed, tls_s_per_gb=0)),
+                            ("with", assumed)):
+            need = needs(rate, replicated(writing, chosen, keyed), reading, chosen)
+            busy = ", ".join(f"{stage} {cores:.1f}" for stage, cores in need.stage_cores.items())
+            print(f"  {case}, {tls} TLS: {rate:.1f} GB/s produced; {need.shards} shards, "
+                  f"{need.cores} cores (busy: {busy}, other {need.other_cores:.1f}); disks "
+                  f"{need.disk_gb_s:.1f} GB/s, memory {need.memory_gb_s:.0f} GB/s, network "
+                  f"{need.in_gbit_s:.0f} Gbit/s in and {need.out_gbit_s:.0f} out")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="bench/cores.py", description=__doc__.split("\n\n")[0])
     parser.add_argument("bindir", type=os.path.abspath)
@@ -139,13 +165,18 @@ def main() -> None:
     line = line_ns(chosen.bindir)
     print("assumed:", ", ".join(f"{key} {value:g}" for key, value in vars(assumed).items()))
     print(f"measured: a write to a cache line that two cores write takes {line:.0f} ns")
+    measured = []
     for name, prepare, memory_bytes in LOADS:
         costs = costs_of(chosen, prepare, memory_bytes)
+        measured.append(costs)
         show(name, costs, placed, line, assumed)
         if costs.writes_disk:
             keyed = prepare is LOADS[1][1]
             show(f"{name}{', 1,000 partitions' if keyed else ''}: calculated for replicas and TLS",
                  replicated(costs, assumed, keyed), placed, line, assumed)
+    large, small, reading = measured
+    show_needs(LOADS[0][0], large, reading, keyed=False, assumed=assumed)
+    show_needs(LOADS[1][0], small, reading, keyed=True, assumed=assumed)
 
 
 if __name__ == "__main__":

@@ -19,6 +19,7 @@ class Assumptions:
     memory_gb_s: float = 120  # 0.6 of eight channels of DDR4-3200
     far_line_factor: float = 10  # a cache line that many cores write, to one that two write
     replicas: float = 3  # of each partition, in a cluster whose nodes lead equal shares
+    readers: float = 1  # Each record is read so many times.
     tls_s_per_gb: float = 0.45  # to encrypt or to decrypt
     keyed_batch_us: float = 10  # of an I/O lane, for each replica of a batch of one record
     keyed_disk_bytes: float = 2.4  # for each byte of such batches, with the write-ahead log
@@ -65,6 +66,51 @@ def replicated(alone: Costs, assumed: Assumptions, keyed: bool) -> Costs:
         memory_bytes=assumed.replicas * alone.memory_bytes + followers * SENT_MEMORY_BYTES,
         disk_bytes=assumed.replicas * (assumed.keyed_disk_bytes if keyed else 1),
         network_bytes=assumed.replicas, socket_bytes=1 + 2 * followers)
+
+
+@dataclasses.dataclass(frozen=True)
+class Needs:
+    """The resources of one node at a given load, without any reserve."""
+    stage_cores: dict[str, float]  # are busy in all lanes of each stage together
+    other_cores: float  # are busy with the other threads, and with the network card
+    disk_gb_s: float
+    memory_gb_s: float
+    in_gbit_s: float
+    out_gbit_s: float
+
+    @property
+    def shards(self) -> int:
+        """A shard has one lane of each stage, so the busiest stage decides."""
+        return math.ceil(max(self.stage_cores.values()))
+
+    @property
+    def cores(self) -> int:
+        return self.shards * len(self.stage_cores) + math.ceil(self.other_cores)
+
+
+def needs(produced_gb_s: float, writing: Costs, reading: Costs, assumed: Assumptions) -> Needs:
+    """Returns what a node of a cluster needs if producers send it so much, and each record is read
+    `assumed.readers` times from memory. `writing` comes from replicated()."""
+    def total(written: float, read: float) -> float:
+        return produced_gb_s * (written + assumed.readers * read)
+
+    read_s = reading.stages_s | {"network": reading.stages_s["network"] + assumed.tls_s_per_gb}
+    gbit = 8 / assumed.network_payload_share
+    return Needs(
+        stage_cores={stage: total(seconds, read_s[stage])
+                     for stage, seconds in writing.stages_s.items()},
+        other_cores=total(writing.helpers_s + writing.socket_bytes * assumed.network_cpu_s_per_gb,
+                          reading.helpers_s + assumed.network_cpu_s_per_gb),
+        disk_gb_s=total(writing.disk_bytes, 0),
+        memory_gb_s=total(writing.memory_bytes, reading.memory_bytes),
+        in_gbit_s=total(assumed.replicas, 0) * gbit,
+        out_gbit_s=total(assumed.replicas - 1, 1) * gbit)
+
+
+def produced_at_full_network(assumed: Assumptions) -> float:
+    """Returns the GB/s of producers at which the busier direction of a node's network is full."""
+    return (assumed.network_gbit_s / 8 * assumed.network_payload_share
+            / max(assumed.replicas, assumed.replicas - 1 + assumed.readers))
 
 
 def limits(costs: Costs, placed: Placement, line_ns: float,

@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from broker import cpu_seconds_of
+from broker import cpu_seconds_of, program
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "kafka"))
 import brokers  # type: ignore[import-not-found] # noqa: E402
@@ -21,6 +21,7 @@ WINDOW_BYTES = 4 << 20  # in flight, of all producers at full load
 WINDOW_RECORDS_MAX = 1 << 16
 SECTOR_BYTES = 512
 SETTLE_SECONDS = 30  # A broker that is still busy after this time is measured as it is.
+SETTLE_STEP_SECONDS = 0.4
 IDLE_CORES = 0.1
 IDLE_DEVICE_MS = 100  # of each second
 SECTORS_WRITTEN, BUSY_MS = 6, 9  # These are fields of a block device's file `stat`.
@@ -39,6 +40,7 @@ class Target:
 
     servers: str
     pids: tuple[int, ...]
+    ca: str = ""  # With the file of an authority, clients use TLS.
 
     def cpu_seconds(self) -> float:
         return sum(cpu_seconds_of(pid) for pid in self.pids)
@@ -50,9 +52,11 @@ class Target:
         deadline = time.monotonic() + SETTLE_SECONDS
         while time.monotonic() < deadline:
             cpu, busy_ms = self.cpu_seconds(), device_counter(directory, BUSY_MS) or 0
-            time.sleep(1)
-            if (self.cpu_seconds() - cpu <= IDLE_CORES * len(self.pids)
-                    and (device_counter(directory, BUSY_MS) or 0) - busy_ms <= IDLE_DEVICE_MS):
+            time.sleep(SETTLE_STEP_SECONDS)
+            cpu = self.cpu_seconds() - cpu
+            busy_ms = (device_counter(directory, BUSY_MS) or 0) - busy_ms
+            if (cpu <= IDLE_CORES * len(self.pids) * SETTLE_STEP_SECONDS
+                    and busy_ms <= IDLE_DEVICE_MS * SETTLE_STEP_SECONDS):
                 break
         os.sync()
 
@@ -70,6 +74,9 @@ class Load:
     seconds: float = 6
     # The caller injects a fault: producers have short timeouts, and the topics are not deleted.
     with_fault: bool = False
+    groups: int = 1  # The consumers are divided among so many consumer groups.
+    codec: str = "none"
+    replay: int = 0  # So many consumers each read the topics that Loader.filled() has written.
 
     def topic_names(self, name: str) -> list[str]:
         return [f"{name}-{number}" for number in range(self.topics)]
@@ -78,7 +85,8 @@ class Load:
         named = {"brokers": target.servers, "replicas": len(target.pids), "name": name,
                  "topics": self.topics, "partitions": self.partitions // self.topics,
                  "size": self.record_bytes, "skew": self.skew, "producers": self.producers,
-                 "consumers": self.consumers, "rate": self.rate,
+                 "consumers": self.consumers, "rate": self.rate, "groups": self.groups,
+                 "codec": self.codec, "replay": self.replay, "ca": target.ca,
                  "window": min(WINDOW_BYTES // self.record_bytes, WINDOW_RECORDS_MAX),
                  "warm-up": f"{self.warm_up}s", "duration": f"{self.seconds}s"}
         return [f"-{flag}={value}" for flag, value in named.items()] + (
@@ -109,14 +117,20 @@ def build_load(name: str = "keyed") -> str:
 
 
 @contextlib.contextmanager
-def apache_kafka(directory: str) -> Iterator[Target]:
-    """One node of Apache Kafka, which never flushes."""
+def kafka_node(directory: str, more_settings: str = "") -> Iterator[Any]:
+    """Yields a brokers.Reference: one node of Apache Kafka, which never flushes."""
     try:
         jars = tools.kafka_jars()
     except tools.Missing as reason:
         sys.exit(f"Apache Kafka needs Java 17 and Maven; --alone leaves it out: {reason}")
     with brokers.Reference(jars, root=directory, jvm=KAFKA_JVM,
-                           more_settings=KAFKA_SETTINGS) as kafka:
+                           more_settings=KAFKA_SETTINGS + more_settings) as kafka:
+        yield kafka
+
+
+@contextlib.contextmanager
+def apache_kafka(directory: str) -> Iterator[Target]:
+    with kafka_node(directory) as kafka:
         yield Target(kafka.servers, (kafka.pid,))
 
 
@@ -145,9 +159,22 @@ class Loader:
             finally:
                 process.kill()
 
-    def measure(self, load: Load, target: Target) -> Figures:
+    @contextlib.contextmanager
+    def filled(self, load: Load, target: Target, records: int) -> Iterator[str]:
+        """Writes the topics that the load replays, and yields their name for measure()."""
         self._runs += 1
-        with self.started(load, target, f"keyed{self._runs}") as next_line:
+        name = f"filled{self._runs}"
+        run = program(self._program, *dataclasses.replace(load, replay=0).flags(name, target))
+        run(f"-fill={records}")
+        target.settle(self._directory)
+        yield name
+        run("-delete")
+        target.settle(self._directory)
+
+    def measure(self, load: Load, target: Target, name: str = "") -> Figures:
+        """The bytes of a replay are those that all its consumers have read."""
+        self._runs += 1
+        with self.started(load, target, name or f"keyed{self._runs}") as next_line:
             next_line()
             cpu, written = target.cpu_seconds(), device_bytes(self._directory)
             ended = next_line()

@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 from broker import Broker
+from certificate import make_certificates
 from questions import KIB
 
 HANDSHAKES = 2000
@@ -32,25 +33,11 @@ class TlsQuestions:
     def _path(self, name):
         return os.path.join(self._directory, name)
 
-    def _make_certificates(self):
-        key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
-        with open(self._path("names"), "w", encoding="ascii") as file:
-            file.write("subjectAltName=IP:127.0.0.1\nbasicConstraints=CA:FALSE\n")
-        for words in (
-                ("req", "-x509", *key, "-keyout", self._path("ca.key"), "-out",
-                 self._path("ca.crt"), "-days", "2", "-subj", "/CN=bench"),
-                ("req", "-new", *key, "-keyout", self._path("server.key"), "-out",
-                 self._path("server.csr"), "-subj", "/CN=server"),
-                ("x509", "-req", "-in", self._path("server.csr"), "-CA", self._path("ca.crt"),
-                 "-CAkey", self._path("ca.key"), "-days", "2", "-set_serial", "2", "-extfile",
-                 self._path("names"), "-out", self._path("server.crt"))):
-            subprocess.run(["openssl", *words], check=True, capture_output=True)
-
     def _begin(self):
         if self._broker:
             return
         os.mkdir(self._directory)
-        self._make_certificates()
+        make_certificates(self._directory)
         self._broker = Broker(self._bindir, self._directory, {
             "TLS_CERT": self._path("server.crt"), "TLS_KEY": self._path("server.key"),
             "NETWORK_MAX_CONNECTIONS": str(CONNECTIONS_MAX)})

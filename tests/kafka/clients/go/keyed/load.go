@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"log"
 	"math/rand/v2"
 	"slices"
@@ -18,6 +19,9 @@ const (
 	pacedSlots  = 1 << 14 // A producer with a rate has at most so many records in flight.
 	unevenKeys  = 1 << 20 // Uneven keys are drawn from so many.
 )
+
+var codecs = map[string]kgo.CompressionCodec{"none": kgo.NoCompression(),
+	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
 
 // Latencies count from the time at which a record was due, so that a stall is not hidden.
 type latencies struct {
@@ -65,22 +69,22 @@ func newLoad(topics []string) *load {
 	return &load{topics: topics, epoch: time.Now(), running: running, stop: stop}
 }
 
-// Returns when the consumer group has formed and has read the first record of each partition.
+// Returns when each consumer group has formed and has read the first record of each partition.
 func (l *load) startConsumers() {
 	if *consumers == 0 {
 		return
 	}
-	for range *consumers {
-		l.clients.Go(l.consume)
+	for number := range *consumers {
+		l.clients.Go(func() { l.consume(fmt.Sprintf("%s-%d", *name, number%*groups)) })
 	}
-	for l.consumed.Load() < int64(len(l.topics)**partitions) {
+	for l.consumed.Load() < int64(len(l.topics)**partitions**groups) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	time.Sleep(time.Second) // The last member may still be joining.
 }
 
-func (l *load) consume() {
-	client := connect(kgo.ConsumeTopics(l.topics...), kgo.ConsumerGroup(*name),
+func (l *load) consume(group string) {
+	client := connect(kgo.ConsumeTopics(l.topics...), kgo.ConsumerGroup(group),
 		kgo.FetchMaxWait(500*time.Millisecond), kgo.HeartbeatInterval(300*time.Millisecond))
 	defer client.Close()
 	for l.running.Err() == nil {
@@ -101,7 +105,7 @@ func (l *load) startProducers() {
 
 func producerOptions() []kgo.Opt {
 	options := []kgo.Opt{kgo.ProducerLinger(time.Millisecond), kgo.MaxBufferedRecords(1 << 20),
-		kgo.ProducerBatchCompression(kgo.NoCompression())}
+		kgo.ProducerBatchCompression(codecs[*codec])}
 	if !*impatient {
 		return options
 	}
@@ -119,7 +123,19 @@ func keySource() func() uint64 {
 	return rand.NewZipf(rand.New(rand.NewPCG(rand.Uint64(), 0)), *skew, 1, unevenKeys-1).Uint64
 }
 
-// Sends records until the load stops, and then waits for their acknowledgements.
+// Returns a buffer for a value and its key. With a codec, the value compresses about as events in
+// JSON do, and differs from the other values of its batch.
+func newBuffer(noise []byte) []byte {
+	buffer := slices.Clone(noise)
+	for at := 0; *codec != "none" && at < *size; {
+		at += copy(buffer[at:], fmt.Sprintf(`{"order":%d,"state":"shipped","customer":"c%05d"},`,
+			rand.Uint32(), rand.IntN(50000)))
+	}
+	return buffer
+}
+
+// Sends records until the load stops or the topics are filled, and then waits for their
+// acknowledgements.
 func (l *load) produce(number int) {
 	client := connect(producerOptions()...)
 	defer client.Close()
@@ -136,10 +152,10 @@ func (l *load) produce(number int) {
 		noise[at] = byte(rand.Uint32())
 	}
 	nextKey, start := keySource(), time.Now()
-	for sent := 0; l.running.Err() == nil; sent++ {
+	for sent := 0; l.running.Err() == nil && (*fill == 0 || sent**producers+number < *fill); sent++ {
 		buffer := <-free
 		if buffer == nil {
-			buffer = slices.Clone(noise)
+			buffer = newBuffer(noise)
 		}
 		due := time.Now()
 		if *rate > 0 {

@@ -1,12 +1,16 @@
-// The load of `./dev bench --only partitions`: several producers send records with keys to many
-// partitions, and a consumer group reads them. Any broker that speaks Kafka's protocol will do.
+// The load of `./dev bench --only partitions` and `--only loads`: several producers send records
+// with keys to many partitions, and consumer groups read them. Any broker that speaks Kafka's
+// protocol will do.
 //
 // The program prints three lines of JSON: one when the measured time starts, one when it ends, and
 // one with the figures. The caller reads its own counters, or injects a fault, at the first two.
+// With -fill or -delete, the program prints nothing.
 package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -24,12 +28,12 @@ const patience = 10 * time.Minute
 
 var (
 	brokers    = flag.String("brokers", "", "host:port,...")
-	name       = flag.String("name", "", "of the consumer group; the topics are NAME-0, NAME-1, ...")
+	name       = flag.String("name", "", "the topics and the consumer groups are NAME-0, NAME-1, ...")
 	topicCount = flag.Int("topics", 1, "to create")
 	partitions = flag.Int("partitions", 1, "of each topic")
 	replicas   = flag.Int("replicas", 1, "of each partition")
 	producers  = flag.Int("producers", 4, "clients that produce")
-	consumers  = flag.Int("consumers", 0, "members of the consumer group")
+	consumers  = flag.Int("consumers", 0, "members of all consumer groups")
 	size       = flag.Int("size", 1024, "bytes of a record's value, at least 8")
 	skew       = flag.Float64("skew", 0, "exponent of Zipf's law for the keys, above 1; 0: even keys")
 	rate       = flag.Int("rate", 0, "records a second of all producers; 0: as the window allows")
@@ -38,6 +42,12 @@ var (
 	duration   = flag.Duration("duration", 6*time.Second, "measured")
 	impatient  = flag.Bool("impatient", false, "producers give up on a silent node within 0.5 s")
 	keep       = flag.Bool("keep", false, "do not delete the topics")
+	groups     = flag.Int("groups", 1, "consumer groups among which the consumers are divided")
+	codec      = flag.String("codec", "none", "none, lz4 or zstd; with a codec the values are text")
+	authority  = flag.String("ca", "", "use TLS, and trust the certificates of this PEM file")
+	fill       = flag.Int("fill", 0, "only write so many records, and keep the topics")
+	replay     = flag.Int("replay", 0, "so many consumers each read the topics that -fill has left")
+	remove     = flag.Bool("delete", false, "only delete the topics that -fill has left")
 )
 
 func check(err error) {
@@ -49,20 +59,40 @@ func check(err error) {
 func say(line map[string]any) { check(json.NewEncoder(os.Stdout).Encode(line)) }
 
 func connect(options ...kgo.Opt) *kgo.Client {
+	if *authority != "" {
+		pem, err := os.ReadFile(*authority)
+		check(err)
+		trusted := x509.NewCertPool()
+		if !trusted.AppendCertsFromPEM(pem) {
+			log.Fatalf("%s has no certificate", *authority)
+		}
+		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: trusted}))
+	}
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(*brokers, ",")...))...)
 	check(err)
 	return client
 }
 
+func topicNames() (topics []string) {
+	for number := range *topicCount {
+		topics = append(topics, fmt.Sprintf("%s-%d", *name, number))
+	}
+	return topics
+}
+
+func deleteTopics(admin *kadm.Client, topics []string) {
+	deleted, err := admin.DeleteTopics(context.Background(), topics...)
+	check(err)
+	check(deleted.Error())
+}
+
 // Creates the topics and writes one record to each partition, so that each has a leader and a file
 // before the clock starts.
-func createTopics(admin *kadm.Client) (topics []string) {
+func createTopics(admin *kadm.Client, topics []string) {
 	var first []*kgo.Record
-	for number := range *topicCount {
-		topic := fmt.Sprintf("%s-%d", *name, number)
+	for _, topic := range topics {
 		_, err := admin.CreateTopic(context.Background(), int32(*partitions), int16(*replicas), nil, topic)
 		check(err)
-		topics = append(topics, topic)
 		for partition := range int32(*partitions) {
 			first = append(first, &kgo.Record{Topic: topic, Partition: partition, Value: make([]byte, 8)})
 		}
@@ -71,7 +101,6 @@ func createTopics(admin *kadm.Client) (topics []string) {
 		kgo.MetadataMinAge(250*time.Millisecond))
 	defer client.Close()
 	check(client.ProduceSync(context.Background(), first...).FirstErr())
-	return topics
 }
 
 // Waits until all replicas of all partitions are in sync. Returns the address of the leader of the
@@ -102,15 +131,32 @@ func main() {
 	if *brokers == "" || *name == "" || *size < 8 || (*skew != 0 && *skew <= 1) {
 		log.Fatal("-brokers and -name are required, -size is at least 8, and -skew is 0 or above 1")
 	}
+	if _, known := codecs[*codec]; !known || *groups < 1 || *consumers%*groups != 0 {
+		log.Fatal("-codec is none, lz4 or zstd, and -consumers is a multiple of -groups")
+	}
 	time.AfterFunc(*warmUp+*duration+patience, func() {
 		log.Fatalf("the broker has kept the load waiting for %v", patience)
 	})
 	admin := kadm.NewClient(connect(kgo.MetadataMinAge(100 * time.Millisecond)))
 	admin.SetTimeoutMillis(120_000)
-	topics := createTopics(admin)
+	topics := topicNames()
+	if *remove {
+		deleteTopics(admin, topics)
+		return
+	}
+	if *replay > 0 {
+		replayTopics(admin, topics)
+		return
+	}
+	createTopics(admin, topics)
 	awaitReplicas(admin, topics)
 
 	run := newLoad(topics)
+	if *fill > 0 {
+		run.startProducers()
+		run.clients.Wait()
+		return
+	}
 	run.startConsumers()
 	run.startProducers()
 	time.Sleep(*warmUp)
@@ -124,9 +170,7 @@ func main() {
 
 	run.finish()
 	if !*keep {
-		deleted, err := admin.DeleteTopics(context.Background(), topics...)
-		check(err)
-		check(deleted.Error())
+		deleteTopics(admin, topics)
 	}
 	say(run.figures())
 }
