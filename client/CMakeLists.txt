@@ -1,8 +1,16 @@
-lance_library(client PUBLIC lance::base lance::wire PRIVATE nlohmann_json::nlohmann_json)
+file(GLOB schema_sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" schemas/*.cpp)
+lance_library(client WITHOUT ${schema_sources} PUBLIC lance::base lance::wire
+  PRIVATE nlohmann_json::nlohmann_json)
 target_compile_definitions(lance_client PRIVATE LANCE_VERSION="${PROJECT_VERSION}")
 if(NOT LANCE_SERVER)
   return()
 endif()
+
+# The decoders serve lnc and the console. The client library has neither them nor libcurl.
+add_library(lance_schemas STATIC ${schema_sources})
+add_library(lance::schemas ALIAS lance_schemas)
+target_link_libraries(lance_schemas PUBLIC lance_client lance_strict
+  PRIVATE lance::runtime nlohmann_json::nlohmann_json)
 
 # The tool is a library and a main(), so that its commands are tested without a process. Only the
 # commands that look into files know storage.
@@ -14,7 +22,7 @@ if(cli_sources)
   add_library(lance_cli STATIC ${cli_sources})
   add_library(lance::cli ALIAS lance_cli)
   target_link_libraries(lance_cli PUBLIC lance_client CLI11::CLI11 nlohmann_json::nlohmann_json
-    lance_strict PRIVATE lance::cluster tomlplusplus::tomlplusplus)
+    lance::schemas lance_strict PRIVATE lance::cluster tomlplusplus::tomlplusplus)
   if(LANCE_PROGRAMS AND offline_sources)
     add_executable(lnc ${offline_sources})
     set_target_properties(lnc PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}")

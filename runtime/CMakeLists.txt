@@ -10,7 +10,11 @@ target_link_libraries(lance_base PUBLIC lance_strict tl::expected Threads::Threa
 if(LANCE_SERVER)
   lance_library(runtime WITHOUT ${base} PUBLIC lance::base caf::core
     PRIVATE PkgConfig::URING PkgConfig::NUMA prometheus-cpp::core)
+  # The programs load libcurl when they need it, so they take only its headers.
+  pkg_check_modules(CURL REQUIRED libcurl>=7.87)
+  set_source_files_properties(http_client.cpp PROPERTIES INCLUDE_DIRECTORIES "${CURL_INCLUDE_DIRS}")
+  target_link_libraries(lance_runtime PRIVATE ${CMAKE_DL_LIBS})
   # Objects of their own: lnc reads the files of a node, and links neither CAF nor prometheus-cpp.
-  set_source_files_properties(lane.cpp lane_scheduler.cpp metrics.cpp
+  set_source_files_properties(lane.cpp lane_scheduler.cpp metrics.cpp http_client.cpp
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()

@@ -369,8 +369,9 @@ outcome<record_scan::fetched_range> record_scan::fetch(const lane& from, byte_of
 }
 
 void record_scan::keep(lane& in, scan_match match, const record& one) {
-  if (!query_.filter.matches(one))
+  if (query_.inspect ? !query_.inspect(one, match.decoded) : !query_.filter.matches(one))
     return;
+  match.memory_bytes += match.decoded.text_bytes();
   if (!query_.places_only) {
     match.too_large = owned_bytes(one) > query_.record_bytes_max;
     match.record = owned_front(one, match.too_large ? record_bounds{0, 0} : query_.kept);

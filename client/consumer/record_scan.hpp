@@ -19,6 +19,7 @@
 
 #include "client/admin/admin.hpp"
 #include "client/net/partition_trouble.hpp"
+#include "client/records/decoded_record.hpp"
 #include "client/records/owned_record.hpp"
 #include "client/records/record_filter.hpp"
 #include "client/records/record_walker.hpp"
@@ -41,6 +42,9 @@ struct scan_query {
   record_bounds kept{};     ///< A match has so much of its record.
   /// A record that would take more memory comes without its content, as `too_large`.
   std::size_t record_bytes_max = std::numeric_limits<std::size_t>::max();
+  /// The function replaces `filter`. It sees each whole record, may decode it for the match, and
+  /// returns whether the record matches.
+  std::function<bool(const record&, decoded_record&)> inspect{};
 };
 
 /// The sizes are those of a whole record, of which a match may have only the beginnings.
@@ -58,6 +62,7 @@ struct scan_match {
   scan_place after{};  ///< A backward scan from this place begins with the record.
   owned_record record{};
   record_sizes sizes{};
+  decoded_record decoded{};
   bool too_large = false;
   std::size_t memory_bytes = sizeof(scan_match);
 };

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/cli/commands/commands.hpp"
+#include "client/cli/commands/consume_decoder.hpp"
 #include "client/cli/input/interrupt.hpp"
 #include "client/cli/input/json_record.hpp"
 #include "client/cli/input/option_checks.hpp"
@@ -19,7 +20,9 @@
 #include "client/client.hpp"
 #include "client/consumer/record_scan.hpp"
 #include "client/records/text.hpp"
+#include "client/schemas/record_decoder.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/http_url.hpp"
 
 namespace lance::client::cli {
 
@@ -41,9 +44,11 @@ class record_printer {
     auto& out = shared_.io.out;
     const std::function<void()> drain = [&out] { out.settle(); };
     for (const auto& one : records) {
-      if (left_ == 0 || !options_.filter.matches(one))
+      if (left_ == 0 || (options_.decoder != nullptr && !decode(partition, one)))
+        return;
+      if (!schemas::matches(options_.filter, one, decoded_))
         continue;
-      append_record(out.buffer(), shared_, options_, partition, one, drain);
+      append_record(out.buffer(), shared_, options_, partition, one, decoded_, drain);
       out.settle();
       --left_;
     }
@@ -58,8 +63,21 @@ class record_printer {
   [[nodiscard]] bool through() const { return left_ == 0 || !shared_.io.out.good(); }
 
  private:
+  // Returns false, and ends the output, if the registry has failed.
+  bool decode(std::uint32_t partition, const record& one) {
+    auto made = options_.decoder->decode(one, [this] { shared_.io.out.flush(); });
+    if (!made) {
+      left_ = 0;
+      return false;
+    }
+    decoded_ = *std::move(made);
+    options_.decoder->report(partition, one, decoded_);
+    return true;
+  }
+
   context& shared_;
   const consume_options& options_;
+  decoded_record decoded_;
   std::uint64_t left_ = options_.count.value_or(~std::uint64_t{0});
 };
 
@@ -210,6 +228,16 @@ class consume_command {
     return exit_code::done;
   }
 
+  // After a failure of the registry each record matches, so that the scan ends soon.
+  std::function<bool(const record&, decoded_record&)> decoding_filter() const {
+    if (options_.decoder == nullptr || options_.filter.takes_all())
+      return nullptr;
+    return [this](const record& one, decoded_record&) {
+      const auto decoded = options_.decoder->decode(one);
+      return !decoded || schemas::matches(options_.filter, one, *decoded);
+    };
+  }
+
   // A backward scan keeps only the place of each partition's oldest wanted record, so that any
   // number of records fits into memory. A partition that fails could hold any of the last records.
   outcome<> begin_at_last(topic_reader& all) {
@@ -221,7 +249,8 @@ class consume_command {
                         .backward = true,
                         .filter = options_.filter,
                         .limit = *options_.last,
-                        .places_only = true}};
+                        .places_only = true,
+                        .inspect = decoding_filter()}};
       if (auto opened = scan.open(); !opened)
         return opened;
       auto starts = scan.end_cursor().places;
@@ -353,19 +382,77 @@ void add_options(CLI::App& command, consume_options& options) {
       ->excludes("--raw");
 }
 
+void add_decode_options(CLI::App& command, consume_options& options,
+                        schemas::registry_options& registry) {
+  command
+      .add_flag("--decode", options.decode,
+                "print and search Avro, Protobuf and JSON Schema as JSON; needs --registry")
+      ->excludes("--hex", "--raw");
+  const auto add = [&](const char* flag, std::string& into, const char* variable, const char* type,
+                       const char* help) {
+    command.add_option(flag, into, help)->envname(variable)->type_name(type);
+  };
+  add("--registry", registry.url, "LANCE_REGISTRY_URL", "URL", "address of the schema registry");
+  add("--registry-user", registry.user, "LANCE_REGISTRY_USER", "NAME", "user of the registry");
+  add("--registry-password-file", registry.password_file, "LANCE_REGISTRY_PASSWORD_FILE", "FILE",
+      "file with the password of --registry-user");
+  add("--registry-ca", registry.ca_file, "LANCE_REGISTRY_CA", "FILE",
+      "CA certificates of the registry (PEM); default: those of the system");
+}
+
+exit_code consume_records(context& shared, const consume_options& options) {
+  if (!options.group.empty())
+    return consume_in_group(shared, options);
+  return consume_command{shared, options}.run();
+}
+
+exit_code consume_decoded(context& shared, consume_options options,
+                          const schemas::registry_options& registry) {
+  if (registry.url.empty())
+    return shared.wrong_usage("--decode needs the address of a schema registry: --registry URL");
+  if (!runtime::is_base_url(registry.url))
+    return shared.wrong_usage("--registry " + std::string{runtime::base_url_rule});
+  if (registry.user.empty() != registry.password_file.empty())
+    return shared.wrong_usage("--registry-user and --registry-password-file need each other");
+  consume_decoder decoder{shared, registry,
+                          shared.json || options.format || !options.filter.takes_all()};
+  options.decoder = &decoder;
+  return decoder.finish(consume_records(shared, options));
+}
+
+// The members join the object whose line ends the text. The line keeps the record's own bytes.
+void append_decoded_members(std::string& to, std::string_view name,
+                            const std::optional<decoded_payload>& decoded) {
+  if (!decoded)
+    return;
+  to.resize(to.size() - 2);
+  to.append(",\"").append(name).append("_schema_id\":");
+  append_json_string(to, decoded->schema_id);
+  to.append(",\"").append(name).append(decoded->json.empty() ? "_error\":" : "_decoded\":");
+  if (decoded->json.empty())
+    append_json_string(to, decoded->error);
+  to.append(decoded->json).append("}\n");
+}
+
 } // namespace
 
 void append_record(std::string& to, const context& shared, const consume_options& options,
-                   std::uint32_t partition, const record& one, const std::function<void()>& drain) {
+                   std::uint32_t partition, const record& one, const decoded_record& decoded,
+                   const std::function<void()>& drain) {
   if (options.format)
-    return options.format->append(to, options.topic, partition, one);
-  if (shared.json)
+    return options.format->append(to, options.topic, partition, schemas::with_json(one, decoded));
+  if (shared.json) {
     append_json_record(to, options.topic, partition, one, drain);
-  else if (options.hex)
+    append_decoded_members(to, "key", decoded.key);
+    return append_decoded_members(to, "value", decoded.value);
+  }
+  if (options.hex)
     append_hex(to, one.value);
+  else if (decoded.value && !decoded.value->json.empty())
+    to += decoded.value->json;
   else
     to.append(as_text(one.value));
-  if (!shared.json && !options.raw)
+  if (!options.raw)
     to += '\n';
 }
 
@@ -425,8 +512,10 @@ void add_consume(CLI::App& app, context& shared) {
   auto* command = app.add_subcommand("consume", "print records, one per line");
   auto options = std::make_shared<consume_options>();
   add_options(*command, *options);
-  command->callback([&shared, options] {
-    shared.action = [&shared, options] {
+  auto registry = std::make_shared<schemas::registry_options>();
+  add_decode_options(*command, *options, *registry);
+  command->callback([&shared, options, registry] {
+    shared.action = [&shared, options, registry] {
       if (shared.json && (options->hex || options->raw))
         return shared.wrong_usage("--json cannot be combined with --hex or --raw");
       if (options->format_text) {
@@ -438,9 +527,8 @@ void add_consume(CLI::App& app, context& shared) {
           return shared.wrong_usage("--format: " + format.error().sentence);
         options->format = std::move(*format);
       }
-      if (!options->group.empty())
-        return consume_in_group(shared, *options);
-      return consume_command{shared, *options}.run();
+      return options->decode ? consume_decoded(shared, *options, *registry)
+                             : consume_records(shared, *options);
     };
   });
 }

@@ -15,9 +15,12 @@
 #include "client/cli/output/record_format.hpp"
 #include "client/consumer/skipped_range.hpp"
 #include "client/consumer/trouble_watch.hpp"
+#include "client/records/decoded_record.hpp"
 #include "client/records/record_filter.hpp"
 
 namespace lance::client::cli {
+
+class consume_decoder;
 
 struct consume_options {
   std::string topic;
@@ -35,6 +38,8 @@ struct consume_options {
   std::string group;
   std::string member;
   bool commit = false;
+  bool decode = false;
+  consume_decoder* decoder = nullptr; ///< The pointer is null without --decode.
 };
 
 /// Taken per poll: enough to make the calls cheap, few enough to stay in the cache.
@@ -45,7 +50,8 @@ inline constexpr std::chrono::milliseconds consume_slice{200};
 /// A record as the options want it, its line's end included. Inside a long line of JSON, `drain`
 /// is called, and may write out and clear `to`.
 void append_record(std::string& to, const context& shared, const consume_options& options,
-                   std::uint32_t partition, const record& one, const std::function<void()>& drain);
+                   std::uint32_t partition, const record& one, const decoded_record& decoded,
+                   const std::function<void()>& drain);
 
 /// A topic may have more partitions than a shell lets a program have connections by default.
 void allow_connections(std::size_t count);

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "client/cli/commands/consume.hpp"
+#include "client/cli/commands/consume_decoder.hpp"
 #include "client/cli/input/interrupt.hpp"
 #include "client/cli/output/counted_output.hpp"
 #include "client/client.hpp"
@@ -138,8 +139,18 @@ class group_reading {
     };
     for (std::size_t i = 0; i < records.size() && out_.good() && !interrupted();
          ++i) { // whole ones
+      decoded_record decoded;
+      if (options_.decoder != nullptr) {
+        auto made = options_.decoder->decode(records[i], [this] { (void)reader_.keep_alive(); });
+        if (!made) {
+          left_ = 0; // The record is neither printed nor committed.
+          break;
+        }
+        decoded = *std::move(made);
+        options_.decoder->report(found.from.partition, records[i], decoded);
+      }
       before = text_.size();
-      append_record(text_, shared_, options_, found.from.partition, records[i], drain);
+      append_record(text_, shared_, options_, found.from.partition, records[i], decoded, drain);
       end_ += text_.size() - before;
       const bool last = i + 1 == records.size();
       if (options_.commit && (!last || behind))

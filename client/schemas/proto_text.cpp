@@ -1,0 +1,274 @@
+// The parser takes types from .proto text: proto2, proto3 and editions. It skips imports, services,
+// extensions and options, which do not change how a field is decoded.
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "client/schemas/proto_types.hpp"
+
+namespace lance::client::schemas {
+
+namespace {
+
+/// The index of a name is its proto_kind.
+constexpr std::array<std::string_view, 19> proto_scalars{
+    "", "double", "float", "int64",  "uint64", "int32",    "fixed64",  "fixed32", "bool",  "string",
+    "", "",       "bytes", "uint32", "",       "sfixed32", "sfixed64", "sint32",  "sint64"};
+
+bool is_word_character(char each) noexcept {
+  return (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z') ||
+         (each >= '0' && each <= '9') || each == '_';
+}
+
+class proto_parser {
+ public:
+  proto_parser(proto_types& types, std::string_view text) : types_(types), rest_(text) {
+    if (rest_.starts_with("\xef\xbb\xbf"))
+      rest_.remove_prefix(3);
+    advance();
+  }
+
+  std::vector<const proto_type*> file() {
+    const auto scope = proto_parser{*this}.package();
+    std::vector<const proto_type*> messages;
+    while (!token_.empty()) {
+      accept_visibility();
+      if (accept("message"))
+        messages.push_back(message(scope, word(), 0));
+      else if (accept("enum"))
+        enumeration(scope);
+      else if (is_any(
+                   {"syntax", "edition", "package", "import", "option", "service", "extend", ";"}))
+        skip_statement();
+      else
+        unexpected("a definition");
+    }
+    return messages;
+  }
+
+ private:
+  // The package may stand behind the messages that it names.
+  std::string package() {
+    for (; !token_.empty(); skip_statement())
+      if (accept("package"))
+        return '.' + dotted_name();
+    return {};
+  }
+
+  void skip_space() {
+    while (!rest_.empty()) {
+      if (static_cast<unsigned char>(rest_[0]) <= ' ') {
+        rest_.remove_prefix(1);
+      } else if (rest_.starts_with("//")) {
+        rest_.remove_prefix(std::min(rest_.find('\n'), rest_.size()));
+      } else if (rest_.starts_with("/*")) {
+        const auto end = rest_.find("*/", 2);
+        require(end != std::string_view::npos, "a comment does not end");
+        rest_.remove_prefix(end + 2);
+      } else {
+        return;
+      }
+    }
+  }
+
+  // Returns the current token, and reads the next one. The token at the end of the text is empty.
+  std::string_view advance() {
+    skip_space();
+    std::size_t size = rest_.empty() ? 0 : 1;
+    if (rest_.starts_with('"') || rest_.starts_with('\'')) {
+      while (size < rest_.size() && rest_[size] != rest_[0])
+        size += rest_[size] == '\\' ? 2U : 1U;
+      require(size < rest_.size(), "a string does not end");
+      ++size;
+    } else if (size > 0 && is_word_character(rest_[0])) {
+      while (size < rest_.size() && is_word_character(rest_[size]))
+        ++size;
+    }
+    const auto next = rest_.substr(0, size);
+    rest_.remove_prefix(size);
+    return std::exchange(token_, next);
+  }
+
+  [[noreturn]] void unexpected(std::string_view wanted) const {
+    reject("the text needs " + std::string{wanted} + " in place of",
+           std::string{token_} + std::string{rest_.substr(0, 40)});
+  }
+  [[nodiscard]] bool is_any(std::initializer_list<std::string_view> tokens) const {
+    return std::ranges::find(tokens, token_) != tokens.end();
+  }
+  bool accept(std::string_view token) {
+    const bool found = token_ == token;
+    if (found)
+      advance();
+    return found;
+  }
+  void accept_visibility() {
+    if (is_any({"export", "local"}))
+      if (auto ahead = *this; !ahead.advance().empty() && ahead.is_any({"message", "enum"}))
+        advance();
+  }
+  void expect(std::string_view token) {
+    if (!accept(token))
+      unexpected(token);
+  }
+  std::string_view word() {
+    if (token_.empty() || !is_word_character(token_[0]))
+      unexpected("a name or a number");
+    return advance();
+  }
+  std::string dotted_name() {
+    std::string name = accept(".") ? "." : "";
+    name += word();
+    while (accept("."))
+      name.append(".").append(word());
+    return name;
+  }
+  std::int64_t integer() {
+    const bool negative = accept("-");
+    auto digits = word();
+    const bool hex = digits.starts_with("0x") || digits.starts_with("0X");
+    const int base = hex ? 16 : digits.starts_with('0') ? 8 : 10;
+    digits.remove_prefix(hex ? 2 : 0);
+    std::uint32_t value = 0;
+    const auto* end = digits.data() + digits.size();
+    if (const auto read = std::from_chars(digits.data(), end, value, base);
+        read.ec != std::errc{} || read.ptr != end)
+      reject("the text needs a number of 32 bits in place of", digits);
+    return negative ? -std::int64_t{value} : std::int64_t{value};
+  }
+
+  // Skips up to a semicolon or the end of a block.
+  void skip_statement() {
+    for (std::size_t open = 0;;) {
+      const auto token = advance();
+      require(!token.empty() && (token != "}" || open > 0), "a statement does not end");
+      if (token == "{")
+        ++open;
+      if ((token == "}" && --open == 0) || (token == ";" && open == 0))
+        return;
+    }
+  }
+  void skip_options() {
+    for (std::size_t open = accept("[") ? 1 : 0; open > 0;) {
+      const auto token = advance();
+      require(!token.empty(), "the options of a field do not end");
+      if (token == "[")
+        ++open;
+      else if (token == "]")
+        --open;
+    }
+  }
+
+  void enumeration(const std::string& scope) {
+    auto& type = types_.add_type(scope, word());
+    type.is_enum = true;
+    for (expect("{"); !accept("}");) {
+      if (is_any({"option", "reserved", ";"})) {
+        skip_statement();
+        continue;
+      }
+      const auto name = word();
+      expect("=");
+      types_.add_symbol(type, static_cast<std::int32_t>(integer()), name);
+      skip_options();
+      expect(";");
+    }
+  }
+
+  const proto_type* message(const std::string& scope, std::string_view name, int depth) {
+    check_depth(depth);
+    auto& type = types_.add_type(scope, name);
+    std::uint64_t oneofs = 0;
+    for (expect("{"); !accept("}");) {
+      accept_visibility();
+      if (accept("message")) {
+        type.messages.push_back(message(type.name, word(), depth + 1));
+      } else if (accept("enum")) {
+        enumeration(type.name);
+      } else if (accept("oneof")) {
+        oneof(type, ++oneofs, depth);
+      } else if (accept("option")) {
+        if (accept("map_entry") && accept("="))
+          type.is_map_entry = token_ == "true";
+        skip_statement();
+      } else if (is_any({"reserved", "extensions", "extend", ";"})) {
+        skip_statement();
+      } else {
+        field(type, 0, depth);
+      }
+    }
+    return &type;
+  }
+
+  void oneof(proto_type& in, std::uint64_t number, int depth) {
+    word();
+    for (expect("{"); !accept("}");) {
+      if (is_any({"option", ";"}))
+        skip_statement();
+      else
+        field(in, number, depth);
+    }
+  }
+
+  static proto_field field_of(std::string type_name) {
+    const auto* scalar = std::ranges::find(proto_scalars, type_name);
+    if (scalar == proto_scalars.end())
+      return {.type_name = std::move(type_name)};
+    return {.kind = static_cast<proto_kind>(scalar - proto_scalars.begin())};
+  }
+
+  void field(proto_type& in, std::uint64_t oneof_number, int depth) {
+    const bool repeated = accept("repeated");
+    if (!repeated && is_any({"optional", "required"}))
+      advance();
+    auto made = field_of(dotted_name());
+    made.repeated = repeated;
+    made.oneof = oneof_number;
+    if (made.type_name == "map" && accept("<")) {
+      made.type_name = map_entry(in);
+      made.repeated = true;
+    }
+    const auto name = word();
+    made.name = name;
+    expect("=");
+    const auto number = static_cast<std::uint64_t>(integer());
+    skip_options();
+    if (made.type_name == "group" && token_ == "{") {
+      made.type_name = in.messages.emplace_back(message(in.name, name, depth + 1))->name;
+      for (auto& each : made.name)
+        if (each >= 'A' && each <= 'Z')
+          each = static_cast<char>(each - 'A' + 'a');
+    } else {
+      expect(";");
+    }
+    types_.add_field(in, number, std::move(made));
+  }
+
+  // The entry gets a name that no text can have. Message indexes count only written messages.
+  std::string map_entry(const proto_type& in) {
+    auto key = field_of(dotted_name());
+    expect(",");
+    auto value = field_of(dotted_name());
+    expect(">");
+    auto& entry = types_.add_type(in.name, std::string{token_} + " entry");
+    entry.is_map_entry = true;
+    key.name = "key";
+    value.name = "value";
+    types_.add_field(entry, 1, std::move(key));
+    types_.add_field(entry, 2, std::move(value));
+    return entry.name;
+  }
+
+  proto_types& types_;
+  std::string_view rest_;
+  std::string_view token_;
+};
+
+} // namespace
+
+std::vector<const proto_type*> proto_types::add_text(std::string_view text) {
+  return proto_parser{*this, text}.file();
+}
+
+} // namespace lance::client::schemas

@@ -1,0 +1,144 @@
+#include "client/schemas/registry.hpp"
+
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "client/schemas/bounds.hpp"
+
+namespace lance::client::schemas {
+
+namespace {
+
+constexpr std::size_t cached_schemas_max = 4096;
+constexpr std::size_t cached_bytes_max = 32 * MiB;
+/// Binary keys can look like any number of schema ids.
+constexpr std::size_t downloads_max = 8;
+constexpr std::chrono::seconds download_time_max{60};
+constexpr std::chrono::seconds registry_retry{1};
+constexpr std::chrono::seconds schema_retry{30};
+
+outcome<std::string> read_registry_password(const std::string& path) {
+  if (path.empty())
+    return std::string{};
+  auto* file = std::fopen(path.c_str(), "re");
+  if (file == nullptr)
+    return refuse(errc::bad_config,
+                  "the password file " + path + " cannot be read: " + std::strerror(errno));
+  std::array<char, 4096> bytes{};
+  const std::string_view text{bytes.data(), std::fread(bytes.data(), 1, bytes.size(), file)};
+  (void)std::fclose(file);
+  const auto line = text.substr(0, text.find_first_of("\r\n"));
+  if (line.empty() || line.size() == bytes.size())
+    return refuse(errc::bad_config,
+                  "the first line of " + path + " must be a password of 1 to 4,095 bytes");
+  return std::string{line};
+}
+
+tl::unexpected<failure> registry_is_slow(std::string sentence) {
+  return tl::unexpected{failure{errc::timed_out, true, {}, {}, std::move(sentence)}};
+}
+
+} // namespace
+
+registry::registry(registry_options options)
+    : options_(std::move(options)), http_(runtime::http_client::start()) {}
+
+registry::registry(registry_options options, std::unique_ptr<runtime::http_client> http)
+    : options_(std::move(options)), http_(std::move(http)) {}
+
+found_schema registry::find(const std::string& id, deadline until) {
+  if (!http_)
+    return refuse(errc::bad_config, http_.error());
+  std::unique_lock lock{mutex_};
+  auto known = by_id_.find(id);
+  if (known == by_id_.end()) {
+    if (loading_ >= downloads_max)
+      return registry_is_slow("the registry has not answered for other schemas yet");
+    entries_.push_front(std::make_shared<entry>(entry{.id = id, .retry_at = deadline::at_ns(0)}));
+    known = by_id_.emplace(id, entries_.begin()).first;
+  }
+  entries_.splice(entries_.begin(), entries_, known->second);
+  const auto target = entries_.front();
+  if (!target->loading && loading_ < downloads_max && target->retry_at.passed()) {
+    target->loading = true;
+    ++loading_;
+    // The callers have the previous failure at once while the download is repeated.
+    target->waited_until = target->found ? deadline::at_ns(0) : deadline::after(options_.patience);
+    lock.unlock();
+    begin(target);
+    lock.lock();
+  }
+  until = deadline::earlier(until, target->waited_until);
+  while (target->loading && !until.passed())
+    finished_.wait_for(lock, until.left());
+  if (!target->found)
+    return registry_is_slow("the registry has not answered yet");
+  return *target->found;
+}
+
+void registry::begin(const std::shared_ptr<entry>& target) {
+  auto password = read_registry_password(options_.password_file);
+  if (!password)
+    return finish(*target, tl::unexpected{password.error()});
+  request(
+      std::make_shared<attempt>(attempt{**http_, target, schema_download{target->id},
+                                        *std::move(password), deadline::after(download_time_max)}));
+}
+
+void registry::request(const std::shared_ptr<attempt>& current) {
+  if (current->until.passed())
+    return finish(*current->target,
+                  registry_is_slow("the registry needs more than a minute for the references"));
+  const auto base = options_.url.substr(0, options_.url.find_last_not_of('/') + 1);
+  current->http.get(
+      {.url = base + current->download.path(),
+       .headers = {"Accept: application/vnd.schemaregistry.v1+json, application/json"},
+       .user = options_.user,
+       .password = current->password,
+       .ca_file = options_.ca_file,
+       .body_bytes_max = schema_download::answer_bytes_max},
+      [this, current](const tl::expected<runtime::http_result, runtime::http_failure>& answer) {
+        if (!answer) {
+          const auto& [code, sentence] = answer.error();
+          return finish(*current->target,
+                        refuse(code == errc::too_large ? errc::bad_format : code,
+                               "the request to the registry failed: " + excerpt(sentence)));
+        }
+        if (auto found = current->download.take(answer->status, answer->body))
+          return finish(*current->target, *std::move(found));
+        request(current);
+      });
+}
+
+void registry::finish(entry& target, found_schema found) {
+  const std::lock_guard lock{mutex_};
+  if (found) {
+    target.bytes = (*found)->memory_bytes();
+    target.retry_at = deadline::never();
+    bytes_ += target.bytes;
+  } else {
+    target.retry_at =
+        deadline::after(found.error().code == errc::bad_format ? schema_retry : registry_retry);
+  }
+  target.found = std::move(found);
+  evict();
+  target.loading = false;
+  --loading_;
+  finished_.notify_all();
+}
+
+void registry::evict() {
+  for (auto at = entries_.end(); at != entries_.begin() && (entries_.size() > cached_schemas_max ||
+                                                            bytes_ > cached_bytes_max);) {
+    const auto& oldest = **--at;
+    if (oldest.loading)
+      continue;
+    bytes_ -= oldest.bytes;
+    by_id_.erase(oldest.id);
+    at = entries_.erase(at);
+  }
+}
+
+} // namespace lance::client::schemas
