@@ -66,6 +66,13 @@ struct console_section {
   std::uint64_t session_s = 3600;
 };
 
+struct registry_section {
+  std::string url;
+  std::string user;
+  std::string password_file;
+  std::string ca;
+};
+
 struct metrics_section {
   std::string bind = "127.0.0.1:9090";
   bool stages = true;
@@ -200,6 +207,7 @@ struct config {
   kafka_section kafka;
   http_section http;
   console_section console;
+  registry_section registry;
   metrics_section metrics;
   io_section io;
   numa_section numa;

@@ -10,6 +10,7 @@
 #include "config/values.hpp"
 #include "runtime/check.hpp"
 #include "runtime/comma_list.hpp"
+#include "runtime/http_url.hpp"
 #include "runtime/ip_address.hpp"
 #include "runtime/placement.hpp"
 #include "storage/disk/options.hpp"
@@ -32,6 +33,7 @@ class judgement {
     listeners();
     encryption();
     console();
+    registry();
     timeouts();
     replication();
   }
@@ -162,6 +164,18 @@ class judgement {
     if (set.enabled && set.allow_remote && !values_.auth.enabled)
       note("console.allow_remote", "gives the console's records and changes to every client that "
                                    "reaches http.bind: set auth.enabled to ask for a login");
+  }
+
+  void registry() {
+    const auto& set = values_.registry;
+    if (!set.url.empty() && !runtime::is_base_url(set.url))
+      wrong("registry.url", std::string{runtime::base_url_rule});
+    if (!set.user.empty() && set.password_file.empty())
+      wrong("registry.user", "needs registry.password_file");
+    if (set.user.empty() && !set.password_file.empty())
+      wrong("registry.password_file", "needs registry.user");
+    if (!set.user.empty() && set.url.starts_with("http://"))
+      note("registry.url", "sends the password without encryption: use https://");
   }
 
   void timeouts() {
