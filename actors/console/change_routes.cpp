@@ -1,5 +1,5 @@
 // The routes preview and make changes (docs/api/changes.md). The planners for consumer groups and
-// nodes are here, and those for topics in topic_changes.cpp.
+// nodes are here, and those for topics in topic_changes.cpp and record_sending.cpp.
 #include <algorithm>
 #include <array>
 
@@ -222,6 +222,7 @@ std::span<const route> change_routes() {
   static constexpr std::array routes{change_route<plan_topic_creation>("/api/topic/create"),
                                      change_route<plan_topic_settings>("/api/topic/set"),
                                      change_route<plan_topic_deletion>("/api/topic/delete"),
+                                     change_route<plan_record_sending>("/api/topic/send"),
                                      change_route<plan_group_reset>("/api/group/reset"),
                                      change_route<plan_group_skip>("/api/group/skip"),
                                      change_route<plan_node_drain>("/api/node/drain")};

@@ -3,7 +3,7 @@
 #include <array>
 #include <utility>
 
-#include "actors/console/route.hpp"
+#include "actors/console/list_order.hpp"
 #include "client/admin/clients.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/json_layout.hpp"
@@ -40,16 +40,13 @@ client::outcome<client_page> client_page_of(const request& asked) {
 
 template <class Row>
 json client_page_json(const client::cluster_clients& all, const client_page& page, const char* name,
-                      const std::vector<Row>& rows) {
-  json body{{"now_ms", all.now_ms},
-            {"total", rows.size()},
-            {"own_only", all.own_only},
-            {"missing", json::array()},
-            {name, json::array()}};
+                      const std::vector<Row>& rows, const list_order& order) {
+  json body{{"now_ms", all.now_ms},     {"total", rows.size()},         {"own_only", all.own_only},
+            {"missing", json::array()}, {"outliers", order.outliers()}, {name, json::array()}};
   for (const auto& each : all.missing)
     body["missing"].push_back({{"node", each.node.value}, {"reason", each.body}});
-  for (auto at = page.offset; at < rows.size() && at - page.offset < page.limit; ++at)
-    body[name].push_back(wire::json_writer::value_of(rows[at]));
+  for (const auto at : order.page(page.offset, page.limit))
+    body[name].push_back(order.marked(at, wire::json_writer::value_of(rows[at])));
   return body;
 }
 
@@ -62,21 +59,52 @@ std::string client_command(const request& asked, std::vector<std::string> words,
   return asked.command(words);
 }
 
-using client_rank = std::uint64_t (*)(const wire::client_info&);
+client::outcome<list_order> order_clients(std::string_view sort,
+                                          const std::vector<wire::client_info>& all) {
+  // Scripts use these words for an order, which name no column.
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 5> words{
+      {{"id", ""},
+       {"writes", "-write_bytes_per_s"},
+       {"reads", "-read_bytes_per_s"},
+       {"requests", "-requests_per_s"},
+       {"error", "-last_error_ms"}}};
+  for (const auto& [word, meaning] : words)
+    if (sort == word)
+      sort = meaning;
+  const auto number = [&all](const char* name, auto of, double least_outlier) {
+    return list_column{name,
+                       [&all, of](std::size_t at) { return static_cast<double>(of(all[at])); },
+                       least_outlier};
+  };
+  return list_order::of(
+      sort, all.size(),
+      {{"client_id", [&](std::size_t at) { return all[at].key.client_id; }},
+       {"identity", [&](std::size_t at) { return all[at].key.identity; }},
+       {"library", [&](std::size_t at) { return all[at].key.library + ' ' + all[at].key.version; }},
+       number(
+           "connections", [](const auto& one) { return one.connections; }, outlier_count),
+       number(
+           "requests_per_s", [](const auto& one) { return one.requests_per_s; }, outlier_count),
+       number(
+           "write_bytes_per_s", [](const auto& one) { return one.writes.traffic.bytes_per_s; },
+           outlier_byte_rate),
+       number(
+           "read_bytes_per_s", [](const auto& one) { return one.reads.traffic.bytes_per_s; },
+           outlier_byte_rate),
+       number(
+           "last_error_ms", [](const auto& one) { return one.last_error.times.last_ms; }, 0)});
+}
 
-/// Clients with a higher rank come first. The result is null for an unknown order.
-client_rank client_rank_of(std::string_view order) {
-  if (order == "id")
-    return [](const wire::client_info&) { return std::uint64_t{0}; };
-  if (order == "writes")
-    return [](const wire::client_info& of) { return of.writes.traffic.bytes_per_s; };
-  if (order == "reads")
-    return [](const wire::client_info& of) { return of.reads.traffic.bytes_per_s; };
-  if (order == "requests")
-    return [](const wire::client_info& of) { return of.requests_per_s; };
-  if (order == "error")
-    return [](const wire::client_info& of) { return of.last_error.times.last_ms; };
-  return nullptr;
+client::outcome<list_order> order_refusals(std::string_view sort,
+                                           const std::vector<wire::client_refusal>& all) {
+  return list_order::of(
+      sort, all.size(),
+      {{"client_id", [&](std::size_t at) { return all[at].client_id; }},
+       {"user", [&](std::size_t at) { return all[at].user; }},
+       {"reason", [&](std::size_t at) { return all[at].reason; }},
+       {"last_ms", [&](std::size_t at) { return static_cast<double>(all[at].times.last_ms); }},
+       {"count", [&](std::size_t at) { return static_cast<double>(all[at].times.count); },
+        outlier_count}});
 }
 
 response get_clients(const request& asked) {
@@ -86,9 +114,6 @@ response get_clients(const request& asked) {
   const auto state = asked.text("state").value_or("all");
   if (state != "all" && state != "connected" && state != "disconnected")
     return bad_request("state is all, connected or disconnected");
-  const auto rank = client_rank_of(asked.text("sort").value_or("id"));
-  if (rank == nullptr)
-    return bad_request("sort is id, writes, reads, requests or error");
   client::admin node{asked.node};
   auto all = client::list_clients(node, page->query);
   if (!all)
@@ -98,8 +123,9 @@ response get_clients(const request& asked) {
   if (state != "all")
     std::erase_if(all->clients,
                   [&](const auto& each) { return is_connected(each) != (state == "connected"); });
-  if (!std::ranges::is_sorted(all->clients, std::greater{}, rank))
-    std::ranges::stable_sort(all->clients, std::greater{}, rank);
+  const auto order = order_clients(asked.text("sort").value_or(""), all->clients);
+  if (!order)
+    return tl::unexpected{order.error()};
   std::vector<std::string> words{"client", "list"};
   if (page->query.troubled_secs > 0)
     words.emplace_back("--errors");
@@ -107,7 +133,7 @@ response get_clients(const request& asked) {
     words.emplace_back("--all");
   for (const auto& topic : page->query.topics)
     words.push_back("--topic=" + topic);
-  auto body = client_page_json(*all, *page, "clients", all->clients);
+  auto body = client_page_json(*all, *page, "clients", all->clients, *order);
   body["connected"] = std::ranges::count_if(all->clients, is_connected);
   body["truncated"] = all->truncated;
   body["command"] = client_command(asked, std::move(words), page->query);
@@ -123,7 +149,10 @@ response get_refused_clients(const request& asked) {
   const auto all = client::list_clients(node, page->query);
   if (!all)
     return tl::unexpected{all.error()};
-  auto body = client_page_json(*all, *page, "refusals", all->refusals);
+  const auto order = order_refusals(asked.text("sort").value_or(""), all->refusals);
+  if (!order)
+    return tl::unexpected{order.error()};
+  auto body = client_page_json(*all, *page, "refusals", all->refusals, *order);
   body["command"] = client_command(asked, {"client", "refused"}, page->query);
   return json_answer(std::move(body));
 }

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <set>
 
+#include "actors/console/group_order.hpp"
 #include "actors/console/refresh_time.hpp"
 #include "actors/console/route.hpp"
 #include "actors/groups/lag_progress.hpp"
@@ -22,15 +23,15 @@ constexpr std::size_t group_transactions_max = 10;
 constexpr std::size_t lag_probe_cost = 20;
 constexpr std::size_t held_partitions_max = 20;
 
-template <class Item>
-client::outcome<std::span<const Item>> group_page(const request& asked,
-                                                  const std::vector<Item>& all) {
+client::outcome<std::span<const std::size_t>> group_page(const request& asked,
+                                                         const client::outcome<list_order>& order) {
+  if (!order)
+    return tl::unexpected{order.error()};
   const auto offset = asked.number("offset", 0);
   const auto limit = offset ? asked.number("limit", 100, 1'000) : offset;
   if (!limit)
     return tl::unexpected{limit.error()};
-  const auto rest = std::span{all}.subspan(std::min<std::size_t>(*offset, all.size()));
-  return rest.first(std::min<std::size_t>(*limit, rest.size()));
+  return order->page(*offset, *limit);
 }
 
 json group_outline(const wire::group_symptoms& group, std::uint64_t now_ms) {
@@ -101,15 +102,17 @@ response answer_groups(const request& asked) {
   std::ranges::stable_sort(chosen, {}, [](const auto* each) {
     return std::min(each->status, wire::group_health::reading);
   });
-  const auto page = group_page(asked, chosen);
+  const auto order = order_groups(asked, chosen);
+  const auto page = group_page(asked, order);
   if (!page)
     return tl::unexpected{page.error()};
   auto rows = json::array();
-  for (const auto* each : *page)
-    rows.push_back(group_outline(*each, now_ms));
+  for (const auto at : *page)
+    rows.push_back(order->marked(at, group_outline(*chosen[at], now_ms)));
   return json_answer({{"total", chosen.size()},
                       {"refresh_ms", refresh_ms_for(seen.groups.size())},
                       {"notices", seen.notices},
+                      {"outliers", order->outliers()},
                       {"groups", std::move(rows)}});
 }
 
@@ -251,13 +254,18 @@ response answer_group(const request& asked) {
     return tl::unexpected{group.error()};
   std::ranges::sort(group->partitions, {},
                     [](const auto& at) { return std::tie(at.topic, at.partition); });
-  const auto partitions = group_page(asked, group->partitions);
-  if (!partitions)
-    return tl::unexpected{partitions.error()};
+  const auto order = order_group_partitions(asked, group->partitions);
+  const auto positions = group_page(asked, order);
+  if (!positions)
+    return tl::unexpected{positions.error()};
+  std::vector<wire::group_partition_info> partitions;
+  partitions.reserve(positions->size());
+  for (const auto at : *positions)
+    partitions.push_back(group->partitions[at]);
   const auto now_ms = runtime::real_clock{}.wall_ns() / ms_in_ns;
   client::admin server{asked.node};
   auto seen = client::ask_symptoms(server, {.group = *name}, {group->coordinator});
-  const auto page = measure_page(asked, *partitions, seen.notices);
+  const auto page = measure_page(asked, partitions, seen.notices);
   const auto open = client::ask_long_transactions(asked.node, seen.notices);
   auto& symptoms = seen.groups[*name];
   refresh_group(symptoms, *group, page);
@@ -274,8 +282,14 @@ response answer_group(const request& asked) {
   auto holders = holders_json(asked, *group, open, now_ms);
   if (!holders.empty())
     seen.notices.emplace_back("The lag does not count the records behind an open transaction.");
-  const auto probed = static_cast<std::size_t>(
-      std::ranges::count_if(page.lags, [](const auto& lag) { return lag && lag->bytes > 0; }));
+  auto rows = group_partitions_json(page);
+  for (std::size_t at = 0; at < rows.size(); ++at)
+    rows[at] = order->marked((*positions)[at], rows[at]);
+  const bool probed_all = sorted_column(asked.text("sort").value_or("")) == "lag_seconds";
+  const auto probed = probed_all
+                          ? group->partitions.size()
+                          : static_cast<std::size_t>(std::ranges::count_if(
+                                page.lags, [](const auto& lag) { return lag && lag->bytes > 0; }));
   auto body = group_outline(symptoms, now_ms);
   body.update({{"coordinator", group->coordinator.value},
                {"generation", group->generation},
@@ -285,7 +299,8 @@ response answer_group(const request& asked) {
                {"members", group_members_json(*group)},
                {"refresh_ms", refresh_ms_for(group->partitions.size() + lag_probe_cost * probed)},
                {"total_partitions", group->partitions.size()},
-               {"partitions", group_partitions_json(page)},
+               {"partitions", std::move(rows)},
+               {"outliers", order->outliers()},
                {"stuck", stuck_json(symptoms, now_ms)},
                {"rebalances", rebalances_json(*group, now_ms)},
                {"transactions", std::move(holders)},

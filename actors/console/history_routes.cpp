@@ -13,6 +13,8 @@ namespace {
 
 client::outcome<history::view_query> history_query_of(const request& asked, history::view wanted) {
   history::view_query query{wanted};
+  if (wanted == history::view::change_log && asked.text("clients") && !asked.flag("clients"))
+    query.wanted = history::view::cluster_changes;
   const auto range = asked.text("range").value_or("hour");
   if (range != "hour" && range != "day")
     return bad_request("range must be hour or day");

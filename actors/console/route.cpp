@@ -4,6 +4,7 @@
 #include <cctype>
 #include <charconv>
 
+#include "actors/auth/authorizer.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/json_layout.hpp"
 
@@ -21,6 +22,10 @@ void quote_long_integers(json& value) {
 }
 
 } // namespace
+
+bool request::may(const cluster::needed_right& right, std::string_view name) const {
+  return authorizer{*book, who}.has(right, name);
+}
 
 std::optional<std::string> request::text(std::string_view name) const {
   if (const auto found = query.find(name); found != query.end())

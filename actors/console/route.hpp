@@ -1,8 +1,9 @@
 // The interface between the console's server and the handlers of its JSON (docs/api/README.md).
 //
 // A handler is a blocking function on a worker thread, and several run at once. The server has
-// checked origin, login and the console's settings before it calls one. A handler checks no rights:
-// it sends LWP commands in the caller's name, and the node judges them as any client's.
+// checked origin, login and the console's settings before it calls one. A handler sends LWP
+// commands in the caller's name, and the node judges them as any client's. A handler that answers
+// without such a command checks the caller's rights itself.
 #pragma once
 
 #include <chrono>
@@ -10,6 +11,7 @@
 #include <initializer_list>
 #include <limits>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,13 +19,21 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/messages/caller.hpp"
 #include "actors/ops/http_answer.hpp"
 #include "client/net/connector.hpp"
+#include "cluster/security/rights.hpp"
 #include "wire/setting_effects.hpp"
+
+namespace lance::actors {
+struct access_book;
+} // namespace lance::actors
 
 namespace lance::actors::console {
 
 using json = nlohmann::json;
+
+class partition_rates;
 
 struct request {
   /// The parameters of the query are percent-decoded, and may hold any bytes.
@@ -40,6 +50,13 @@ struct request {
   std::string lnc_options;
   /// Topics show these values of the node's configuration while they have none of their own.
   wire::node_settings configured{};
+  /// The book has the tokens, rules and ACLs by which the caller was admitted.
+  std::shared_ptr<const access_book> book{};
+  caller who{};
+  partition_rates* rates = nullptr;
+
+  /// Asks the authorizer whether the caller has a right. A right on the cluster needs no name.
+  [[nodiscard]] bool may(const cluster::needed_right& right, std::string_view name = {}) const;
 
   /// The next four functions look for a parameter in the query, and then in the body.
   [[nodiscard]] std::optional<std::string> text(std::string_view name) const;
@@ -90,6 +107,8 @@ struct route {
 
 /// Each subject has its table in the file of the function's name.
 [[nodiscard]] std::span<const route> now_routes();
+[[nodiscard]] std::span<const route> node_routes();
+[[nodiscard]] std::span<const route> access_routes();
 [[nodiscard]] std::span<const route> group_routes();
 [[nodiscard]] std::span<const route> history_routes();
 [[nodiscard]] std::span<const route> client_routes();

@@ -8,6 +8,8 @@
 #include "actors/console/answer_cache.hpp"
 #include "actors/console/exchange.hpp"
 #include "actors/console/login_routes.hpp"
+#include "actors/console/node_routes.hpp"
+#include "actors/console/partition_rates.hpp"
 #include "actors/net/own_node.hpp"
 #include "actors/ops/http_origin.hpp"
 #include "actors/ops/http_socket.hpp"
@@ -33,8 +35,9 @@ const asset* find_asset(std::string_view path) {
 }
 
 const route* find_site_route(std::string_view path, bool posts) {
-  for (const auto table : {now_routes(), group_routes(), history_routes(), client_routes(),
-                           topic_routes(), record_routes(), change_routes()})
+  for (const auto table :
+       {now_routes(), node_routes(), access_routes(), group_routes(), history_routes(),
+        client_routes(), topic_routes(), record_routes(), change_routes()})
     for (const auto& each : table)
       if (each.path == path && each.kind != (posts ? route_kind::overview : route_kind::change))
         return &each;
@@ -97,7 +100,9 @@ std::string cache_key(const route& to, const http_message& asked, const request&
 
 class site final : public http_site {
  public:
-  explicit site(surroundings with) : with_(std::move(with)) {}
+  explicit site(surroundings with) : with_(std::move(with)) {
+    provide_process_usage(with_.reports);
+  }
   ~site() override {
     stopped_ = true;
     end_.wake();
@@ -133,6 +138,7 @@ class site final : public http_site {
   const provenance_rules rules_{with_.values, machine_name_};
   login_routes logins_{with_};
   answer_cache cache_;
+  partition_rates rates_;
   client::wakeup end_;
   std::atomic<bool> stopped_{false};
   // Each kind of work has its own threads, so that searches never hold up the first page, and
@@ -202,6 +208,9 @@ void site::serve_route(const route& to, const http_message& asked, const visitor
     return send_answer(reply, node_not_serving(with_.state));
   made.hides_payloads = values.console.hide_payloads;
   made.serves_records = !no_records;
+  made.book = client.book;
+  made.who = client.who;
+  made.rates = &rates_;
   made.configured = node_settings_of(values);
   made.lnc_options = lnc_options(asked, client.from);
 

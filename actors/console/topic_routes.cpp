@@ -1,13 +1,17 @@
 // The routes show topics with their partitions and settings (docs/api/topics.md).
 #include <algorithm>
 #include <array>
+#include <cmath>
 
 #include "actors/console/command_words.hpp"
 #include "actors/console/history_routes.hpp"
+#include "actors/console/list_order.hpp"
 #include "actors/console/parameters.hpp"
+#include "actors/console/partition_rates.hpp"
 #include "actors/console/refresh_time.hpp"
 #include "client/admin/retention.hpp"
 #include "cluster/health/judge.hpp"
+#include "runtime/clock.hpp"
 #include "wire/client_report.hpp"
 #include "wire/known_settings.hpp"
 #include "wire/setting_effects.hpp"
@@ -22,13 +26,6 @@ constexpr std::chrono::seconds topic_details_wait{3};
 client::connection_options for_topic_details(client::connection_options node) {
   node.until = client::deadline::earlier(node.until, client::deadline::after(topic_details_wait));
   return node;
-}
-
-template <class T>
-std::span<const T> rows_of_page(const std::vector<T>& all, std::uint64_t offset,
-                                std::uint64_t limit) {
-  const auto rest = std::span{all}.subspan(std::min(offset, all.size()));
-  return rest.first(std::min(limit, rest.size()));
 }
 
 json topic_head(const wire::topic_info& topic, const client::outcome<json>& rates) {
@@ -71,6 +68,7 @@ json topic_summary(const request& asked, const wire::topic_description& topic,
 response get_topics(const request& asked) {
   parameters given{asked};
   const auto part = given.text("q").value_or("");
+  const auto sort = given.text("sort").value_or("");
   const auto offset = given.number("offset").value_or(0);
   const auto limit = given.number("limit", 0, 200).value_or(50);
   if (const auto wrong = given.error())
@@ -83,23 +81,53 @@ response get_topics(const request& asked) {
   std::erase_if(*topics, [&](const auto& each) { return !wire::contains_query(each.name, part); });
   std::ranges::sort(*topics, {}, &wire::topic_info::name);
   const auto rates = topic_rates(asked);
+  std::vector<json> all;
+  all.reserve(topics->size());
+  for (const auto& each : *topics)
+    all.push_back(topic_head(each, rates));
   std::uint64_t partitions = 0;
-  auto rows = json::array();
-  for (const auto& each : rows_of_page(*topics, offset, limit)) {
+  const auto describe = [&](std::size_t at) {
     const auto topic = node.until.passed()
                            ? client::refuse(errc::timed_out, "the cluster did not answer in time")
-                           : server.describe_topic(each.name);
-    rows.push_back(topic ? topic_summary(asked, *topic, rates) : topic_head(each, rates));
-    if (topic)
+                           : server.describe_topic((*topics)[at].name);
+    if (topic) {
+      all[at] = topic_summary(asked, *topic, rates);
       partitions += topic->partitions.size();
-    else
-      rows.back()["problem"] = topic.error().sentence;
+    } else {
+      all[at]["problem"] = topic.error().sentence;
+    }
+  };
+  // Names and rates are known without descriptions. Any other order needs those of all topics.
+  const auto column = sorted_column(sort);
+  const bool describes_all = all.size() <= limit || column == "partitions" ||
+                             column == "replicas" || column == "records" || column == "bytes";
+  for (std::size_t at = 0; describes_all && at < all.size(); ++at)
+    describe(at);
+  const auto unsorted =
+      std::ranges::count_if(all, [](const json& each) { return each.contains("problem"); });
+  const auto order = list_order::of(
+      sort, all.size(),
+      {member_column(all, "name"), member_column(all, "partitions"), member_column(all, "replicas"),
+       member_column(all, "records", outlier_count), member_column(all, "bytes", outlier_bytes),
+       member_column(all, "records_per_s", outlier_rate),
+       member_column(all, "bytes_per_s", outlier_byte_rate)});
+  if (!order)
+    return tl::unexpected{order.error()};
+  auto rows = json::array();
+  for (const auto at : order->page(offset, limit)) {
+    if (!describes_all)
+      describe(at);
+    all[at]["readable"] =
+        asked.serves_records && asked.may(cluster::rights::read_topic, (*topics)[at].name);
+    rows.push_back(order->marked(at, std::move(all[at])));
   }
   // A node of a cluster handles each description twice: it also reads the answer of the leader.
   return json_answer({{"total", topics->size()},
                       {"offset", offset},
                       {"refresh_ms", refresh_ms_for(2 * partitions)},
                       {"topics", std::move(rows)},
+                      {"outliers", order->outliers()},
+                      {"undescribed", unsorted},
                       {"command", asked.command({"topic", "list"})}});
 }
 
@@ -150,9 +178,28 @@ json topic_partition_json(const wire::partition_info& one,
   return row;
 }
 
+// Returns false if the rates need a second request.
+bool add_partition_rates(const request& asked, const wire::topic_description& topic,
+                         std::vector<json>& rows) {
+  partition_rates::log_ends ends(topic.partitions.size());
+  for (std::size_t at = 0; at < ends.size(); ++at)
+    if (const auto& one = topic.partitions[at]; wire::has_known_ends(one) && !one.unconfirmed)
+      ends[at] = partition_rates::log_end{
+          one.first_record.value + one.records + one.missing_records, one.end.value};
+  const auto rates = asked.rates->measure({topic.topic.id.value, topic.topic.created_at}, ends,
+                                          runtime::real_clock{}.steady_ns());
+  for (std::size_t at = 0; at < rates.size(); ++at)
+    if (rates[at])
+      rows[at].update({{"records_per_s", std::round(rates[at]->records_per_s * 1000) / 1000},
+                       {"bytes_per_s", std::round(rates[at]->bytes_per_s)}});
+  return std::ranges::any_of(rates, [](const auto& each) { return each.has_value(); }) ||
+         std::ranges::none_of(ends, [](const auto& each) { return each.has_value(); });
+}
+
 response get_topic(const request& asked) {
   parameters given{asked};
   const auto name = given.topic("name");
+  const auto sort = given.text("sort").value_or("");
   const auto offset = given.number("offset").value_or(0);
   const auto limit = given.number("limit", 0, wire::topic_partitions_max).value_or(100);
   if (const auto wrong = given.error())
@@ -161,13 +208,25 @@ response get_topic(const request& asked) {
   const auto topic = server.describe_topic(name);
   if (!topic)
     return tl::unexpected{topic.error()};
-  const auto page = rows_of_page(topic->partitions, offset, limit);
+  std::vector<json> all(topic->partitions.size(), json::object());
+  const bool rated = add_partition_rates(asked, *topic, all);
   wire::cluster_description places;
-  if (!page.empty() && !page.front().replicas.empty())
+  if (limit > 0 && !all.empty() && !topic->partitions.front().replicas.empty())
     places = server.describe_cluster({.topic = name}).value_or(places);
+  for (std::size_t at = 0; at < all.size(); ++at)
+    all[at].update(topic_partition_json(topic->partitions[at], places));
+  const auto order = list_order::of(
+      sort, all.size(),
+      {member_column(all, "partition"), member_column(all, "state"), member_column(all, "leader"),
+       member_column(all, "first_record"), member_column(all, "end_record"),
+       member_column(all, "records", outlier_count), member_column(all, "bytes", outlier_bytes),
+       member_column(all, "records_per_s", outlier_rate),
+       member_column(all, "bytes_per_s", outlier_byte_rate)});
+  if (!order)
+    return tl::unexpected{order.error()};
   auto rows = json::array();
-  for (const auto& each : page)
-    rows.push_back(topic_partition_json(each, places));
+  for (const auto at : order->page(offset, limit))
+    rows.push_back(order->marked(at, all[at]));
   const auto policy = wire::with_limits_of(asked.configured, topic->topic.policy);
   const bool hidden = topic->topic.settings_hidden;
   return json_answer(
@@ -177,7 +236,8 @@ response get_topic(const request& asked) {
        {"settings", hidden ? json::array() : topic_settings_json(policy, asked.configured)},
        {"total", topic->partitions.size()},
        {"offset", offset},
-       {"refresh_ms", refresh_ms_for(topic->partitions.size() + places.logs.size())},
+       {"refresh_ms", rated ? refresh_ms_for(all.size() + places.logs.size()) : 0},
+       {"outliers", order->outliers()},
        {"partitions", std::move(rows)},
        {"command", asked.command(with_name({"topic", "describe"}, name))}});
 }

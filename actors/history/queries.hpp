@@ -13,7 +13,8 @@ inline constexpr std::string_view view_report_kind = "history";
 inline constexpr std::uint32_t listed_changes_max = 1'000;
 inline constexpr std::size_t queried_text_bytes_max = 1'000;
 
-enum class view : std::uint8_t { cluster, topic, group, change_log, rates };
+/// The view `cluster_changes` omits the changes of clients. A node asks only itself for that view.
+enum class view : std::uint8_t { cluster, topic, group, change_log, rates, cluster_changes };
 
 struct view_query {
   view wanted = view::cluster;
@@ -24,7 +25,7 @@ struct view_query {
   std::uint32_t offset = 0;
   std::uint32_t limit = 100;
   static void layout(auto& self, auto& io) {
-    io(self.wanted, wire::up_to(view::rates));
+    io(self.wanted, wire::up_to(view::cluster_changes));
     io(self.day);
     io.with_flag(self.node);
     io(self.text, {.bytes_max = queried_text_bytes_max});

@@ -101,6 +101,7 @@ class view_writer {
     std::size_t total = 0;
     for (auto at = all.rbegin(); at != all.rend() && at->time_us / 1000 >= window_.start_ms; ++at) {
       if ((query_.kind && query_.kind != at->kind) ||
+          (query_.wanted == view::cluster_changes && at->kind == change_kind::client) ||
           !wire::contains_query(at->text, query_.text) || !may_see(call_, *at))
         continue;
       if (total++ >= query_.offset && listed.size() < query_.limit)
@@ -211,6 +212,7 @@ result<std::string> view_report(const report_call& call, const store& kept,
     return printed(lag);
   }
   case view::change_log:
+  case view::cluster_changes:
     return printed(
         kept.read([&](const auto& all) { return writer.listed_changes(all.changes.all()); }));
   case view::rates:
