@@ -123,6 +123,46 @@ TEST_CASE("lag progress: a partition without a member counts only in an empty gr
   CHECK(story.pass(5) == group_health::stopped);
 }
 
+TEST_CASE("lag progress: a group whose consumer was killed once has stopped, and is not stuck") {
+  progress_story story;
+  REQUIRE(story.pass(45) == group_health::stuck); // The member's session has not ended yet.
+  CHECK(story.last.stuck.at(0).failed_attempts == 0);
+  story.group.members.clear();
+  story.rebalance("session_ended");
+  CHECK(story.pass(5) == group_health::stopped);
+  for (const auto* cause : {"member_joined", "member_left", "member_joined", "member_left"})
+    story.rebalance(cause);
+  CHECK(story.pass(5) == group_health::stuck);
+}
+
+TEST_CASE("lag progress: a consumer that exceeds its poll interval is not stuck on a record") {
+  progress_story story;
+  story.group.members[0].poll_interval_ms = 10'000;
+  for (int round = 0; round < 4; ++round) {
+    story.rebalance("member_joined");
+    story.pass(15);
+    story.rebalance("member_left");
+    story.pass(5);
+  }
+  CHECK(story.last.status == group_health::unstable);
+  CHECK(story.last.loop.value().poll_interval_ms == 10'000);
+  CHECK(story.last.stuck.empty());
+}
+
+TEST_CASE("lag progress: a group that lags in one partition has its share of the writes") {
+  progress_story story{4};
+  for (std::uint64_t look = 0; look < 10; ++look) {
+    for (std::size_t partition = 0; partition < 4; ++partition)
+      story.commit(partition == 2 ? 1'000 + look * 2 : story.now_s, partition);
+    story.pass(5);
+  }
+  const auto slowest = story.last.slowest.value();
+  CHECK(slowest.partition == 2);
+  CHECK(slowest.uneven);
+  CHECK(slowest.write_percent == 25U);
+  CHECK(slowest.client_id == "app");
+}
+
 TEST_CASE("lag progress: a rolling restart is no storm of rebalances") {
   progress_story story;
   story.group.members.resize(6);

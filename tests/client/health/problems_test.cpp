@@ -7,8 +7,9 @@
 using namespace lance;
 
 TEST_CASE("problems: a group is held only by a transaction that began before it stopped") {
-  const wire::group_symptoms group{
+  wire::group_symptoms group{
       .name = "-a b", .status = wire::group_health::stuck, .stuck = {{"orders", 2, 41, 60'000}}};
+  group.stuck[0].failed_attempts = 2;
   std::vector<wire::transaction_info> open{{.id = "pay", .age_ms = 20'000, .groups = {"-a b"}}};
   CHECK(client::group_problem(group, open, 100'000)->commands.at(1).command ==
         "lnc group skip -t orders --partition 2 --record 41 --kick -- '-a b'");

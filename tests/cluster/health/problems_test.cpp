@@ -239,6 +239,33 @@ TEST_CASE("a topic with fewer replicas than it wants is not all well") {
   CHECK(found_in(moving)[0].problem == "replica not complete yet: t0/0; on nodes 2,3");
 }
 
+TEST_CASE(
+    "a move degrades the cluster only if fewer replicas serve than the partition is to have") {
+  health_facts facts{{.leader = node_id{1}, .quorum_available = true}, cluster_of(4, 1, 3, 3)};
+  auto& log = facts.cluster->logs[0];
+  log.leader = node_id{1};
+  log.voters = {node_id{1}, node_id{2}, node_id{3}};
+  log.replicas = {node_id{1}, node_id{2}, node_id{4}};
+  log.lag = {{node_id{4}, 900, true}};
+  facts.moving[log.log] = {{node_id{3}}, {}};
+  REQUIRE(problems_of(facts).size() == 1);
+  CHECK(problems_of(facts)[0].problem == "replica is being moved: t0/0; on node 4");
+  CHECK_FALSE(degraded(problems_of(facts)));
+  log.voters.pop_back();
+  CHECK(degraded(problems_of(facts)));
+}
+
+TEST_CASE("a partition whose leader has not reported to a new controller is not leaderless") {
+  health_facts facts{{.leader = node_id{1}, .quorum_available = true}, cluster_of(3, 2, 3, 3)};
+  lose_leaders(*facts.cluster, 0);
+  facts.unreported = {facts.cluster->logs[0].log};
+  CHECK(problems_of(facts)[0].count == 2);
+  facts.cluster->nodes[2].connected = false;
+  facts.cluster->nodes[2].state = wire::node_state::lost;
+  CHECK(problems_of(facts)[0].problem.starts_with("no leader: t1/0"));
+  CHECK(problems_of(facts)[0].count == 1);
+}
+
 TEST_CASE("a cluster of one node says what its topics want, and that is no trouble") {
   auto cluster = cluster_of(1, 2, 1, 3); // the other nodes were removed
   const auto told = found_in(cluster);

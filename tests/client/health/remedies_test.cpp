@@ -1,0 +1,109 @@
+#include <catch2/catch.hpp>
+
+#include "client/health/client_problems.hpp"
+#include "client/health/group_problems.hpp"
+#include "client/health/node_problems.hpp"
+
+using namespace lance;
+using Catch::Contains;
+
+namespace {
+
+std::string words_of_problem(const client::problem& shown) {
+  auto text = shown.title + " " + shown.cause + " " + shown.remedy;
+  for (const auto& each : shown.commands)
+    text += "\n" + each.command;
+  return text;
+}
+
+std::string advice_on(const wire::group_symptoms& group) {
+  return words_of_problem(client::group_problem(group, {}, 100'000).value());
+}
+
+} // namespace
+
+TEST_CASE("remedies: a record is skipped only after two consumers have failed on it") {
+  wire::group_symptoms group{
+      .name = "g", .status = wire::group_health::stopped, .stuck = {{"orders", 2, 41, 60'000}}};
+  CHECK_THAT(advice_on(group), !Contains("group skip") && !Contains("group delete"));
+  group.status = wire::group_health::stuck;
+  group.stuck[0].failed_attempts = 1;
+  CHECK_THAT(advice_on(group), !Contains("group skip") && Contains("record:41"));
+  group.stuck[0].failed_attempts = 2;
+  CHECK_THAT(advice_on(group), Contains("group skip"));
+}
+
+TEST_CASE("remedies: partitions are added only for even lag and keys that would spread") {
+  wire::group_symptoms group{.name = "g",
+                             .status = wire::group_health::lagging,
+                             .members = 6,
+                             .partitions = 6,
+                             .topics = {"orders"}};
+  auto& at = group.slowest.emplace();
+  at = {.topic = "orders", .partition = 3, .topic_partitions = 6, .client_id = "app-3"};
+  CHECK_THAT(advice_on(group), !Contains("--partitions"));
+  at.keys = wire::key_sample{500, 4};
+  CHECK_THAT(advice_on(group), Contains("--partitions 12"));
+  SECTION("the backlog shrinks") {
+    group.catching_up = true;
+  }
+  SECTION("each partition has one key") {
+    at.keys->percent = 100;
+    CHECK_THAT(advice_on(group), Contains("One key has 100 %"));
+  }
+  SECTION("one key fills one partition") {
+    at.uneven = true;
+    at.write_percent = 90;
+    at.keys = wire::key_sample{500, 98, "\"big\""};
+    CHECK_THAT(advice_on(group), Contains("orders/3 gets 90 %") && Contains("key \"big\""));
+  }
+  SECTION("one consumer is slow") {
+    at.uneven = true;
+    at.write_percent = 17;
+    CHECK_THAT(advice_on(group), Contains("consumer app-3"));
+  }
+  CHECK_THAT(advice_on(group), !Contains("--partitions"));
+}
+
+TEST_CASE("remedies: a client that may not describe gets the right for its work") {
+  const auto first_command = [](const char* request, const char* resource) {
+    const wire::client_report report{
+        .clients = {
+            {.key = {.identity = "token:a"},
+             .last_error = {"TOPIC_AUTHORIZATION_FAILED", request, resource, "x", "describe"}}}};
+    return client::client_problems(report, false).at(0).commands.at(0).command;
+  };
+  CHECK(first_command("Metadata", "topic") == "lnc acl add User:a write topic x");
+  CHECK(first_command("ListOffsets", "topic") == "lnc acl add User:a read topic x");
+  CHECK(first_command("FindCoordinator", "group") == "lnc acl add User:a read group x");
+  CHECK(first_command("DescribeGroups", "group") == "lnc acl add User:a describe group x");
+  CHECK(first_command("FindCoordinator", "transactional_id") ==
+        "lnc acl add User:a write transactional-id x");
+}
+
+TEST_CASE("remedies: clients that fence each other get the cause of their code") {
+  for (const auto& [code, setting] : std::map<std::string, std::string>{
+           {"INCONSISTENT_GROUP_PROTOCOL", "partition.assignment.strategy"},
+           {"INVALID_PRODUCER_EPOCH", "its own transactional.id"},
+           {"PRODUCER_FENCED", "its own transactional.id"},
+           {"FENCED_INSTANCE_ID", "its own group.instance.id"}}) {
+    const wire::client_report report{
+        .now_ms = 100'000,
+        .clients = {{.last_error = {.code = code, .times = {9, 70'000, 99'000}}}}};
+    CHECK_THAT(client::client_problems(report, false).at(0).remedy, Contains(setting));
+  }
+}
+
+TEST_CASE("remedies: records are deleted only from a disk that topics fill") {
+  client::cluster_symptoms seen;
+  auto& disk = seen.nodes[node_id{1}].disk;
+  disk = {1000 * MiB, 100 * MiB, 5'000, "/data", 800 * MiB, "logs", 200 * MiB, 1};
+  const auto advice = [&] {
+    return words_of_problem(client::node_problems({}, seen, 100'000).at(0));
+  };
+  CHECK_THAT(advice(), Contains("topic set logs --max-bytes"));
+  disk.topics_bytes = 300 * MiB;
+  CHECK_THAT(advice(), Contains("du -xh") && !Contains("logs"));
+  disk.data_dir.clear(); // The caller sees only some topics.
+  CHECK_THAT(advice(), Contains("Find out") && !Contains("logs"));
+}
