@@ -412,7 +412,8 @@ constexpr metric_table table{
     },
     {
         duration(histogram::ingest_latency, "lance_ingest_latency_seconds",
-                 "Time from a complete ingest frame to its acknowledgement in the socket."),
+                 "Time from a complete ingest frame to its acknowledgement in the socket, without "
+                 "the delay of a quota."),
         duration(histogram::fetch_latency, "lance_fetch_latency_seconds",
                  "Time from a complete fetch frame to its reply in the socket."),
         duration(histogram::io_write_latency, "lance_io_write_latency_seconds",

@@ -10,8 +10,10 @@ import dataclasses
 import functools
 import json
 import os
+import random
 import shutil
 import socket
+import threading
 import time
 from collections.abc import Callable
 
@@ -20,6 +22,11 @@ from stage import Stage, harness, kafka, order
 NIGHTS = {}
 EIGHT = ["lagging_group", "poison_record", "no_leader", "full_disk", "slow_acks",
          "expired_certificate", "wrong_password", "open_transaction"]
+# These incidents are patterns over time, or have a symptom that suggests a wrong remedy. Each name
+# has the number of nodes that it needs.
+PATTERNS = {"killed_consumer": 1, "hot_key": 1, "slow_poll_loop": 1, "unseen_topic": 1,
+            "throttled_client": 1, "two_assignors": 1, "shared_transactional_id": 1,
+            "foreign_files": 1}
 POISON = b'{"order": 41, "amount": <b>NaN</b>'
 
 
@@ -28,13 +35,18 @@ class Night:
     """`cause` is a part of the problem's title or cause, and `command` a part of one of its commands.
     `hits` has one name each for topics, groups and clients. `cure` gets that command, and ends the
     incident. A problem that is listed for some time after its cause has `helped` instead, which
-    returns whether the pasted command has had its effect."""
+    returns whether the pasted command has had its effect. No problem may have one of the texts in
+    `wrong`. A slow incident is named within `notice_s`, and ends within `end_s` after its cure."""
     kind: str
     cause: str
     command: str
     hits: dict = dataclasses.field(default_factory=dict)
     cure: Callable[[str], object] | None = None
     helped: Callable[[], object] | None = None
+    wrong: tuple = ()
+    stays: bool = False  # The cure acknowledges the problem, which stays on the page.
+    notice_s: int = 0
+    end_s: int = 25
     began: float = dataclasses.field(default_factory=time.monotonic)
     stage: Stage | None = None
 
@@ -49,6 +61,19 @@ class Night:
     @property
     def login(self):
         return self.stage.login
+
+
+def is_open(night):
+    """Returns whether the night's problem is listed, and not acknowledged."""
+    return any(each["kind"] == night.kind and night.cause in f"{each['title']} {each['cause']}" and
+               not (night.stays and each["acknowledged"])
+               for each in night.stage.api.get("now")["problems"])
+
+
+def wrong_advice(night):
+    """Returns the texts of `night.wrong` that the problems have now."""
+    said = json.dumps(night.stage.api.get("now")["problems"])
+    return [text for text in night.wrong if text in said]
 
 
 def night(**needs):
@@ -145,14 +170,38 @@ def no_leader(stage):
                  lambda _: stage.cluster.start([3]))
 
 
+def fill_disk(stage):
+    """Fills the disk of node 1 with one file, and returns its path."""
+    space, path = shutil.disk_usage(stage.disk), os.path.join(stage.disk, "core")
+    with open(path, "wb") as file:
+        os.posix_fallocate(file.fileno(), 0, max(1, space.free - space.total // 30))
+    return path
+
+
+@night(small_disk=True)
+def foreign_files(stage):
+    """The topics take a quarter of the disk, and another program the rest."""
+    shop(stage)
+    stage.lnc("topic", "create", "logs")
+    stage.write("logs", [os.urandom(900_000)] * 150)
+    path = fill_disk(stage)
+
+    def remove(command):
+        if stage.disk not in stage.paste(command).text:
+            raise AssertionError(f"{command} does not show {stage.disk}")
+        os.remove(path)
+
+    return Night("disk_full", "Other files than topics take", "du -xh", {"topics": "orders"}, remove,
+                 wrong=("--max-bytes", "largest topic"))
+
+
 @night(small_disk=True)
 def full_disk(stage):
     shop(stage)
     stage.lnc("topic", "create", "logs")
-    stage.write("logs", [os.urandom(900_000)] * 150)
-    space = shutil.disk_usage(stage.disk)
-    with open(os.path.join(stage.disk, "core"), "wb") as file:
-        os.posix_fallocate(file.fileno(), 0, max(1, space.free - space.total // 30))
+    for _ in range(3):
+        stage.write("logs", [os.urandom(900_000)] * 105)
+    fill_disk(stage)
     return Night("disk_full", "The largest topic is logs", "topic set logs --max-bytes",
                  {"topics": "orders", "clients": "checkout"}, stage.paste)
 
@@ -218,6 +267,112 @@ def hanging_consumer(stage):
 
 
 @night()
+def killed_consumer(stage):
+    """The consumer dies once, and stays a member for Kafka's session timeout of 45 s."""
+    stage.lnc("topic", "create", "orders")
+    stage.keep_writing("orders")
+    process = stage.consumer_process("billing", "orders")
+    if not harness.wait_until(
+            lambda: stage.api.get("groups")["total"] and
+            any(each["committed"] for each in stage.api.get("group", name="billing")["partitions"]),
+            60, 1):
+        raise AssertionError("the group billing does not commit")
+    process.kill()
+    return Night("group_stopped", "has no consumer", "group describe billing", {"groups": "billing"},
+                 lambda _: stage.keep_reading("billing", "orders"),
+                 wrong=("group skip", "group delete"), notice_s=90)
+
+
+@night()
+def hot_key(stage):
+    """Six consumers could read three times what is written, but all records have one key."""
+    stage.lnc("topic", "create", "orders", "--partitions", "6")
+    spread = threading.Event()
+    stage.keep_writing("orders", key=lambda _: f"tenant-big/{random.random()}" if spread.is_set()
+                       else "tenant-big")
+    for _ in range(6):
+        stage.keep_reading("billing", "orders", per_second=10)
+    return Night("group_lags", 'The key "tenant-big" has 100 %', "group describe billing",
+                 {"groups": "billing"}, lambda _: spread.set(),
+                 wrong=("--partitions",), notice_s=90, end_s=240)
+
+
+@night()
+def slow_poll_loop(stage):
+    """The consumer needs 8 s for each poll, and has promised 6 s."""
+    stage.lnc("topic", "create", "orders")
+    stage.keep_writing("orders")
+    raised, running = threading.Event(), {}
+    stage.callback(lambda: [each.close() for each in running.values()])
+
+    def step():
+        interval = 60_000 if raised.is_set() else 6_000
+        if interval not in running:
+            for each in running.values():
+                each.close()
+            running.clear()
+            running[interval] = stage.consumer("billing", "orders", session_timeout_ms=6_000,
+                                               max_poll_interval_ms=interval)
+        if any(not each.error() for each in running[interval].consume(1000, 1)):
+            time.sleep(8)
+
+    stage.repeat(step, 0.01)
+    return Night("group_rebalances", "max.poll.interval.ms of 6000", "group describe billing",
+                 {"groups": "billing"}, lambda _: raised.set(),
+                 wrong=("group skip",), notice_s=90, end_s=90)
+
+
+@night()
+def two_assignors(stage):
+    """The second consumer is restarted each second, as its error is fatal in most applications."""
+    hits = shop(stage)
+    strategy = ["cooperative-sticky"]
+
+    def step():
+        if strategy:
+            with contextlib.closing(stage.consumer(
+                    "billing", "orders", client_id="billing-2",
+                    partition_assignment_strategy=strategy[0])) as consumer:
+                consumer.poll(1)
+
+    def agree(_):
+        strategy.clear()
+        stage.keep_reading("billing", "orders", client_id="billing-2")
+
+    if not harness.wait_until(lambda: stage.api.get("group", name="billing")["members"], 20, 1):
+        raise AssertionError("the group billing has no member")
+    stage.repeat(step, 1)
+    return Night("client_fails", "shares no assignor with its group", "group describe billing",
+                 {"groups": hits["groups"], "clients": "billing-2"}, agree, end_s=60)
+
+
+@night()
+def shared_transactional_id(stage):
+    """Two instances start a new producer when theirs is fenced."""
+    stage.lnc("topic", "create", "payments")
+    separate, producers = threading.Event(), {}
+
+    def step():
+        for number in (1, 2):
+            name = f"pay-{number}" if separate.is_set() else "pay"
+            try:
+                if (number, name) not in producers:
+                    producers[number, name] = kafka().Producer(
+                        stage.settings | {"client.id": f"pay-{number}", "transactional.id": name})
+                    producers[number, name].init_transactions(30)
+                producer = producers[number, name]
+                producer.begin_transaction()
+                producer.produce("payments", order(number))
+                producer.commit_transaction(30)
+            except (kafka().KafkaException, SystemError):
+                del producers[number, name]
+
+    stage.repeat(step, 0.5)
+    return Night("client_fails", "two that share an id", "transaction list", {},
+                 lambda _: separate.set(), end_s=60)
+
+
+@night()
 def stopped_group(stage):
     stage.lnc("topic", "create", "public-events")
     stage.write("public-events", map(order, range(30)))
@@ -231,16 +386,14 @@ def stopped_group(stage):
 
 @night()
 def retired_group(stage):
-    """The command that deletes the group is in the text of the remedy, and asks for a consent."""
+    """Health proposes to delete a stopped group only after a day, but the command helps at once."""
     stage.lnc("topic", "create", "faxes")
     stage.write("faxes", map(order, range(30)))
     stage.lnc("consume", "-t", "faxes", "--group", "fax", "--offset", "earliest", "--commit",
               "--count", "10")
 
     def delete(_):
-        (problem,) = stage.api.get("group", name="fax")["problems"]
-        command = problem["remedy"].partition("no longer needed: ")[2]
-        stage.paste(f"{command} --yes", LANCE_SERVER=stage.lance.servers)
+        stage.paste("lnc group delete fax --yes", LANCE_SERVER=stage.lance.servers)
 
     return Night("group_stopped", "Group fax lags", "group describe fax", {"groups": "fax"}, delete)
 
@@ -267,12 +420,29 @@ def denied_client(stage):
 
 
 @night(auth=True)
+def unseen_topic(stage):
+    """The producer may not even describe its topic, so it never gets as far as a write."""
+    stage.lnc("topic", "create", "refunds")
+    login = {"sasl_username": "invoices", "sasl_password": stage.invoices}
+    stage.keep_writing("refunds", "refunder", **login)
+
+    def grant(command):
+        stage.paste(command)
+        stage.keep_writing("refunds", "refunder", **login)
+        stage.lnc("consume", "-t", "refunds", "--offset", "earliest", "--count", "1")
+
+    return Night("client_denied", "denied access to topic refunds",
+                 "acl add User:invoices write topic refunds", {"clients": "refunder"}, grant,
+                 wrong=("describe topic refunds",), end_s=60)
+
+
+@night(auth=True)
 def throttled_client(stage):
     stage.lnc("topic", "create", "imports")
     stage.lnc("quota", "set", "client:importer", "--ingest", "20KiB")
     stage.keep_writing("imports", "importer", padding=5000, batch_size=20_000)
     return Night("client_throttled", "importer is throttled", "quota set",
-                 {"topics": "imports", "clients": "importer"}, stage.paste)
+                 {"topics": "imports", "clients": "importer"}, stage.paste, wrong=("Check the CPU",))
 
 
 @night()

@@ -1,13 +1,14 @@
-"""Gives each of the eight incidents nodes of its own, and checks that /api/now names it first and
+"""Gives each incident nodes of its own, and checks that /api/now names it first and
 that its command helps. The program takes minutes, and prints how soon each incident was named.
 
     nights_test.py <bindir> [TestClass[.test_name] ...]"""
 
 import time
 
+import api
 import nights
 import now_test
-from stage import harness
+from stage import Stage, harness
 
 
 class OneNode(now_test.Incidents):
@@ -21,6 +22,7 @@ class OneNode(now_test.Incidents):
             self.assertTrue(first, stage.api.get("now"))
             print(f"{name}, after {time.monotonic() - night.began:.0f} s: {stage.api.get('now')['sentence']}",
                   flush=True)
+            self.assertEqual(nights.wrong_advice(night), [])
             if night.cure:
                 night.cure(command)
                 self.assert_ends(stage, night)
@@ -31,6 +33,29 @@ class OneNode(now_test.Incidents):
 
 class ThreeNodes(OneNode):
     NODES = 3
+
+
+class ControllerDies(harness.Test):
+    def test_partitions_of_other_leaders_are_never_called_leaderless(self):
+        with Stage(3) as stage:
+            for number in range(6):
+                stage.lnc("topic", "create", f"t{number}")
+            stage.cluster.wait_whole()
+            status = stage.cluster.status()
+            dead = status["leader_id"]
+            led = {log["topic"] for log in status["cluster"]["logs"] if log["leader"] != dead}
+            self.assertTrue(led, status)
+            stage.cluster.kill([dead])
+            console, blamed = api.Api(stage.cluster.running()[0]), set()
+
+            def has_settled():
+                problems = console.get("now")["problems"]
+                blamed.update(name for each in problems if each["kind"] == "no_leader"
+                              for name in each["topics"]["names"])
+                return [each["kind"] for each in problems] == ["node_offline"]
+
+            self.assertTrue(harness.wait_until(has_settled, 60, 0.3), console.get("now"))
+            self.assertEqual(blamed & led, set())
 
 
 class ApplicationsOnThreeNodes(now_test.Applications):

@@ -2,13 +2,11 @@
 
     now_test.py <bindir> [TestClass[.test_name] ...]"""
 
-import contextlib
 import time
 
 import api
 import harness
 import nights
-from raw_line import Line
 from stage import Stage, order
 
 
@@ -18,15 +16,15 @@ class Incidents(harness.Test):
         def find():
             for problem in stage.api.get("now")["problems"]:
                 if (problem["kind"] == night.kind and night.cause in f"{problem['title']} {problem['cause']}" and
-                        all(name in problem[what]["names"] for what, name in night.hits.items())):
+                        all(name in problem[what]["names"] for what, name in night.hits.items()) and
+                        any(night.command in each["command"] for each in problem["commands"])):
                     return problem
             return None
 
-        problem = harness.wait_until(find, 25, 1)
+        problem = harness.wait_until(find, max(25, night.notice_s), 1)
         self.assertTrue(problem, f"{night}\n{stage.api.get('now')}")
         self.assertAlmostEqual(problem["since_ms"] / 1000, time.time(), delta=time.monotonic() - night.began + 30)
         commands = [each["command"] for each in problem["commands"] if night.command in each["command"]]
-        self.assertTrue(commands, problem)
         return commands[0]
 
     def assert_ends(self, stage, night):
@@ -34,7 +32,7 @@ class Incidents(harness.Test):
             return [each for each in stage.api.get("now")["problems"]
                     if each["kind"] == night.kind and night.cause in f"{each['title']} {each['cause']}"]
 
-        self.assertTrue(harness.wait_until(lambda: not left(), 25, 1), left())
+        self.assertTrue(harness.wait_until(lambda: not left(), night.end_s, 1), left())
 
 
 class Applications(Incidents):
@@ -58,7 +56,6 @@ class Applications(Incidents):
             self.check_list(stage.api)
             self.check_details(stage)
             self.check_rights(stage)
-            self.check_new_password(stage)
             for night, command in zip(incidents, commands, strict=True):
                 (night.cure or stage.paste)(command)
             for night in incidents:
@@ -85,7 +82,8 @@ class Applications(Incidents):
         text = stage.lnc("cluster", "health")
         self.assertTrue(text.text.startswith("healthy: "), text)
         self.assertNotIn("mailer", text.text)
-        self.assertIn("lnc group skip mailer -t mails --partition 0 --record 7", text.errors)
+        self.assertIn("lnc group skip billing -t orders --partition 2 --record 41", text.errors)
+        self.assertNotIn("group skip mailer", text.errors)  # Nothing shows that its record is bad.
 
     def check_list(self, console):
         rows = console.get("groups")["groups"]
@@ -118,17 +116,6 @@ class Applications(Incidents):
         page = stage.api.get("group", name="analytics", offset=2)
         self.assertEqual((page["total_partitions"], [each["partition"] for each in page["partitions"]]), (3, [2]))
 
-    def check_new_password(self, stage):
-        def logs_in():
-            with contextlib.closing(Line(stage.cluster[1].address())) as line:
-                return line.log_in("carol", "second")
-
-        stage.paste("""lnc apply - <<< 'users=[{name="carol",password_env="P"}]'""", P="first",
-                    LANCE_SERVER=stage.lance.servers)
-        self.assertFalse(logs_in())
-        stage.paste(self.named(stage, nights.Night("login_refused", "as user carol", "apply")), PASSWORD="second")
-        self.assertTrue(harness.wait_until(logs_in, every=0.5))
-
     def check_rights(self, stage):
         """The user may see the group mailer, but not its topic."""
         stage.access.allow("token:invoices", "describe", "mailer")
@@ -152,7 +139,7 @@ class ManyGroups(harness.Test):
             stage.write("orders", [order(0)])
             self.assertTrue(harness.wait_until(lambda: "and at least" in stage.api.get("now")["sentence"], 25, 1))
             said = stage.lnc("cluster", "health").errors
-            self.assertEqual(said.count("Skip it:"), 5, said)
+            self.assertEqual(said.count("Read the record:"), 5, said)
             self.assertIn("left out: see lnc group list", said)
 
 

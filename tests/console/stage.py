@@ -124,6 +124,17 @@ class Stage(contextlib.ExitStack):
         made.subscribe([topic])
         return made
 
+    def consumer_process(self, group, topic):
+        """Returns a process that reads the topic until it is killed."""
+        settings = self._settings(f"{group}-1", {"group_id": group, "auto_offset_reset": "earliest"})
+        program = (f"import confluent_kafka\nconsumer = confluent_kafka.Consumer({settings!r})\n"
+                   f"consumer.subscribe([{topic!r}])\nwhile True: consumer.poll(1)")
+        packages = os.path.dirname(os.path.dirname(kafka().__file__))
+        process = self.enter_context(subprocess.Popen([sys.executable, "-B", "-c", program],
+                                                      env=os.environ | {"PYTHONPATH": packages}))
+        self.callback(process.kill)
+        return process
+
     def _settings(self, client, more):
         return self.settings | {"client.id": client} | {k.replace("_", "."): v for k, v in more.items()}
 
@@ -134,14 +145,14 @@ class Stage(contextlib.ExitStack):
         if producer.flush(60 * harness.SLOWEST) != 0:
             raise AssertionError(f"records for {topic} were not delivered")
 
-    def keep_writing(self, topic, client="checkout", padding=0, late_s=0, **settings):
+    def keep_writing(self, topic, client="checkout", padding=0, late_s=0, key=str, **settings):
         """Writes 20 records a second, whose times are `late_s` in the past, and ignores errors."""
         producer = self.producer(client, **settings)
 
         def step():
             with contextlib.suppress(kafka().KafkaException):
                 for number in range(10):
-                    producer.produce(topic, order(number) + b" " * padding, key=str(number),
+                    producer.produce(topic, order(number) + b" " * padding, key=key(number),
                                      timestamp=int((time.time() - late_s) * 1000))
             producer.poll(0)
 

@@ -206,7 +206,8 @@ class Nights(browser.Test):
                 shown = self.page.evaluate(browser.FIRST_SCREEN).lower()
                 return [text for text in (night.cause, night.command) if text.lower() not in shown]
 
-            named = harness.wait_up_to(lambda: not missing(), night.began + NOTICE_SECONDS - time.monotonic(), 1)
+            named = harness.wait_up_to(lambda: not missing(),
+                                       night.began + max(NOTICE_SECONDS, night.notice_s) - time.monotonic(), 1)
             print(f"{time.monotonic() - night.began:.0f} s", end=" ", flush=True)
             self.picture(f"Nights/{name}-{nodes}", whole=False)
             self.assertTrue(named, f"{missing()} is not on the first screen:\n{self.page.innerText('main')}")
@@ -218,11 +219,28 @@ class Nights(browser.Test):
                 self.check(f"{name}-{nodes}-group")
             self.visit("clients")
             self.check(f"{name}-{nodes}-clients")
+            self.assertEqual(nights.wrong_advice(night), [])
+            if night.cure:
+                self.cure(night)
+            self.assertEqual(night.stage.failures, [])
+
+    def cure(self, night):
+        """Follows the remedy with the command of the page, until the page no longer has the problem."""
+        self.visit()
+        self.expect(night.command)
+        commands = self.page.evaluate("[...document.querySelectorAll('main code')].map((each) => each.textContent)")
+        night.cure(next(each for each in commands if night.command in each))
+        ended = harness.wait_until(lambda: not nights.is_open(night), night.end_s, 1)
+        self.assertTrue(ended, night.stage.api.get("now"))
+        self.assertTrue(harness.wait_until(
+            lambda: night.stays or night.cause not in self.page.innerText("main"), 20, 1), self.page.innerText("main"))
 
 
 for _name in nights.EIGHT:
     for _nodes in (1, 3):
         setattr(Nights, f"test_{_name}_on_{_nodes}", lambda self, night=(_name, _nodes): self.watch(*night))
+for _night in nights.PATTERNS.items():
+    setattr(Nights, "test_%s_on_%d" % _night, lambda self, night=_night: self.watch(*night))
 
 
 class Soak(browser.Test):

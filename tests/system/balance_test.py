@@ -185,6 +185,12 @@ class Limits(Balancing):
         self.lnc("cluster", "move", "free/0", "3", "--wait", timeout=120)
         for topic, node in (("sent", 1), ("received", 2)):
             self.assertEqual(self.wait_row(topic, lambda row: row["voters"], 60)["voters"], [node])
+
+        def moves_are_advice():
+            told = self.lnc("--json", "cluster", "health", code=None)
+            return told.code == 0 and "replica is being moved" in told.text
+
+        self.assertTrue(harness.wait_until(moves_are_advice, 60, 0.5))
         for node, name in throttles:
             self.throttle(node, name, None)
         for topic, node in (("sent", 3), ("received", 1)):

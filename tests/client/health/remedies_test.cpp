@@ -26,6 +26,8 @@ TEST_CASE("remedies: a record is skipped only after two consumers have failed on
   wire::group_symptoms group{
       .name = "g", .status = wire::group_health::stopped, .stuck = {{"orders", 2, 41, 60'000}}};
   CHECK_THAT(advice_on(group), !Contains("group skip") && !Contains("group delete"));
+  group.lag_ms = 2 * std::uint64_t{86'400'000};
+  CHECK_THAT(advice_on(group), Contains("no longer needed: lnc group delete g"));
   group.status = wire::group_health::stuck;
   group.stuck[0].failed_attempts = 1;
   CHECK_THAT(advice_on(group), !Contains("group skip") && Contains("record:41"));
