@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "runtime/formats.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::wire {
 
@@ -69,10 +70,13 @@ constexpr std::array setting_rows = [] {
       row{"unclean.leader.election.enable", "false", boolean},
   };
 }();
+constexpr known_setting keep_for_row{keep_for_setting, "", setting_type::list};
 static_assert(std::ranges::is_sorted(setting_rows, {}, &known_setting::name));
 
 // Returns what the value has to be, or an empty text if it is that.
 std::string expected_value(const known_setting& setting, std::string_view value) {
+  if (setting.name == keep_for_setting)
+    return expected_kept_groups(value);
   const auto choices = items_of(setting.choices);
   const auto is_choice = [&](std::string_view item) {
     return choices.empty() || std::ranges::find(choices, item) != choices.end();
@@ -103,6 +107,8 @@ std::span<const known_setting> known_settings() noexcept {
 }
 
 const known_setting* find_setting(std::string_view name) noexcept {
+  if (name == keep_for_setting)
+    return &keep_for_row;
   const auto* const found = std::ranges::lower_bound(setting_rows, name, {}, &known_setting::name);
   return found != setting_rows.end() && found->name == name ? found : nullptr;
 }
@@ -141,6 +147,8 @@ std::string bounds_flaw_of(const known_setting& setting, std::string_view value)
 }
 
 std::uint32_t level_of_setting(std::string_view name, std::string_view value) noexcept {
+  if (name == keep_for_setting && !value.empty())
+    return runtime::kept_groups_level;
   // A node of level 3 would ignore LogAppendTime, take an empty cleanup policy for `delete`, and
   // leave a retention setting in place when the policy changes.
   const bool is_retention = name == retention_ms_setting || name == retention_bytes_setting;

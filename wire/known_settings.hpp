@@ -38,7 +38,7 @@ struct known_setting {
   bool internal = false; ///< Kafka shows the setting only where it is set.
 };
 
-/// Returns all settings in the order of their names.
+/// Returns all settings of Kafka in the order of their names. kept_groups.hpp has one more.
 [[nodiscard]] std::span<const known_setting> known_settings() noexcept;
 /// Returns null if topics have no setting with this name.
 [[nodiscard]] const known_setting* find_setting(std::string_view name) noexcept;

@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "wire/compaction_settings.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::wire {
 
@@ -98,7 +99,8 @@ std::string_view why_without_effect(std::string_view name, const topic_policy& p
   const bool compacted = policy.compact.value_or(false);
   if (is_for_compaction(name) && !compacted)
     return "the topic is not compacted";
-  if ((name == retention_ms_setting || name == retention_bytes_setting) &&
+  if ((name == retention_ms_setting || name == retention_bytes_setting ||
+       name == keep_for_setting) &&
       !has_retention(policy.settings))
     return "cleanup.policy does not include delete";
   return {};

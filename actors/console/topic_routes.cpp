@@ -13,6 +13,7 @@
 #include "cluster/health/judge.hpp"
 #include "runtime/clock.hpp"
 #include "wire/client_report.hpp"
+#include "wire/kept_groups.hpp"
 #include "wire/known_settings.hpp"
 #include "wire/setting_effects.hpp"
 
@@ -233,6 +234,7 @@ response get_topic(const request& asked) {
       {{"topic", topic_summary(asked, *topic, topic_rates(asked))},
        {"retention", hidden ? "an ACL hides the settings of this topic from you"
                             : client::retention_text(policy)},
+       {"keep_for", hidden ? std::vector<std::string>{} : wire::kept_groups(policy.settings)},
        {"settings", hidden ? json::array() : topic_settings_json(policy, asked.configured)},
        {"total", topic->partitions.size()},
        {"offset", offset},

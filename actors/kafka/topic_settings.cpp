@@ -7,6 +7,7 @@
 
 #include "runtime/formats.hpp"
 #include "wire/compaction_settings.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::actors::kafka {
 
@@ -117,7 +118,8 @@ void settings_change::remove_all() {
   remove(wire::retention_ms_setting);
   remove(wire::retention_bytes_setting);
   for (const auto& each : current_)
-    remove(each.name);
+    if (each.name != wire::keep_for_setting) // The client has never seen this setting.
+      remove(each.name);
 }
 
 // A change of the policy's retention removes the setting that repeated it.
@@ -135,6 +137,8 @@ topic_outcome<> settings_change::apply(config_operation operation, std::string_v
   const auto* const known = wire::find_setting(name);
   if (operation < config_operation::set || operation > config_operation::subtract)
     return setting_error(name, "the operation is unknown", error_code::invalid_request);
+  if (name == wire::keep_for_setting)
+    return setting_error(name, "Kafka has no such setting: use lnc topic set --keep-for");
   named_bytes_ += wire::setting_name_bytes_max +
                   std::min(value.value_or("").size(), wire::long_setting_bytes_max);
   if (named_bytes_ > named_bytes_max)

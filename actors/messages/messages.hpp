@@ -14,6 +14,7 @@
 #include <caf/allowed_unsafe_message_type.hpp>
 
 #include "actors/messages/group_policy.hpp"
+#include "actors/messages/kept_partition.hpp"
 #include "actors/messages/partition_facts.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
@@ -49,6 +50,7 @@ struct open_log {
   caf::actor requester;
   std::uint64_t cookie = 0;
   group_policy group{};
+  std::shared_ptr<const kept_partition> kept{}; ///< With null, retention waits for no group.
 };
 /// To ingestion: the log exists but is not open, and this is what its writers are told until it is:
 /// log_opening (it is being recovered) or io_failed (it could not be opened).

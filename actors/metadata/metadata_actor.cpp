@@ -17,6 +17,7 @@
 #include "wire/compaction_settings.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/fetch_partitions.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::actors {
 
@@ -341,8 +342,13 @@ void metadata_actor::handle(control_request& request) {
       return refuse(to, errc::topic_not_found, "Topic " + in_quotes(asked->name) + " not found");
     return set_policy(
         request, found->id, *asked,
-        [this, to, who = request.who, before = retention_of(*found)](const cluster::topic& row) {
-          tell_changed(to, who.get(), row, storage::shortens(before, retention_of(row)));
+        [this, to, who = request.who, before = retention_of(*found),
+         groups = wire::kept_groups(found->policy.settings)](const cluster::topic& row) {
+          const bool releases =
+              retention_of(row).limited() &&
+              wire::releases_group(groups, wire::kept_groups(row.policy.settings));
+          tell_changed(to, who.get(), row,
+                       releases || storage::shortens(before, retention_of(row)));
           tees_->grow_targets(who, row.id);
         });
   }

@@ -8,6 +8,7 @@
 #include "actors/metadata/metadata_cluster.hpp"
 #include "actors/metadata/throttle_limits.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::actors {
 
@@ -106,12 +107,16 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
   group.listed_as_throttled = wire::lists_as_throttled(topic.policy.settings, row.partition);
   auto policy = actor_.policy_of(topic, {row.partition, log});
   policy.replicated = row.replicas.size() + row.leaving.size() > 1;
+  std::shared_ptr<const kept_partition> kept;
+  if (auto groups = wire::kept_groups(topic.policy.settings); !groups.empty())
+    kept = std::make_shared<const kept_partition>(
+        kept_partition{topic.id, row.partition, topic.name, std::move(groups)});
   const auto then = [this, log, is_new](bool made, errc refusal) {
     opened(log, is_new, made, refusal);
   };
   actor_.send(actor_.routes_.storage[shard],
               open_log{std::move(policy), caf::actor_cast<caf::actor>(&actor_),
-                       actor_.remember(then), std::move(group)});
+                       actor_.remember(then), std::move(group), std::move(kept)});
   if (row.start > cluster::log_placement{}.start)
     actor_.send(actor_.routes_.storage[shard], drop_before{log, row.start});
 }

@@ -10,6 +10,7 @@
 #include "actors/clients/client_provider.hpp"
 #include "actors/clients/report_routes.hpp"
 #include "actors/groups/group_actor.hpp"
+#include "actors/health/hold_warnings.hpp"
 #include "actors/kafka/protocols.hpp"
 #include "actors/metadata/metadata_actor.hpp"
 #include "actors/net/network_actor.hpp"
@@ -179,7 +180,8 @@ void node_actors::spawn_shards(const config::config& values) {
                               .compaction = &*compaction_,
                               .key_map_bytes = key_map_bytes,
                               .node_metrics = &with_.metrics,
-                              .move_min_bytes_per_s = values.cluster.move_min_bytes_per_s},
+                              .move_min_bytes_per_s = values.cluster.move_min_bytes_per_s,
+                              .holds = &holds_},
         std::ref(memory.storage), std::ref(home), std::ref(with_.metrics.make_set())));
   }
 }
@@ -244,6 +246,10 @@ void node_actors::spawn_groups(const config::config& values) {
   symptoms_ = std::make_unique<symptom_reporter>(dial_own_node(networks_), lags_, with_.metrics,
                                                  values.tls.cert, shares_,
                                                  [this] { return ask_for_replicas(); });
+  symptoms_->add_source([this](const report_call&, std::vector<wire::warning>& to) {
+    add_hold_warnings(holds_, runtime::real_clock{}.steady_ns(), to);
+  });
+  hold_watch_ = std::make_unique<hold_watch>(dial_own_node(networks_), holds_);
   reports_.provide(std::string{wire::symptoms_report},
                    [this](const report_call& call) { return symptoms_->report(call); });
   lag_watch_ = std::make_unique<lag_watch>(

@@ -25,6 +25,7 @@
 #include "actors/clients/report_service.hpp"
 #include "actors/compaction/compaction_thread.hpp"
 #include "actors/groups/lag_watch.hpp"
+#include "actors/health/hold_watch.hpp"
 #include "actors/health/symptom_reporter.hpp"
 #include "actors/history/recorder.hpp"
 #include "actors/kafka/request_metrics.hpp"
@@ -122,6 +123,7 @@ class node_actors {
   const actor_surroundings with_;
   lag_book lags_;
   share_board shares_;
+  retention_holds holds_;
   client_table clients_;
   std::unique_ptr<history::recorder> history_; ///< A node without a console keeps no history.
   report_service reports_{with_.access};
@@ -138,6 +140,7 @@ class node_actors {
   caf::actor metadata_;
   std::unique_ptr<symptom_reporter> symptoms_;
   std::unique_ptr<lag_watch> lag_watch_;
+  std::unique_ptr<hold_watch> hold_watch_;
   caf::actor groups_; ///< coordinates consumer groups
   caf::actor upkeep_;
   caf::actor tees_; ///< null: tee.enabled is false

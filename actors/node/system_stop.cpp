@@ -96,6 +96,7 @@ void node_actors::end() {
     *each = nullptr;
   }
   lag_watch_.reset(); // its thread speaks to the networks
+  hold_watch_.reset();
   symptoms_.reset();
   networks_.clear();
   ingestion_.clear();

@@ -106,6 +106,7 @@ void log_lifecycle::open(const open_log& wanted) {
     return;
   }
   if (auto* log = shard_.find(wanted.policy.log)) {
+    shard_.upkeep->change_kept_groups(*log, wanted.kept);
     shard_.upkeep->change_retention(*log, wanted.policy.retention);
     log->replica.configure(wanted);
     shard_.compaction->configure(*log);

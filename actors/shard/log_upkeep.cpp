@@ -7,7 +7,9 @@
 #include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_lifecycle.hpp"
 #include "actors/shard/shard_context.hpp"
+#include "runtime/clock.hpp"
 #include "runtime/log.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::actors {
 
@@ -21,6 +23,19 @@ constexpr std::uint64_t unhealthy_check_ns = 100 * ms_in_ns;
 /// Time between attempts to recover a replica from its device after a failed write or flush. What
 /// it lacks then comes from the other replicas.
 constexpr std::uint64_t recover_after_ns = 5 * s_in_ns;
+
+// Returns how many of the first `count` segments have no record that a named group still needs.
+std::size_t committed_segments(const storage::log& files, std::size_t count,
+                               const kept_position& position) {
+  const auto is_committed = [&](const storage::segment_facts& facts) {
+    return (facts.end_offset == facts.first_offset && facts.end_record == facts.first_record) ||
+           position.passes(facts.end_offset, facts.end_record);
+  };
+  std::size_t passed = 0;
+  while (passed < count && is_committed(files.retained_at(passed)))
+    ++passed;
+  return passed;
+}
 
 } // namespace
 
@@ -66,7 +81,9 @@ void log_upkeep::enforce_retention(shard_log& log) {
   auto& retention = log.retention;
   const auto policy =
       shard_.disk_full ? retention.policy.wanted() : retention.policy.in_force(shard_.now_ns());
-  const auto plan = files.plan_retention(storage::now_of(shard_.lane.time()), policy);
+  auto plan = files.plan_retention(storage::now_of(shard_.lane.time()), policy);
+  if (retention.hold != nullptr)
+    plan.drop = wait_for_groups(log, plan.drop);
   if (plan.drop > 0) {
     const auto start = files.retained_at(plan.drop - 1).end_number();
     if (log.replica.core().leads_alone())
@@ -84,6 +101,60 @@ void log_upkeep::enforce_retention(shard_log& log) {
   const auto first = log.replica.visible().first;
   if (log.replica.leads() && log.files != nullptr && first > log.files->first_record())
     (void)delete_segments(log, first);
+}
+
+// Returns how many of the `expired` segments are deleted. Each run decides anew, and only on the
+// leader, so that no wish outlives a reset of a group or the shortage of a disk.
+std::size_t log_upkeep::wait_for_groups(shard_log& log, std::size_t expired) {
+  auto& holds = *shard_.options.holds;
+  auto& hold = *log.retention.hold;
+  const auto& files = *log.files;
+  const auto now_ns = runtime::real_clock{}.steady_ns();
+  log.retention.wanted_start = {};
+  if (expired == 0 || !log.replica.leads()) {
+    holds.note_held(hold, 0, now_ns);
+    return 0;
+  }
+  const auto position = holds.position_in(*hold.kept, now_ns);
+  const auto committed = committed_segments(files, expired, position);
+  auto disk = storage::disk_level::ok;
+  if (shard_.disk_full)
+    disk = storage::disk_level::stop_writes;
+  else if (shard_.disk_low || holds.has_low_disk(log.config.group.wanted, now_ns))
+    disk = storage::disk_level::warn;
+  const auto drop = committed + segments_given_up(expired - committed, disk);
+  std::uint64_t held_bytes = 0;
+  for (auto at = drop; at < expired; ++at)
+    held_bytes += files.retained_at(at).file_bytes;
+  holds.note_held(hold, held_bytes, now_ns);
+  if (drop == committed)
+    return drop;
+  holds.note_abandoned(hold.kept->topic_name, position.group, now_ns);
+  if (const auto permit = holds_abandoned_.take(shard_.now_ns()))
+    runtime::log(log_level::warning, "retention_gave_way",
+                 {{"topic", hold.kept->topic_name},
+                  {"partition", hold.kept->partition},
+                  {"group", position.group},
+                  {"before_record", files.retained_at(drop - 1).end_record.value},
+                  {"suppressed", permit->held_back},
+                  {"reason", "the disk of a replica is above disk.warn"},
+                  {"remedy", "free disk space or enlarge the disk, and let the group catch up"}});
+  return drop;
+}
+
+void log_upkeep::change_kept_groups(shard_log& log,
+                                    const std::shared_ptr<const kept_partition>& kept) {
+  auto& retention = log.retention;
+  const std::vector<std::string> none;
+  const auto& before = retention.hold != nullptr ? retention.hold->kept->groups : none;
+  const auto& after = kept != nullptr ? kept->groups : none;
+  if (before == after)
+    return;
+  // The next call of change_retention() then sees a retention that was shortened.
+  if (wire::releases_group(before, after))
+    retention.policy.set({}, shard_.now_ns());
+  retention.wanted_start = {};
+  retention.hold = kept != nullptr ? shard_.options.holds->add(kept) : nullptr;
 }
 
 // The last segment can go when a batch follows it, which a node that runs alone does not need.
@@ -138,7 +209,19 @@ std::optional<wire::pending_deletion> log_upkeep::pending_deletion(const shard_l
   auto then = storage::now_of(shard_.lane.time());
   then.wall_ns += wait_ns;
   then.elapsed_ns += wait_ns;
-  const auto deleted = log.files->deleted_by(then, policy.wanted());
+  auto deleted = log.files->deleted_by(then, policy.wanted());
+  if (const auto& hold = log.retention.hold; hold != nullptr && !shard_.disk_low) {
+    const auto& files = *log.files;
+    const auto committed = committed_segments(
+        files, files.retained_count(),
+        shard_.options.holds->position_in(*hold->kept, runtime::real_clock{}.steady_ns()));
+    if (committed == 0)
+      return std::nullopt;
+    const auto& first = files.retained_at(0);
+    const auto& last = files.retained_at(committed - 1);
+    deleted = {std::min(deleted.records, last.end_record.value - first.first_record.value),
+               std::min(deleted.bytes, last.end_offset.value - first.first_offset.value)};
+  }
   if (deleted.bytes == 0)
     return std::nullopt;
   return wire::pending_deletion{deleted.records, deleted.bytes, (wait_ns + s_in_ns - 1) / s_in_ns};

@@ -29,6 +29,9 @@ class log_upkeep {
   void enforce_retention(shard_log& log);
   void enforce_retention();
   void change_retention(shard_log& log, const storage::retention_policy& wanted);
+  /// Retention waits for the groups of `kept` from now on. The removal of a group gets the grace of
+  /// a shortened retention.
+  void change_kept_groups(shard_log& log, const std::shared_ptr<const kept_partition>& kept);
   /// What a shortened retention deletes soon.
   [[nodiscard]] std::optional<wire::pending_deletion> pending_deletion(const shard_log& log) const;
   void announce_deletion(const shard_log& log);
@@ -49,6 +52,7 @@ class log_upkeep {
 
  private:
   [[nodiscard]] bool recover_if_fenced(shard_log& log, std::uint64_t now_ns);
+  [[nodiscard]] std::size_t wait_for_groups(shard_log& log, std::size_t expired);
   void follow_last_segment(shard_log& log);
   void decide_start(shard_log& log, batch_number start);
   void end_graces(std::uint64_t now_ns);
@@ -57,6 +61,7 @@ class log_upkeep {
   std::uint64_t next_grace_end_ns_ = never_ns; // of the retentions that were shortened
   std::uint64_t next_extents_ns_ = 0;
   event_limit deletions_announced_;
+  event_limit holds_abandoned_;
 };
 
 } // namespace lance::actors

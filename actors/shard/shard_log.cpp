@@ -9,7 +9,10 @@ shard_log::shard_log(shard_context& shard, const open_log& wanted)
       replica(shard, *this), retention{.policy = {wanted.policy.retention,
                                                   shard.options.retention_grace_ns,
                                                   shard.now_ns()}},
-      opened_ns(shard.now_ns()) {}
+      opened_ns(shard.now_ns()) {
+  if (wanted.kept != nullptr)
+    retention.hold = shard.options.holds->add(wanted.kept);
+}
 
 bool shard_log::is_damaged() const {
   return replica.was_damaged() || replica.core().stands_apart() ||

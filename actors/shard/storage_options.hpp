@@ -21,6 +21,7 @@
 namespace lance::actors {
 
 class compaction_thread;
+class retention_holds;
 
 struct replication_options {
   node_id self;
@@ -50,6 +51,8 @@ struct storage_actor_options {
   /// The registry outlives the actor. Without it, move_pace sees no producers.
   const runtime::metrics_registry* node_metrics = nullptr;
   std::uint64_t move_min_bytes_per_s = MiB;
+  /// The board outlives the actor. Only a shard whose topics name no groups may lack it.
+  retention_holds* holds = nullptr;
 };
 
 /// Memory of one shard's storage actor; made before the actor system and destroyed after it.

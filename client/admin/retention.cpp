@@ -4,6 +4,7 @@
 
 #include "client/records/units.hpp"
 #include "runtime/clock.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::client {
 
@@ -32,6 +33,13 @@ wire::pending_deletion deletion_of(admin& server, log_id log, const admin::exten
           std::max(gone.bytes, kept->offset.value - first.offset.value)};
 }
 
+std::string kept_groups_text(const wire::topic_policy& policy) {
+  std::string names;
+  for (const auto& each : wire::kept_groups(policy.settings))
+    names += (names.empty() ? "'" : ", '") + each + "'";
+  return names.empty() ? names : ", once committed by " + names + " or if a disk is nearly full";
+}
+
 } // namespace
 
 std::string limit_text(const wire::topic_policy& policy) {
@@ -44,6 +52,9 @@ std::string limit_text(const wire::topic_policy& policy) {
     text += (text.empty() ? "" : ", ") + show_seconds(age);
   if (bytes != 0)
     text += (text.empty() ? "" : ", ") + show_bytes(bytes);
+  if (const auto groups = wire::kept_groups(policy.settings).size();
+      groups > 0 && (age != 0 || bytes != 0))
+    text += ", waits for " + show_count(groups, "group");
   return text.empty() ? "everything" : text;
 }
 
@@ -63,9 +74,9 @@ std::string retention_text(const wire::topic_policy& policy) {
                                           : "records are kept for ever";
   const auto size = show_bytes(bytes) + " in a partition";
   if (age == 0)
-    return "the oldest records are deleted above " + size;
+    return "the oldest records are deleted above " + size + kept_groups_text(policy);
   return "records are deleted after " + spell_seconds(age) +
-         (bytes == 0 ? "" : ", the oldest also above " + size);
+         (bytes == 0 ? "" : ", the oldest also above " + size) + kept_groups_text(policy);
 }
 
 // Byte offsets still count the records that compaction has removed.

@@ -77,6 +77,7 @@ set_tests_properties("system: installed library" "system: the library as a depen
 lance_system_test("retention" SCRIPT retention_test.py ARGS Age Size)
 lance_system_test("retention, defaults and segments" SCRIPT retention_test.py
   ARGS Defaults DefaultSize Recycled NotRecycled Interval SegmentBySegment Unlimited)
+lance_system_test("retention waits for groups" SCRIPT keep_for_test.py ARGS OneNode ThreeNodes)
 lance_system_test("retention set by mistake" SCRIPT retention_test.py ARGS Slip SlipInCluster)
 lance_system_test("retention set by mistake, and taken back" SCRIPT retention_test.py
   ARGS SlipTakenBack)

@@ -10,6 +10,7 @@
 #include "cluster/security/acl_table.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/compaction_settings.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::client::cli {
 
@@ -74,6 +75,9 @@ std::string loss_by(const wire::topic_policy& change, const wire::topic_policy& 
       (!wire::has_retention(current.settings) || shrinks(change.max_bytes, current.max_bytes) ||
        shrinks(change.max_age_secs, current.max_age_secs)))
     add("records beyond the new retention");
+  if (wire::has_retention(settings) &&
+      wire::releases_group(wire::kept_groups(current.settings), wire::kept_groups(settings)))
+    add("records that retention kept for a group");
   if (!current.compact.value_or(false) &&
       change.compact.value_or(wire::is_compacted(settings) &&
                               !wire::is_compacted(current.settings)))

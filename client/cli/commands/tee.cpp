@@ -18,10 +18,18 @@
 #include "client/records/text.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/shell_word.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::client::cli {
 
 namespace {
+
+// The groups that read a source do not read its target, whose retention would wait for ever.
+wire::topic_policy for_target(wire::topic_policy policy) {
+  std::erase_if(policy.settings,
+                [](const auto& each) { return each.name == wire::keep_for_setting; });
+  return policy;
+}
 
 struct tee_options {
   std::string topic;
@@ -111,7 +119,8 @@ void tell_what_target_got(context& shared, const std::string& name,
                   "); this keeps all its records: " +
                   runtime::lnc_command("topic set", name, keeping.substr(1)));
   std::string settings;
-  for (const auto& each : policy.settings)
+  const auto copied = for_target(policy);
+  for (const auto& each : copied.settings)
     settings += (settings.empty() ? "" : ", ") + each.name + "=" + each.value;
   if (!settings.empty())
     shared.notice(topic + "settings of '" + source.name + "': " + settings);
@@ -127,7 +136,7 @@ outcome<> create_target(context& shared, admin& server, const std::string& name,
                                        "--partitions " + std::to_string(source.partitions.size())));
     return shown;
   }
-  const auto& original = source.topic.policy;
+  const auto original = for_target(source.topic.policy);
   const wire::topic_policy policy{.partitions =
                                       static_cast<std::uint32_t>(source.partitions.size()),
                                   .max_age_secs = original.max_age_secs,
@@ -160,7 +169,8 @@ outcome<> prepare_target(context& shared, admin& server, const std::string& to,
   if (source.topic.settings_hidden || present.settings_hidden)
     shared.notice("the settings of '" + source.topic.name + "' and '" + target.topic +
                   "' are not compared, because an ACL denies DescribeConfigs");
-  else if (const auto text = compare_policies(source.topic.policy, present.policy).all();
+  else if (const auto text =
+               compare_policies(for_target(source.topic.policy), for_target(present.policy)).all();
            !text.empty())
     shared.notice("topic '" + target.topic + "' has other settings than '" + source.topic.name +
                   "': " + text + "; 'lnc topic set' changes them");

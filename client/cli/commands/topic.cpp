@@ -18,6 +18,7 @@
 #include "client/cli/output/topic_text.hpp"
 #include "client/cli/servers/compaction_look.hpp"
 #include "wire/compaction_settings.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::client::cli {
 
@@ -33,6 +34,8 @@ struct topic_options {
   std::optional<std::string> max_age;
   std::optional<std::string> max_bytes;
   std::vector<std::string> settings;
+  std::vector<std::string> keep_for;
+  bool no_keep_for = false;
   bool compact = false;
   bool no_compact = false;
   bool yes = false;
@@ -60,6 +63,11 @@ wire::topic_policy policy_of(const topic_options& options) {
     const auto equals = each.find('=');
     wire::set(policy.settings, each.substr(0, equals), each.substr(equals + 1));
   }
+  std::string groups;
+  for (const auto& each : options.keep_for)
+    groups += (groups.empty() ? "" : ",") + each;
+  if (!groups.empty() || options.no_keep_for)
+    wire::set(policy.settings, wire::keep_for_setting, groups);
   return policy;
 }
 
@@ -228,6 +236,18 @@ void add_policy(CLI::App& command, topic_options& options) {
                   "delete the oldest data above this size; 0: no limit")
       ->type_name("SIZE")
       ->check(is_bytes());
+  command
+      .add_option("--keep-for", options.keep_for,
+                  "retention waits until this consumer group has committed a record, unless a disk "
+                  "is nearly full; may be given several times, and replaces the previous groups")
+      ->type_name("GROUP")
+      ->allow_extra_args(false) // The topic may follow.
+      ->check([](const std::string& name) {
+        return std::string{wire::can_keep_for(name)
+                               ? ""
+                               : "a name has 1 to 255 bytes, without a comma, control characters "
+                                 "or blanks around it"};
+      });
   command.add_flag("--compact", options.compact, "keep only the newest value of each key");
   command
       .add_option(
@@ -273,6 +293,8 @@ void add_set(CLI::App& topic, context& shared) {
       ->add_flag("--no-compact", options->no_compact,
                  "stop compaction, and keep cleanup.policy as it is")
       ->excludes("--compact");
+  changed->add_flag("--no-keep-for", options->no_keep_for, "retention waits for no consumer group")
+      ->excludes("--keep-for");
   act(*changed, shared, std::move(options), change);
 }
 

@@ -1,5 +1,8 @@
 #include "client/cli/output/setting_notice.hpp"
 
+#include "client/admin/groups.hpp"
+#include "client/cli/output/losses.hpp"
+#include "wire/kept_groups.hpp"
 #include "wire/setting_effects.hpp"
 
 namespace lance::client::cli {
@@ -20,6 +23,11 @@ void tell_of_settings(const context& shared, const wire::topic_info& topic,
     return;
   for (const auto& each : settings_without_effect(given, topic.policy))
     shared.notice("topic '" + topic.name + "': " + each);
+  for (const auto& name : wire::kept_groups(given))
+    if (const auto found = groups{impatient(shared)}.describe(name);
+        !found && found.error().code == errc::unknown_member)
+      shared.notice("topic '" + topic.name + "': group '" + name +
+                    "' does not exist, so retention keeps all records until it commits");
 }
 
 } // namespace lance::client::cli
