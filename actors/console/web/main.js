@@ -9,9 +9,11 @@ import { clock } from "./lib/format.js";
 import { button, heading, loaded, notice, prose } from "./lib/parts.js";
 import { releasePlots } from "./lib/plot.js";
 import { stalePoll, schedulePolls } from "./lib/poll.js";
+import { may } from "./lib/rights.js";
 import { href, route } from "./lib/route.js";
 import { loadSession, logOut, session } from "./lib/session.js";
 import { forgetUnused, remember } from "./lib/state.js";
+import { accessPage } from "./pages/access.js";
 import { clientsPage, refusedPage } from "./pages/clients.js";
 import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
@@ -39,6 +41,7 @@ const MENU = {
   },
   Groups: { groups: groupsPage, group: groupPage },
   Clients: { clients: clientsPage, refused: refusedPage },
+  Access: { access: accessPage },
   Nodes: { nodes: nodesPage },
   Changes: { changes: timelinePage },
 };
@@ -82,13 +85,19 @@ function bar(admitted, current) {
       h(
         "nav",
         { "aria-label": "Main" },
-        Object.entries(MENU).map(([label, pages]) =>
-          h(
-            "a",
-            { href: href(Object.keys(pages)[0]), "aria-current": label === current && "page" },
-            label,
+        Object.entries(MENU)
+          .filter(([label]) => label !== "Access" || may("describe_access"))
+          .map(([label, pages]) =>
+            h(
+              "a",
+              {
+                key: label,
+                href: href(Object.keys(pages)[0]),
+                "aria-current": label === current && "page",
+              },
+              label,
+            ),
           ),
-        ),
       ),
       account(),
     ],
@@ -133,13 +142,15 @@ function draw() {
     if (!admitted) return loginPage();
     return current ? MENU[current][page](params) : heading("This page does not exist");
   });
+  const header = bar(admitted, current);
+  const dialog = admitted && changeDialog();
   schedulePolls();
   patch(root, [
-    bar(admitted, current),
+    header,
     staleBanner(),
     h("main.stack", { key: `${page} ${params.name}`, tabindex: -1 }, content),
     footer(),
-    admitted && changeDialog(),
+    dialog,
   ]);
   forgetUnused();
   releasePlots();
@@ -155,7 +166,8 @@ addEventListener("hashchange", () => {
 });
 addEventListener("keydown", (event) => {
   const search = root.querySelector("input[type=search], input[name=text]");
-  if (event.key !== "/" || event.target instanceof HTMLInputElement) return;
+  const typing = event.target instanceof Element && event.target.matches("input, textarea");
+  if (event.key !== "/" || typing) return;
   if (!(search instanceof HTMLElement)) return;
   event.preventDefault();
   search.focus();

@@ -1,12 +1,12 @@
 // Every change goes through one dialog. The node previews the change while the user types, and the
 // button sends exactly the request whose preview is shown.
 
-/** @import {Answer, Integer} from "./api.js" */
+/** @import {Answer, Integer, Query} from "./api.js" */
 /** @import {Child} from "./dom.js" */
 /** @import {Values} from "./parts.js" */
 import { post } from "./api.js";
 import { h, redraw } from "./dom.js";
-import { button, command, notice, prose, warnings, withValues } from "./parts.js";
+import { button, command, link, notice, prose, warnings, withValues } from "./parts.js";
 import { refresh } from "./poll.js";
 import { session } from "./session.js";
 import { remember } from "./state.js";
@@ -14,17 +14,19 @@ import { table } from "./table.js";
 
 /**
  * @typedef {{done: boolean, description: string, warnings?: string[], command: string,
- *   refusal?: string, moves?: {partition: number, from_record?: Integer, to_record?: Integer}[]}}
- *   Preview
+ *   refusal?: string, moves?: {partition: number, from_record?: Integer, to_record?: Integer}[],
+ *   partition?: number, record?: Integer | null}} Preview
  * @typedef {object} Change
  * @property {string} title
  * @property {string} verb The verb labels the button that makes the change.
  * @property {string} path
+ * @property {boolean} allowed The caller has the rights that the change needs.
  * @property {(values: Values) => object | null} body The body is null while input is missing.
  * @property {(values: Values) => Child} [fields]
  * @property {(values: Values) => boolean} [confirmed]
  * @property {boolean} [destructive]
  * @property {() => void} [afterwards] The function runs when the dialog closes after the change.
+ * @property {(done: Preview) => Query | null} [result] The query finds a record that was written.
  * @typedef {{change: Change, values: Values, answer: Answer<Preview>, timer?: number,
  *   asking?: boolean, phase: "previewing" | "previewed" | "sending" | "sent"}} Dialog
  */
@@ -99,12 +101,12 @@ async function submit(dialog) {
 }
 
 /**
- * Describes a button that opens the dialog.
+ * Describes a button that opens the dialog, unless the caller may not make the change.
  * @param {string} label
  * @param {Change} change
  */
 export function changeButton(label, change, style = "") {
-  const refusal = session.data?.changes_refusal;
+  if (session.data?.changes_refusal || !change.allowed) return null;
   return button(
     label,
     () => {
@@ -114,12 +116,12 @@ export function changeButton(label, change, style = "") {
       schedulePreview(dialog, 0);
       redraw();
     },
-    { class: style, disabled: Boolean(refusal), title: refusal, "aria-haspopup": "dialog" },
+    { class: style, "aria-haspopup": "dialog" },
   );
 }
 
 /** @param {Dialog} dialog */
-function outcome({ answer: { data, failure }, phase }) {
+function outcome({ change, answer: { data, failure }, phase }) {
   if (failure) {
     return [
       notice("bad", failure.message),
@@ -129,9 +131,11 @@ function outcome({ answer: { data, failure }, phase }) {
     ];
   }
   if (!data) return h("p.muted", {}, "What the change does, and its command, will appear here.");
+  const written = data.done && !session.data?.records_refusal && change.result?.(data);
   return [
     data.done ? notice("good", "The change was made.") : h("h3", {}, "What will happen"),
     h("p", {}, prose(data.description)),
+    written && h("p", {}, link("records", written, `Show ${written.from}`)),
     warnings(data.warnings),
     data.refusal && notice("bad", data.refusal),
     data.moves?.[0] &&

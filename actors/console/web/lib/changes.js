@@ -1,103 +1,11 @@
-// The functions define the changes of docs/api/changes.md: their fields and their requests. The
-// node validates all input, so its messages are the same as in a terminal.
+// The functions define the changes of groups, nodes and problems in docs/api/changes.md: their
+// fields and their requests. The node validates all input, so its messages are those of a terminal.
 
 /** @import {Integer} from "./api.js" */
 /** @import {Change} from "./change_dialog.js" */
 /** @import {Values} from "./parts.js" */
-import { h } from "./dom.js";
-import { choice, field } from "./parts.js";
-import { href } from "./route.js";
-
-/** @param {string} blank The word says what an empty field means. */
-function topicFields(blank) {
-  return [
-    field("Partitions", "partitions", { placeholder: blank, inputmode: "numeric" }),
-    field("Replicas", "replicas", { placeholder: blank, inputmode: "numeric" }),
-    field("Maximum age, such as 7d", "max_age", { placeholder: blank }),
-    field("Maximum size, such as 10GiB", "max_bytes", { placeholder: blank }),
-    choice("Compaction", "compact", [
-      ["", blank],
-      ["on", "on"],
-      ["off", "off"],
-    ]),
-    choice("Acknowledged by", "mode", [
-      ["", blank],
-      ["L2", "a majority (L2)"],
-      ["L1", "the leader (L1)"],
-    ]),
-    choice("Durability", "durability", [
-      ["", blank],
-      ["fsync", "fsync"],
-      ["written", "written"],
-      ["memory", "memory"],
-    ]),
-  ];
-}
-
-/** @param {Values} values */
-function topicBody(values) {
-  return Object.fromEntries(
-    Object.entries(values)
-      .filter(([, value]) => value.trim())
-      .map(([name, value]) => [name, name === "compact" ? value === "on" : value.trim()]),
-  );
-}
-
-/** @returns {Change} */
-export function createTopic() {
-  return {
-    title: "Create a topic",
-    verb: "Create",
-    path: "topic/create",
-    fields: () => [field("Name", "name"), topicFields("default")],
-    body: (values) => (values.name ? topicBody(values) : null),
-  };
-}
-
-/** @param {string} name @returns {Change} */
-export function editTopic(name) {
-  return {
-    title: `Edit topic ${name}`,
-    verb: "Save",
-    path: "topic/set",
-    fields: () => topicFields("unchanged"),
-    body: (values) => (Object.values(values).some(Boolean) ? { ...topicBody(values), name } : null),
-  };
-}
-
-/**
- * @param {string} name
- * @param {{name: string, value?: string, default?: string}} setting
- * @returns {Change}
- */
-export function editSetting(name, setting) {
-  return {
-    title: `Change a setting of ${name}`,
-    verb: "Save",
-    path: "topic/set",
-    fields: () =>
-      field(`${setting.name} (an empty field restores the default)`, "value", {
-        value: setting.value,
-        placeholder: setting.default,
-      }),
-    body: ({ value }) =>
-      value === undefined ? null : { name, settings: { [setting.name]: value.trim() } },
-  };
-}
-
-/** @param {string} name @returns {Change} */
-export function deleteTopic(name) {
-  return {
-    title: `Delete topic ${name}`,
-    verb: "Delete",
-    path: "topic/delete",
-    destructive: true,
-    fields: () => field("Type the topic's name to confirm", "confirmation"),
-    body: () => ({ name }),
-    confirmed: (values) => values.confirmation === name,
-    afterwards: () => location.assign(href("topics")),
-  };
-}
+import { checkbox, choice, field } from "./parts.js";
+import { may } from "./rights.js";
 
 /**
  * Describes the field that a kind of place needs.
@@ -132,6 +40,7 @@ export function moveOffsets(group, topics, partition) {
     title: `Move offsets of ${group}`,
     verb: "Move",
     path: "group/reset",
+    allowed: may("move_offsets", group),
     destructive: true,
     fields: ({ to }) => [
       topics.length
@@ -178,15 +87,11 @@ export function skipRecord(group, { topic, partition, record }, copies) {
     title: `${verb} record ${record} of ${topic}/${partition}`,
     verb,
     path: "group/skip",
+    allowed: may("move_offsets", group) && may("consume", topic),
     destructive: true,
     fields: () => [
       copies && field("Copy to topic", "copy_to", { value: suggested }),
-      h(
-        "label.check",
-        {},
-        h("input", { type: "checkbox", name: "kick" }),
-        "First remove running members that are in the way",
-      ),
+      checkbox("First remove running members that are in the way", "kick"),
     ],
     body: ({ copy_to = suggested, kick }) =>
       copy_to.trim()
@@ -205,5 +110,37 @@ export function skipRecord(group, { topic, partition, record }, copies) {
 /** @param {number} node @param {boolean} undo @returns {Change} */
 export function drainNode(node, undo) {
   const verb = undo ? "Stop draining" : "Drain";
-  return { title: `${verb} node ${node}`, verb, path: "node/drain", body: () => ({ node, undo }) };
+  return {
+    title: `${verb} node ${node}`,
+    verb,
+    path: "node/drain",
+    allowed: may("alter_cluster"),
+    body: () => ({ node, undo }),
+  };
+}
+
+/** @param {string} problem @param {boolean} withdraws @returns {Change} */
+export function acknowledge(problem, withdraws) {
+  const hour = "3600";
+  return {
+    title: withdraws ? "Withdraw the acknowledgement" : "Acknowledge the problem",
+    verb: withdraws ? "Withdraw" : "Acknowledge",
+    path: "problems/acknowledge",
+    allowed: may("alter_cluster"),
+    fields: () =>
+      !withdraws && [
+        choice("For", "seconds", [
+          [hour, "1 hour"],
+          ["14400", "4 hours"],
+          ["86400", "1 day"],
+          ["604800", "7 days"],
+          ["2592000", "30 days"],
+        ]),
+        field("Note for others", "note"),
+      ],
+    body: ({ seconds = hour, note }) =>
+      withdraws
+        ? { problem, seconds: 0 }
+        : { problem, seconds: Number(seconds), note: note?.trim() || null },
+  };
 }

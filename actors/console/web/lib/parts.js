@@ -211,6 +211,21 @@ export function choice(label, name, options, initial) {
   );
 }
 
+/** @param {string} label @param {string} name @param {number} rows */
+export function textArea(label, name, rows) {
+  return h(
+    "label.wide",
+    { key: name },
+    h("span", {}, label),
+    h("textarea", { name, rows, autocapitalize: "off", spellcheck: "false" }),
+  );
+}
+
+/** @param {string} label @param {string} name */
+export function checkbox(label, name) {
+  return h("label.check", { key: name }, h("input", { type: "checkbox", name }), label);
+}
+
 /** @typedef {Record<string, string>} Values */
 
 /**

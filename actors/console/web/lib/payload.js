@@ -5,7 +5,7 @@
  *   Payload
  */
 
-const HEX_ROW_BYTES = 16;
+const HEX_ROW_BYTES = 8; // Longer rows fit neither beside the list of records nor on a phone.
 const DEEPEST_INDENT = 20; // Unbounded indents would make deeply nested JSON quadratic in size.
 const PREVIEW_LENGTH = 200;
 

@@ -3,10 +3,13 @@
 
 /** @import {Child} from "./dom.js" */
 /** @import {Tone} from "./parts.js" */
+import { changeButton } from "./change_dialog.js";
+import { acknowledge } from "./changes.js";
 import { h } from "./dom.js";
-import { age, moment } from "./format.js";
+import { age, moment, sentence } from "./format.js";
 import {
   badge,
+  button,
   clientLink,
   command,
   definitions,
@@ -21,7 +24,8 @@ import {
  * @typedef {{names: string[], total: number}} Names
  * @typedef {{kind: string, severity: string, title: string, cause: string, remedy: string,
  *   commands: {label: string, command: string}[], since_ms: number | null, nodes: number[],
- *   topics: Names, groups: Names, clients: Names}} Problem
+ *   topics: Names, groups: Names, clients: Names, id?: string,
+ *   acknowledged?: {by: string, time_ms: number, until_ms: number, note: string} | null}} Problem
  */
 
 /** @type {Record<string, Tone>} */
@@ -37,12 +41,65 @@ export function since(sinceMs, nowMs) {
   return `for ${age(nowMs - sinceMs)}, since ${moment(sinceMs)}`;
 }
 
-/** @param {Problem} problem @param {number} nowMs */
-export function problemCard(problem, nowMs) {
-  const tone = TONES[problem.severity] ?? "info";
+/** @param {Problem} problem */
+export function isUrgent({ severity, acknowledged }) {
+  return severity === "critical" || (severity !== "advice" && !acknowledged);
+}
+
+/** An acknowledged warning loses its colour, but a critical problem keeps it. */
+function toneOf(/** @type {Problem} */ { severity, acknowledged }) {
+  return acknowledged && severity !== "critical" ? "plain" : (TONES[severity] ?? "info");
+}
+
+/** @param {Problem} problem */
+function acknowledgement({ acknowledged: seen }) {
+  if (!seen) return null;
+  return h(
+    "p.notice.plain",
+    {},
+    "Acknowledged by ",
+    h("bdi", {}, seen.by || "anonymous"),
+    ` at ${moment(seen.time_ms)}, until ${moment(seen.until_ms)}`,
+    seen.note && [": ", h("bdi", {}, seen.note)],
+  );
+}
+
+/**
+ * Lists the titles of the cards on the page. The list appears on a phone, where one card fills the
+ * screen.
+ * @param {Problem[]} problems
+ */
+export function problemIndex(problems) {
+  const show = (/** @type {number} */ at) =>
+    document.querySelectorAll("article.problem")[at]?.scrollIntoView();
+  return (
+    problems.length > 1 &&
+    h(
+      "ol.card.problem-index",
+      { "aria-label": "All problems" },
+      problems.map((problem, at) =>
+        h(
+          "li",
+          {},
+          badge(toneOf(problem), problem.acknowledged ? "acknowledged" : problem.severity),
+          button(sentence(problem.title), () => show(at)),
+        ),
+      ),
+    )
+  );
+}
+
+/**
+ * @param {Problem} problem
+ * @param {number} nowMs
+ * @param {boolean} acknowledgeable Only the first page knows which problems are acknowledged.
+ */
+export function problemCard(problem, nowMs, acknowledgeable = false) {
+  const tone = toneOf(problem);
+  const withdraws = Boolean(problem.acknowledged);
   return h(
     `article.card.problem.${tone}`,
-    { key: `${problem.kind} ${problem.groups.names[0]}` },
+    { key: problem.id ?? `${problem.kind} ${problem.groups.names[0]}` },
     h(
       "div.stack",
       {},
@@ -51,8 +108,16 @@ export function problemCard(problem, nowMs) {
         {},
         badge(tone, problem.severity),
         problem.since_ms && h("span.muted.small", {}, since(problem.since_ms, nowMs)),
+        acknowledgeable &&
+          problem.id &&
+          changeButton(
+            withdraws ? "Withdraw…" : "Acknowledge…",
+            acknowledge(problem.id, withdraws),
+            "slim",
+          ),
       ),
       h("h2", {}, prose(problem.title)),
+      acknowledgement(problem),
       h("p", {}, prose(problem.cause)),
       h(
         "dl.affected",

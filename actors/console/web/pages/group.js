@@ -4,6 +4,8 @@
 /** @import {Samples, Steps} from "../lib/history.js" */
 /** @import {Problem} from "../lib/problem.js" */
 /** @import {Params} from "../lib/route.js" */
+/** @import {Column} from "../lib/table.js" */
+/** @import {Gap} from "./group_gaps.js" */
 /** @import {GroupSummary} from "./groups.js" */
 import { changeButton } from "../lib/change_dialog.js";
 import { moveOffsets } from "../lib/changes.js";
@@ -29,8 +31,9 @@ import { plot } from "../lib/plot.js";
 import { poll } from "../lib/poll.js";
 import { problemCard, since } from "../lib/problem.js";
 import { pager, paging, table } from "../lib/table.js";
+import { gapSection } from "./group_gaps.js";
 import { statusBadge } from "./groups.js";
-import { nameOf, stuckCard } from "./stuck_card.js";
+import { isSuspect, nameOf, stuckCard } from "./stuck_card.js";
 
 /**
  * @typedef {{topic: string, partition: number}} Partition
@@ -39,13 +42,14 @@ import { nameOf, stuckCard } from "./stuck_card.js";
  * @typedef {Partition & {member: string, committed: boolean, next_record: Integer | null,
  *   lag_records: Integer | null, lag_bytes: Integer | null, lag_seconds: number | null}} Progress
  * @typedef {Partition & {record: Integer, since_ms: number, member: string, client_id: string,
- *   host: string, departures: number}} Stuck
+ *   host: string, departures: number, failed_attempts?: number}} Stuck
  * @typedef {{id: string, state: string, since_ms: number, timeout_ms: number, partitions: string[],
  *   holds_offsets: boolean, command: string}} Transaction
  * @typedef {GroupSummary & {coordinator: number | null, generation: number, rebalancing: boolean,
  *   assignor: string, members: Member[], total_partitions: number, partitions: Progress[],
  *   stuck: Stuck[], rebalances: {time_ms: number, generation: number, text: string}[],
- *   transactions: Transaction[], problems: Problem[], notices: string[]}} Group
+ *   transactions: Transaction[], problems: Problem[], notices: string[], gaps?: Gap[],
+ *   outliers: Record<string, number>}} Group
  */
 
 /** @param {string} name */
@@ -91,10 +95,16 @@ function transactionTable(transactions) {
 }
 
 /** @param {Group} group */
-function partitionTable({ name, partitions }) {
-  return table("Partitions", partitions, nameOf, [
-    ["Partition", (each) => link("topic", { name: each.topic }, nameOf(each))],
-    ["Member", (each) => each.member || UNKNOWN],
+function partitionTable({ name, partitions, outliers }) {
+  /** @type {Column<Progress>[]} */
+  const columns = [
+    [
+      "Partition",
+      (each) => link("topic", { name: each.topic }, nameOf(each)),
+      undefined,
+      "partition",
+    ],
+    ["Member", (each) => each.member || UNKNOWN, undefined, "member"],
     [
       "Next record",
       ({ topic, partition, next_record: next, committed }) =>
@@ -106,15 +116,16 @@ function partitionTable({ name, partitions }) {
         ),
       "number",
     ],
-    ["Lag in records", (each) => count(each.lag_records), "number"],
-    ["Lag in bytes", (each) => bytes(each.lag_bytes), "number"],
-    ["Lag in time", (each) => seconds(each.lag_seconds), "number"],
+    ["Lag in records", (each) => count(each.lag_records), "number", "lag_records"],
+    ["Lag in bytes", (each) => bytes(each.lag_bytes), "number", "lag_bytes"],
+    ["Lag in time", (each) => seconds(each.lag_seconds), "number", "lag_seconds"],
     [
       "Action",
       (each) => changeButton("Move…", moveOffsets(name, [each.topic], each.partition)),
       "action",
     ],
-  ]);
+  ];
+  return table("Partitions", partitions, nameOf, columns, outliers);
 }
 
 /**
@@ -137,10 +148,17 @@ function ranges(numbers) {
 /** @param {Member[]} members */
 function memberTable(members) {
   return table("Members", members, (member) => member.name, [
-    ["Member", (member) => [member.name, " ", member.static && badge("plain", "static")]],
+    [
+      "Member",
+      (member) => [member.name, " ", member.static && badge("plain", "static")],
+      undefined,
+      (member) => member.name,
+    ],
     [
       "Client",
       (member) => twoLines(member.client_id ? clientLink(member.client_id) : UNKNOWN, member.host),
+      undefined,
+      (member) => member.client_id,
     ],
     [
       "Assignment",
@@ -150,6 +168,8 @@ function memberTable(members) {
               h("div", {}, topicLink(each.topic), ` ${ranges(each.partitions)}`),
             )
           : "none",
+      undefined,
+      (member) => -member.assignment.reduce((sum, each) => sum + each.partitions.length, 0),
     ],
   ]);
 }
@@ -159,6 +179,8 @@ function details(group, params) {
   const { members, rebalances, transactions } = group;
   // Records of LWP v1 clients may have no number, and can then be neither opened nor skipped.
   const stuck = group.stuck.filter((each) => each.record != null);
+  const suspected = stuck.some(isSuspect);
+  const card = stuck.length > 0 && stuckCard({ ...group, stuck }, params.stuck);
   return [
     warnings(group.notices),
     figures({
@@ -172,10 +194,12 @@ function details(group, params) {
       Coordinator: group.coordinator != null && `node ${group.coordinator}`,
       "Last rebalance": moment(rebalances[0]?.time_ms),
     }),
-    stuck.length > 0 && stuckCard({ ...group, stuck }, params.stuck),
+    suspected && card,
     group.problems
-      .filter((problem) => !stuck.length || problem.kind !== "group_stuck")
+      .filter((problem) => !suspected || problem.kind !== "group_stuck")
       .map((problem) => problemCard(problem, Date.now())),
+    !suspected && card,
+    gapSection(group),
     transactions.length > 0 &&
       section("Transactions that hold it up", transactionTable(transactions)),
     section("Lag", lagPlots(group.name), rangeSwitch()),

@@ -3,6 +3,7 @@
 /** @import {Integer, Query} from "../lib/api.js" */
 /** @import {Tone} from "../lib/parts.js" */
 /** @import {Params} from "../lib/route.js" */
+/** @import {Column} from "../lib/table.js" */
 import { h } from "../lib/dom.js";
 import { count, moment, seconds } from "../lib/format.js";
 import {
@@ -20,8 +21,10 @@ import { filter, pager, paging, table } from "../lib/table.js";
 
 /**
  * @typedef {{name: string, protocol: string, status: string, since_ms: number | null,
- *   topics: string[], lag_records: Integer | null, lag_seconds: number | null}} GroupSummary
- * @typedef {{total: number, notices: string[], groups: (GroupSummary & {members: number})[]}}
+ *   topics: string[], lag_records: Integer | null, lag_seconds: number | null,
+ *   missed_records?: Integer}} GroupSummary
+ * @typedef {GroupSummary & {members: number}} Row
+ * @typedef {{total: number, notices: string[], groups: Row[], outliers: Record<string, number>}}
  *   Groups
  */
 
@@ -29,36 +32,42 @@ const LISTED_TOPICS = 3;
 /** @type {Record<string, Tone>} */
 const TONES = { stuck: "bad", unstable: "warn", lagging: "warn", stopped: "warn", reading: "good" };
 
-/** @param {GroupSummary} group */
-export function statusBadge({ status }) {
-  return badge(TONES[status] ?? "plain", status);
+/**
+ * A group that reads is not green while it has a problem, or after it has passed over records.
+ * @param {GroupSummary & {problems?: unknown[]}} group
+ */
+export function statusBadge({ status, problems, missed_records }) {
+  const doubtful = status === "reading" && (problems?.length || missed_records);
+  return badge((!doubtful && TONES[status]) || "plain", status);
 }
+
+/** @param {Row} group */
+function state(group) {
+  return h(
+    "div.row",
+    {},
+    statusBadge(group),
+    group.since_ms && h("span.muted.small", {}, `since ${moment(group.since_ms)}`),
+    Boolean(group.missed_records) && badge("plain", `${count(group.missed_records)} in gaps`),
+  );
+}
+
+/** @type {Column<Row>[]} */
+const COLUMNS = [
+  ["Group", (group) => groupLink(group.name), undefined, "name"],
+  ["Status", state, undefined, "status"],
+  ["Topics", ({ topics }) => listed(topics.slice(0, LISTED_TOPICS).map(topicLink), topics.length)],
+  ["Members", (group) => count(group.members), "number", "members"],
+  ["Lag in records", (group) => count(group.lag_records), "number", "lag_records"],
+  ["Lag in time", (group) => seconds(group.lag_seconds), "number", "lag_seconds"],
+];
 
 /** @param {Query} query @param {string} none The text replaces an empty table. */
 export function groupList(query, none) {
   return loaded(poll("groups", { ...query, ...paging() }), (/** @type {Groups} */ list) => [
     warnings(list.notices),
     list.total
-      ? table("Consumer groups", list.groups, (group) => group.name, [
-          ["Group", (group) => groupLink(group.name)],
-          [
-            "Status",
-            (group) =>
-              h(
-                "div.row",
-                {},
-                statusBadge(group),
-                group.since_ms && h("span.muted.small", {}, `since ${moment(group.since_ms)}`),
-              ),
-          ],
-          [
-            "Topics",
-            ({ topics }) => listed(topics.slice(0, LISTED_TOPICS).map(topicLink), topics.length),
-          ],
-          ["Members", (group) => count(group.members), "number"],
-          ["Lag in records", (group) => count(group.lag_records), "number"],
-          ["Lag in time", (group) => seconds(group.lag_seconds), "number"],
-        ])
+      ? table("Consumer groups", list.groups, (group) => group.name, COLUMNS, list.outliers)
       : empty(
           none,
           h("p", {}, "A group is listed when it has members or offsets, and you may describe it."),

@@ -7,10 +7,12 @@
 import { changeButton } from "../lib/change_dialog.js";
 import { drainNode } from "../lib/changes.js";
 import { h } from "../lib/dom.js";
-import { bytes, count, UNKNOWN, words } from "../lib/format.js";
+import { age, bytes, count, rounded, UNKNOWN, words } from "../lib/format.js";
 import { rangeSwitch } from "../lib/history.js";
 import { badge, heading, link, loaded, section, twoLines, warnings } from "../lib/parts.js";
 import { poll } from "../lib/poll.js";
+import { isUrgent } from "../lib/problem.js";
+import { route } from "../lib/route.js";
 import { table } from "../lib/table.js";
 import { clusterPlots } from "./cluster_plots.js";
 
@@ -18,8 +20,11 @@ import { clusterPlots } from "./cluster_plots.js";
  * @typedef {{id: number, state: string, draining: boolean, controller: boolean, address: string,
  *   rack: string, version: string, replicas: number | null, leads: number | null,
  *   disk_total_bytes: number | null, disk_free_bytes: number | null}} ClusterNode
+ * @typedef {{id: number, cpu_percent?: number, resident_bytes?: number, available_bytes?: number,
+ *   uptime_ms?: number}} Usage
  */
 
+const USAGE_REFRESH_MS = 10_000;
 /** @type {Record<string, Tone>} */
 const TONES = { healthy: "good", joining: "warn", unready: "warn", unknown: "plain" };
 
@@ -34,27 +39,59 @@ function disk({ state, disk_total_bytes: total, disk_free_bytes: free }) {
   return twoLines(bar, `${bytes(free)} free of ${bytes(total)}`);
 }
 
-/** @param {ClusterNode[]} nodes */
-export function nodeTable(nodes) {
+/** @param {ClusterNode} node @param {Now} now */
+function states(node, { nodes, problems }) {
+  const warned = problems.some((each) => isUrgent(each) && each.nodes.includes(node.id));
+  return h(
+    "div.row",
+    {},
+    node.state === "healthy" && warned
+      ? link("", {}, badge("warn", "has a problem"))
+      : badge(TONES[node.state] ?? "bad", words(node.state)),
+    node.draining && badge("warn", "draining"),
+    nodes.length > 1 && node.controller && badge("plain", "controller"),
+  );
+}
+
+/** @param {Usage} usage */
+function memory({ resident_bytes, available_bytes }) {
+  return twoLines(
+    bytes(resident_bytes),
+    available_bytes != null && `${bytes(available_bytes)} available`,
+  );
+}
+
+/** @param {Now} now */
+export function nodeTable(now) {
+  const { nodes } = now;
   const several = nodes.length > 1;
-  return table("Nodes", nodes, (node) => node.id, [
-    ["Node", (node) => twoLines(link("nodes", { node: node.id }, `Node ${node.id}`), node.address)],
+  /** @type {Usage[]} */
+  const usage = poll("nodes", { sort: route().params.sort }, USAGE_REFRESH_MS).data?.nodes ?? [];
+  const place = (/** @type {ClusterNode} */ node) => usage.findIndex(({ id }) => id === node.id);
+  const rows = nodes
+    .map((node) => ({ ...usage[place(node)], ...node }))
+    .sort((one, other) => place(one) - place(other));
+  return table("Nodes", rows, (node) => node.id, [
     [
-      "State",
-      (node) =>
-        h(
-          "div.row",
-          {},
-          badge(TONES[node.state] ?? "bad", words(node.state)),
-          node.draining && badge("warn", "draining"),
-          several && node.controller && badge("plain", "controller"),
-        ),
+      "Node",
+      (node) => twoLines(link("nodes", { node: node.id }, `Node ${node.id}`), node.address),
+      undefined,
+      "id",
     ],
-    nodes.some((node) => node.rack) && ["Rack", (node) => node.rack],
-    ["Version", (node) => node.version || UNKNOWN],
-    ["Disk", disk],
-    ["Leaders", (node) => count(node.leads), "number"],
-    ["Replicas", (node) => count(node.replicas), "number"],
+    ["State", (node) => states(node, now), undefined, (node) => node.state],
+    nodes.some((node) => node.rack) && ["Rack", (node) => node.rack, undefined, (node) => node.rack],
+    ["Version", (node) => node.version || UNKNOWN, undefined, (node) => node.version],
+    ["Disk", disk, undefined, (node) => node.disk_free_bytes],
+    [
+      "CPU",
+      ({ cpu_percent: cpu }) => (cpu == null ? UNKNOWN : `${rounded(cpu)} %`),
+      "number",
+      "cpu_percent",
+    ],
+    ["Memory", memory, "number", "resident_bytes"],
+    ["Uptime", (node) => age(node.uptime_ms), "number", "uptime_ms"],
+    ["Leaders", (node) => count(node.leads), "number", (node) => node.leads],
+    ["Replicas", (node) => count(node.replicas), "number", (node) => node.replicas],
     several && [
       "Action",
       (node) =>
@@ -73,7 +110,7 @@ export function nodesPage(params) {
   const answer = poll("now");
   return [
     heading("Nodes"),
-    loaded(answer, (now) => [warnings(now.notices), nodeTable(now.nodes)]),
+    loaded(answer, (now) => [warnings(now.notices), nodeTable(now)]),
     section(
       params.node ? `Activity of node ${params.node}` : "Activity of all nodes",
       clusterPlots(params),

@@ -9,7 +9,7 @@ import { clock, counted } from "../lib/format.js";
 import { range, rangeSwitch } from "../lib/history.js";
 import { link, loaded, notice, prose, section, warnings } from "../lib/parts.js";
 import { poll } from "../lib/poll.js";
-import { problemCard } from "../lib/problem.js";
+import { isUrgent, problemCard, problemIndex } from "../lib/problem.js";
 import { clusterPlots } from "./cluster_plots.js";
 import { nodeTable } from "./nodes.js";
 import { recentChanges } from "./timeline.js";
@@ -25,8 +25,8 @@ const SIGNS = { healthy: ["good", "✓"], warning: ["warn", "!"], degraded: ["ba
 /** @param {Now} now @param {boolean} stale */
 function verdict(now, stale) {
   const [tone, sign] = (!stale && SIGNS[now.state]) || ["plain", "?"];
-  const urgent =
-    now.problems.filter((each) => each.severity !== "advice").length + now.omitted_problems;
+  const urgent = now.problems.filter(isUrgent).length + now.omitted_problems;
+  const acknowledged = now.problems.filter((each) => each.acknowledged).length;
   return h(
     `div.verdict.${tone}`,
     {},
@@ -41,6 +41,7 @@ function verdict(now, stale) {
         [
           now.cluster && `Cluster ${now.cluster}`,
           urgent && counted(urgent, "problem"),
+          acknowledged && `${acknowledged} acknowledged`,
           `Seen from node ${now.node} at ${clock(now.time_ms)}`,
         ]
           .filter(Boolean)
@@ -57,8 +58,7 @@ function verdict(now, stale) {
  */
 function repeatsLast(problems) {
   const leads = (/** @type {Problem} */ problem) =>
-    problem.severity !== "advice" &&
-    problem === problems.find((each) => each.kind === problem.kind);
+    problem === problems.find((each) => each.kind === problem.kind && isUrgent(each));
   return [...problems.filter(leads), ...problems.filter((problem) => !leads(problem))];
 }
 
@@ -74,7 +74,8 @@ export function nowPage(params) {
         h(
           "div.stack",
           {},
-          repeatsLast(now.problems).map((problem) => problemCard(problem, now.time_ms)),
+          problemIndex(repeatsLast(now.problems)),
+          repeatsLast(now.problems).map((problem) => problemCard(problem, now.time_ms, true)),
           now.omitted_problems > 0 &&
             notice("warn", `The list omits ${counted(now.omitted_problems, "problem")}.`),
           warnings(now.notices),
@@ -86,6 +87,6 @@ export function nowPage(params) {
       section("Activity", clusterPlots(params), rangeSwitch()),
       section("What changed", recentChanges(), link("changes", { range: range() }, "Show all")),
     ),
-    answer.data && section("Nodes", nodeTable(answer.data.nodes)),
+    answer.data && section("Nodes", nodeTable(answer.data)),
   ];
 }

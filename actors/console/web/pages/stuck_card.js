@@ -12,6 +12,9 @@ import { setParams } from "../lib/route.js";
 
 export const nameOf = (/** @type {Partition} */ each) => `${each.topic}/${each.partition}`;
 
+/** A record is suspected only after two consumers have started on it and ended without a commit. */
+export const isSuspect = (/** @type {Stuck} */ stuck) => (stuck.failed_attempts ?? 0) >= 2;
+
 /**
  * Says what the group's protocol allows.
  * @param {Group} group
@@ -41,7 +44,10 @@ function stuckRecord({ topic, partition, record }) {
 
 /** @param {Group} group @param {string} [chosen] */
 export function stuckCard(group, chosen) {
-  const stuck = group.stuck.find((each) => nameOf(each) === chosen) ?? group.stuck[0];
+  const stuck =
+    group.stuck.find((each) => nameOf(each) === chosen) ??
+    group.stuck.find(isSuspect) ??
+    group.stuck[0];
   const names = Object.fromEntries(group.stuck.map((each) => [nameOf(each), nameOf(each)]));
   const [tone, verb] = group.status === "stuck" ? ["bad", "Stuck on"] : ["warn", "Stopped before"];
   return h(
@@ -68,11 +74,17 @@ export function stuckCard(group, chosen) {
             `at least ${counted(stuck.departures, "member")} left or timed out since then`,
         }),
       ),
+      !isSuspect(stuck) &&
+        notice("plain", "Nothing shows that this record is the cause. A skip may lose a good one."),
       notice("plain", allowance(group)),
       h(
         "div.row",
         {},
-        changeButton("Copy to a topic and skip…", skipRecord(group.name, stuck, true), "primary"),
+        changeButton(
+          "Copy to a topic and skip…",
+          skipRecord(group.name, stuck, true),
+          isSuspect(stuck) ? "primary" : "",
+        ),
         changeButton("Skip…", skipRecord(group.name, stuck, false)),
       ),
     ),

@@ -9,14 +9,15 @@ import { setParams } from "../lib/route.js";
 import { filter, pager, paging, table } from "../lib/table.js";
 
 /**
- * @typedef {{time_ms: number, kind: string, topic: string | null, text: string}} Entry
+ * @typedef {{time_ms: number, kind: string, topic: string | null, text: string,
+ *   by?: string | null}} Entry
  * @typedef {{changes: Entry[], total: number}} Timeline
  */
 
 const RECENT_ENTRIES = 200;
 const RECENT_OF_A_KIND = 4;
 const KINDS = {
-  "": "All",
+  "": "Cluster",
   setting: "Settings",
   leader: "Leaders",
   node: "Nodes",
@@ -27,7 +28,7 @@ const KINDS = {
 const keyOf = (/** @type {Entry} */ entry) => `${entry.time_ms} ${entry.text}`;
 
 /**
- * Keeps the newest entries of each kind, so restarting clients do not hide a changed setting.
+ * Keeps the newest entries of each kind, so moving leaders do not hide a changed setting.
  * @param {Entry[]} changes
  */
 function newestOfEachKind(changes) {
@@ -37,9 +38,14 @@ function newestOfEachKind(changes) {
 }
 
 export function recentChanges() {
-  const answer = pollHistory("history/changes", { limit: RECENT_ENTRIES });
-  return loaded(answer, (/** @type {Timeline} */ { changes }) =>
-    changes.length
+  const answer = pollHistory("history/changes", { clients: "false", limit: RECENT_ENTRIES });
+  /** @type {Entry[]} */
+  const ofClients =
+    pollHistory("history/changes", { kind: "client", limit: RECENT_OF_A_KIND }).data?.changes ?? [];
+  return loaded(answer, (/** @type {Timeline} */ list) => {
+    const changes = [...list.changes, ...ofClients];
+    changes.sort((one, other) => other.time_ms - one.time_ms);
+    return changes.length
       ? h(
           "ol.card.timeline",
           { tabindex: 0, "aria-label": "Recent changes" },
@@ -47,13 +53,19 @@ export function recentChanges() {
             h(
               "li",
               { key: keyOf(entry) },
-              h("div.muted.small", {}, h("time", {}, moment(entry.time_ms)), ` · ${entry.kind}`),
+              h(
+                "div.muted.small",
+                {},
+                h("time", {}, moment(entry.time_ms)),
+                ` · ${entry.kind}`,
+                entry.by && [" · by ", h("bdi", {}, entry.by)],
+              ),
               prose(entry.text),
             ),
           ),
         )
-      : empty(`Nothing changed in the last ${range()}`),
-  );
+      : empty(`Nothing changed in the last ${range()}`);
+  });
 }
 
 /** @param {Params} params */
@@ -67,13 +79,14 @@ export function timelinePage({ kind = "", q }) {
       rangeSwitch(),
     ),
     loaded(
-      pollHistory("history/changes", { kind, q, ...paging() }),
+      pollHistory("history/changes", { kind, q, clients: String(Boolean(kind || q)), ...paging() }),
       (/** @type {Timeline} */ list) => [
         list.total
           ? table("Changes", list.changes, keyOf, [
               ["Time", (entry) => h("time", {}, moment(entry.time_ms)), "narrow"],
               ["Kind", (entry) => badge("plain", entry.kind), "narrow"],
               ["Change", (entry) => prose(entry.text)],
+              ["By", (entry) => entry.by && h("bdi", {}, entry.by)],
               ["Topic", (entry) => entry.topic && topicLink(entry.topic)],
             ])
           : empty(kind || q ? "No change matches" : `Nothing changed in the last ${range()}`),

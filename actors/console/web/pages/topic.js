@@ -4,9 +4,9 @@
 /** @import {Child} from "../lib/dom.js" */
 /** @import {Samples, Steps} from "../lib/history.js" */
 /** @import {Params} from "../lib/route.js" */
+/** @import {Column} from "../lib/table.js" */
 /** @import {Topic} from "./topics.js" */
 import { changeButton } from "../lib/change_dialog.js";
-import { deleteTopic, editSetting, editTopic } from "../lib/changes.js";
 import { h } from "../lib/dom.js";
 import { byteRate, bytes, count, moment, rate, sentence, UNKNOWN, words } from "../lib/format.js";
 import { pollHistory, rangeSwitch, timesOf } from "../lib/history.js";
@@ -14,8 +14,10 @@ import {
   badge,
   definitions,
   figures,
+  groupLink,
   heading,
   link,
+  listed,
   loaded,
   notice,
   section,
@@ -23,18 +25,21 @@ import {
 } from "../lib/parts.js";
 import { plot } from "../lib/plot.js";
 import { poll } from "../lib/poll.js";
+import { may } from "../lib/rights.js";
 import { href, route } from "../lib/route.js";
 import { pager, paging, table } from "../lib/table.js";
+import { deleteTopic, editSetting, editTopic, keepFor, sendRecord } from "../lib/topic_changes.js";
 import { clientList } from "./clients.js";
 import { groupList } from "./groups.js";
 
 /**
  * @typedef {{partition: number, state: string, leader?: number, replicas?: number[],
  *   in_sync?: number[], first_record?: Integer, end_record?: Integer, records?: Integer,
- *   bytes?: Integer}} Partition
+ *   bytes?: Integer, records_per_s?: number, bytes_per_s?: number}} Partition
  * @typedef {{topic: Topic, retention: string, total: number, command: string,
  *   partitions: Partition[], settings: {name: string, value?: string, default?: string,
- *   set: boolean, no_effect?: string}[]}} TopicDetails
+ *   set: boolean, no_effect?: string}[], outliers: Record<string, number>,
+ *   keep_for?: string[]}} TopicDetails
  */
 
 const TABS = {
@@ -57,18 +62,21 @@ export function topicFrame(name, body) {
       {},
       heading(
         [h("span.muted", {}, "Topic "), h("bdi", {}, name)],
+        changeButton("Send record…", sendRecord(name)),
         changeButton("Edit topic…", editTopic(name)),
         changeButton("Delete topic…", deleteTopic(name), "danger"),
       ),
       h(
         "nav.tabs",
         { "aria-label": "Topic" },
-        Object.entries(TABS).map(([page, label]) =>
-          h(
-            "a",
-            { href: href(page, { name }), "aria-current": page === route().page && "page" },
-            label,
-          ),
+        Object.entries(TABS).map(
+          ([page, label]) =>
+            (page !== "records" || page === route().page || may("consume", name)) &&
+            h(
+              "a",
+              { href: href(page, { name }), "aria-current": page === route().page && "page" },
+              label,
+            ),
         ),
       ),
     ),
@@ -101,34 +109,50 @@ function ratePlots(name) {
   });
 }
 
-/** @param {string} name @param {Partition[]} partitions */
-function partitionTable(name, partitions) {
+/** @param {Partition} partition */
+function replicaBadges({ replicas, in_sync }) {
+  return h(
+    "div.row",
+    {},
+    replicas?.map((node) =>
+      in_sync?.includes(node) === false
+        ? badge("warn", `node ${node} not in sync`)
+        : badge("plain", node),
+    ),
+  );
+}
+
+/** @param {string} name @param {Partition[]} partitions @param {Record<string, number>} outliers */
+function partitionTable(name, partitions, outliers) {
   const clustered = partitions.some((each) => each.replicas);
-  return table("Partitions", partitions, (each) => each.partition, [
-    ["Partition", ({ partition }) => link("records", { name, partition }, `${name}/${partition}`)],
-    ["State", ({ state }) => badge(state === "open" ? "good" : "bad", words(state))],
+  const title = (/** @type {Partition} */ { partition }) =>
+    may("consume", name)
+      ? link("records", { name, partition }, `${name}/${partition}`)
+      : `${name}/${partition}`;
+  /** @type {(Column<Partition> | false)[]} */
+  const columns = [
+    ["Partition", title, undefined, "partition"],
+    [
+      "State",
+      ({ state }) => badge(state === "open" ? "good" : "bad", words(state)),
+      undefined,
+      "state",
+    ],
     clustered && [
       "Leader",
       ({ leader }) => (leader == null ? badge("bad", "none") : `node ${leader}`),
+      undefined,
+      "leader",
     ],
-    clustered && [
-      "Replicas",
-      ({ replicas, in_sync }) =>
-        h(
-          "div.row",
-          {},
-          replicas?.map((node) =>
-            in_sync?.includes(node) === false
-              ? badge("warn", `node ${node} not in sync`)
-              : badge("plain", node),
-          ),
-        ),
-    ],
-    ["Start offset", (each) => each.first_record ?? UNKNOWN, "number"],
-    ["End offset", (each) => each.end_record ?? UNKNOWN, "number"],
-    ["Records", (each) => count(each.records), "number"],
-    ["Size", (each) => bytes(each.bytes), "number"],
-  ]);
+    clustered && ["Replicas", replicaBadges],
+    ["Start offset", (each) => each.first_record ?? UNKNOWN, "number", "first_record"],
+    ["End offset", (each) => each.end_record ?? UNKNOWN, "number", "end_record"],
+    ["Records", (each) => count(each.records), "number", "records"],
+    ["Size", (each) => bytes(each.bytes), "number", "bytes"],
+    ["Records in", (each) => rate(each.records_per_s), "number", "records_per_s"],
+    ["Bytes in", (each) => byteRate(each.bytes_per_s), "number", "bytes_per_s"],
+  ];
+  return table("Partitions", partitions, (each) => each.partition, columns, outliers);
 }
 
 /** @param {Params} params */
@@ -137,7 +161,7 @@ export function topicPage({ name = "" }) {
   const answer = poll("topic", { name, ...paging() });
   return topicFrame(
     name,
-    loaded(answer, ({ topic, partitions, total, command }) => [
+    loaded(answer, ({ topic, partitions, total, command, outliers }) => [
       Boolean(topic.unavailable) &&
         notice("bad", `No leader answers for ${topic.unavailable} of ${total} partitions.`),
       figures({
@@ -148,7 +172,7 @@ export function topicPage({ name = "" }) {
         Keeps: topic.keeps ?? UNKNOWN,
       }),
       section("Activity", ratePlots(name), rangeSwitch()),
-      section("Partitions", [partitionTable(name, partitions), pager(total)]),
+      section("Partitions", [partitionTable(name, partitions, outliers), pager(total)]),
       terminalHint(command),
     ]),
   );
@@ -160,12 +184,20 @@ export function topicSettingsPage({ name = "" }) {
   const answer = poll("topic", { name, limit: 1 });
   return topicFrame(
     name,
-    loaded(answer, ({ topic, retention, settings }) => [
+    loaded(answer, ({ topic, retention, settings, keep_for: kept }) => [
       h(
         "dl.card.padded.pairs",
         {},
         definitions({
           Retention: sentence(retention),
+          "Kept for":
+            settings.length > 0 &&
+            h(
+              "div.row",
+              {},
+              h("span", {}, kept?.length ? listed(kept.map(groupLink)) : "no consumer group"),
+              changeButton("Keep for groups…", keepFor(name, kept ?? []), "slim"),
+            ),
           Mode: `${topic.mode}: ${topic.mode === "L1" ? "the leader" : "a majority of the replicas"} acknowledges`,
           Durability: topic.durability,
           Created: moment(topic.created_ms),
@@ -176,7 +208,7 @@ export function topicSettingsPage({ name = "" }) {
         [...settings].sort((one, other) => Number(other.set) - Number(one.set)),
         (setting) => setting.name,
         [
-          ["Setting", (setting) => h("code", {}, setting.name)],
+          ["Setting", (setting) => h("code", {}, setting.name), undefined, ({ name: by }) => by],
           [
             "Value",
             (setting) => h("div.row", {}, setting.value, setting.set && badge("info", "set")),
@@ -197,7 +229,7 @@ export function topicSettingsPage({ name = "" }) {
 export function topicClientsPage({ name = "" }) {
   return topicFrame(
     name,
-    clientList({ topic: name, sort: "writes" }, "No client writes or reads this topic"),
+    clientList({ topic: name, sort: route().params.sort ?? "writes" }, "No client writes or reads this topic"),
   );
 }
 
