@@ -32,6 +32,7 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
         "actors/console/*": ["client/net/", "client/admin/", "client/consumer/",
                              "client/producer/", "client/records/", "client/health/"],
         "actors/health/hold_*": ["client/"],
+        "actors/health/key_sampler.*": ["client/"],
         "actors/groups/lag_*": ["client/"],  # asks its own node as a client, too
         "client/cli/apply/*": ["cluster/security/"],
         "client/cli/*inspect*": ["storage/"],
