@@ -87,6 +87,8 @@ class Alone(HistoryTest):
             self.assertEqual(changes(api, kind="setting"), settings)
             self.assertEqual(changes(api, kind="setting", offset=1, limit=2), settings[1:3])
             self.assertIn("A client (anonymous) at 127.0.0.1 connected with LWP", changes(api, kind="client"))
+            kinds = {each["kind"] for each in api.get("history/changes", clients=False)["changes"]}
+            self.assertEqual(kinds & {"setting", "client"}, {"setting"})
 
             node.restart()
             self.eventually(lambda: changes(api, kind="node"), [

@@ -180,7 +180,8 @@ class Guards(browser.Test):
         self.visit("records", name="cards")
         self.expect("hidden, 6 B")
         self.assertNotRegex(self.page.innerText("main"), "secret|Download")
-        self.assertEqual(self.page.texts("button:disabled"), ["Edit topic…", "Delete topic…"])
+        self.assertEqual(self.page.texts('button[aria-haspopup="dialog"]'), [])
+        self.expect("Read-only", within="header")
 
 
 if __name__ == "__main__":
