@@ -4,11 +4,13 @@
 
 #include "actors/console/command_words.hpp"
 #include "actors/console/parameters.hpp"
+#include "actors/console/record_decoding.hpp"
 #include "actors/console/refresh_time.hpp"
 #include "client/consumer/record_scan.hpp"
 #include "client/records/json_line.hpp"
 #include "client/records/text.hpp"
 #include "client/records/units.hpp"
+#include "client/schemas/registry.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/shell_word.hpp"
 
@@ -93,6 +95,8 @@ json record_json(const client::scan_match& match, std::size_t most, bool hidden)
       {"value", one.tombstone ? json{} : payload_json(one.value, match.sizes.value, most, hidden)},
       {"headers", record_headers_json(match, hidden ? 0 : most)},
       {"header_count", match.sizes.header_count}};
+  add_decoded(row["key"], match.decoded.key, most);
+  add_decoded(row["value"], match.decoded.value, most);
   if (one.number)
     row["record"] = one.number->value;
   return row;
@@ -141,7 +145,7 @@ client::outcome<> run_scan(client::record_scan& scan, const scan_bounds& bounds,
 }
 
 // A command line cannot hold every key, and `lnc` reads backward only from the end.
-json consume_command_of(const request& asked, const client::scan_query& query) {
+json consume_command_of(const request& asked, const client::scan_query& query, bool decodes) {
   if ((query.backward && query.from.at != start_kind::latest) ||
       !runtime::safe_to_paste(query.filter.key.value_or("") + " " + query.filter.contains))
     return nullptr;
@@ -157,6 +161,10 @@ json consume_command_of(const request& asked, const client::scan_query& query) {
   if (!query.filter.contains.empty())
     add_option(words, "--contains", query.filter.contains);
   add_option(words, "--format", "full");
+  if (decodes) {
+    words.emplace_back("--decode");
+    add_option(words, "--registry", asked.registry->options().url);
+  }
   return asked.command(words);
 }
 
@@ -189,17 +197,23 @@ response get_records(const request& asked) {
     return *wrong;
   if (asked.hides_payloads && !query.filter.takes_all())
     return payloads_are_hidden();
+  record_decoding decoding{asked, query, most + 1};
   client::record_scan scan{for_scan(asked.node), query};
   auto rows = json::array();
+  bool has_json = false;
   const auto read = run_scan(scan, record_page_bounds, [&](const client::scan_match& match) {
     rows.push_back(record_json(match, most, asked.hides_payloads));
+    for (const auto* each : {&match.decoded.key, &match.decoded.value})
+      has_json = has_json || (*each && !(*each)->json.empty());
     return rows.back().dump(-1, ' ', false, json::error_handler_t::replace).size();
   });
   if (!read)
     return tl::unexpected{read.error()};
   auto page = scan_state_json(scan);
   page["payloads_hidden"] = asked.hides_payloads;
-  page["command"] = consume_command_of(asked, query);
+  page["command"] = consume_command_of(asked, query, has_json);
+  if (auto undecoded = decoding.undecoded(); !undecoded.is_null())
+    page["undecoded"] = std::move(undecoded);
   page["records"] = std::move(rows);
   return json_answer(std::move(page));
 }
@@ -212,6 +226,7 @@ response download_records(const request& asked) {
   query.record_bytes_max = downloaded_record_bytes_max;
   if (const auto wrong = given.error())
     return *wrong;
+  record_decoding decoding{asked, query, 0};
   client::record_scan scan{for_scan(asked.node), query};
   std::vector<std::string> lines;
   std::string oversized; // The file ends in front of this record, and so has no gap.
@@ -236,7 +251,7 @@ response download_records(const request& asked) {
   if (scan.cursor().backward) // A file that is produced again has to keep the order of each key.
     std::ranges::reverse(lines);
   const bool complete =
-      scan.troubles().empty() && oversized.empty() &&
+      scan.troubles().empty() && oversized.empty() && !decoding.incomplete() &&
       (scan.remaining().bytes == 0 || (given.text("limit") && lines.size() == query.limit));
   std::string file;
   file.reserve(file_bytes);

@@ -29,6 +29,10 @@ namespace lance::actors {
 struct access_book;
 } // namespace lance::actors
 
+namespace lance::client::schemas {
+class registry;
+} // namespace lance::client::schemas
+
 namespace lance::actors::console {
 
 using json = nlohmann::json;
@@ -50,6 +54,7 @@ struct request {
   std::string lnc_options;
   /// Topics show these values of the node's configuration while they have none of their own.
   wire::node_settings configured{};
+  client::schemas::registry* registry = nullptr; ///< The pointer is null without registry.url.
   /// The book has the tokens, rules and ACLs by which the caller was admitted.
   std::shared_ptr<const access_book> book{};
   caller who{};

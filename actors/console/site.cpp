@@ -15,6 +15,7 @@
 #include "actors/ops/http_socket.hpp"
 #include "actors/ops/http_workers.hpp"
 #include "actors/ops/node_settings.hpp"
+#include "client/schemas/registry.hpp"
 #include "runtime/shell_word.hpp"
 
 namespace lance::actors::console {
@@ -98,6 +99,14 @@ std::string cache_key(const route& to, const http_message& asked, const request&
   return key;
 }
 
+std::unique_ptr<client::schemas::registry> open_registry(const config::config& values) {
+  if (values.registry.url.empty() || values.console.hide_payloads)
+    return nullptr;
+  return std::make_unique<client::schemas::registry>(client::schemas::registry_options{
+      values.registry.url, values.registry.user, values.registry.password_file, values.registry.ca,
+      std::chrono::seconds{2}});
+}
+
 class site final : public http_site {
  public:
   explicit site(surroundings with) : with_(std::move(with)) {
@@ -138,6 +147,7 @@ class site final : public http_site {
   const provenance_rules rules_{with_.values, machine_name_};
   login_routes logins_{with_};
   answer_cache cache_;
+  const std::unique_ptr<client::schemas::registry> registry_ = open_registry(with_.values);
   partition_rates rates_;
   client::wakeup end_;
   std::atomic<bool> stopped_{false};
@@ -212,6 +222,7 @@ void site::serve_route(const route& to, const http_message& asked, const visitor
   made.who = client.who;
   made.rates = &rates_;
   made.configured = node_settings_of(values);
+  made.registry = registry_.get();
   made.lnc_options = lnc_options(asked, client.from);
 
   std::function<void(http_answer)> done = std::bind_front(send_answer, reply);

@@ -1,8 +1,9 @@
 // The functions turn a key, value or header of a record into text, indented JSON or a hex dump.
 
 /**
- * @typedef {{bytes: number, text?: string, base64?: string, truncated?: boolean, hidden?: boolean}}
- *   Payload
+ * @typedef {{bytes: number, text?: string, base64?: string, truncated?: boolean, hidden?: boolean,
+ *   schema?: {id: string, format?: string, error?: string}, json?: string,
+ *   json_truncated?: boolean}} Payload
  */
 
 const HEX_ROW_BYTES = 8; // Longer rows fit neither beside the list of records nor on a phone.
@@ -34,7 +35,7 @@ export function visible(text) {
 
 /** @param {Payload} payload */
 export function asText(payload) {
-  return visible(payload.text ?? new TextDecoder().decode(bytesOf(payload)));
+  return visible(payload.json ?? payload.text ?? new TextDecoder().decode(bytesOf(payload)));
 }
 
 /** @param {Payload} payload */
@@ -54,7 +55,8 @@ export function asHex(payload) {
  * JSON.stringify would round large numbers and drop repeated names.
  * @param {Payload} payload
  */
-export function asJson({ text = "" }) {
+export function asJson({ json, text: written = "" }) {
+  const text = json ?? written;
   try {
     JSON.parse(text);
   } catch {
@@ -74,10 +76,11 @@ export function asJson({ text = "" }) {
 }
 
 /**
- * Returns text as it is and other bytes in hex, up to a length.
+ * Returns decoded JSON and text as they are, and other bytes in hex, up to a length.
  * @param {Payload} payload
  */
 export function asLine(payload, length = PREVIEW_LENGTH, inHex = false) {
-  if (inHex || payload.text === undefined) return hexPairs(bytesOf(payload).subarray(0, length));
-  return visible(payload.text.slice(0, length));
+  const text = payload.json ?? payload.text;
+  if (inHex || text === undefined) return hexPairs(bytesOf(payload).subarray(0, length));
+  return visible(text.slice(0, length));
 }

@@ -11,7 +11,7 @@ import { pauseAfter } from "./poll.js";
  * @typedef {{records: LogRecord[], order: string, more: boolean, cursor: string,
  *   live_cursor: string, scanned: Amount, remaining: Amount, uncommitted_records: Integer,
  *   unavailable: {partition: number, reason: string}[], command: string | null,
- *   refresh_ms: number}} RecordPage
+ *   refresh_ms: number, undecoded?: {records: number, reason: string}}} RecordPage
  */
 
 export const KEPT_RECORDS = 500;
@@ -29,6 +29,8 @@ export class RecordReader {
   /** @type {Failure | undefined} */
   failure;
   scanned = { records: 0, bytes: 0 };
+  /** The text says why the search could not decode a record. */
+  undecoded = "";
   busy = false;
   live = false;
   /** The flag says that the list has lost records at one end, to stay within KEPT_RECORDS. */
@@ -69,7 +71,9 @@ export class RecordReader {
       this.data = data;
       this.scanned = { records: 0, bytes: 0 };
       this.trimmed = false;
+      this.undecoded = "";
     }
+    this.undecoded = data.undecoded?.reason ?? this.undecoded;
     this.scanned.records += Number(data.scanned.records);
     this.scanned.bytes += Number(data.scanned.bytes);
     return data;

@@ -19,6 +19,8 @@ import { remember } from "./state.js";
  */
 
 const SHOWN_BYTES = 262_144;
+/** @type {Record<string, string>} */
+const SCHEMA_FORMATS = { avro: "Avro", protobuf: "Protobuf", json: "JSON Schema" };
 
 /** @param {LogRecord} record */
 export function positionOf({ record, offset }) {
@@ -51,6 +53,35 @@ export function payloadOr(payload, absent, view) {
   return h("em.muted", {}, payload ? word : absent);
 }
 
+/** @param {Payload} payload @param {boolean} inHex */
+const isCutIn = (payload, inHex) =>
+  inHex || payload.json === undefined ? payload.truncated : payload.json_truncated;
+
+/**
+ * Names the schema of a key or value, and says why the payload is not decoded.
+ * @param {Payload | null} payload
+ */
+function schemaText(payload) {
+  if (!payload?.schema) return false;
+  const { id, format = "", error } = payload.schema;
+  if (payload.json !== undefined) return `${id} (${SCHEMA_FORMATS[format] ?? format})`;
+  return error
+    ? `${id}, not decoded: ${visible(error)}`
+    : `${id}, if a registry's serializer wrote it. Set registry.url to decode it.`;
+}
+
+/**
+ * Shows the start of a key or value in a list.
+ * @param {Payload} payload
+ */
+export function preview(payload) {
+  const { schema, json } = payload;
+  return [
+    schema && json === undefined && h("em.muted", {}, `schema ${schema.id} `),
+    asLine(payload),
+  ];
+}
+
 /** @param {Payload} value @param {string} format @param {string | null} json */
 function valueText(value, format, json) {
   const text = format === "hex" ? asHex(value) : (format === "json" && json) || asText(value);
@@ -63,7 +94,7 @@ function valueText(value, format, json) {
       { key: format, tabindex: 0, role: "group", "aria-label": "Value" },
       text,
     ),
-    value.truncated &&
+    isCutIn(value, format === "hex") &&
       notice("plain", "Only the start of the value is shown. The download has all of it."),
   ];
 }
@@ -72,16 +103,22 @@ function valueText(value, format, json) {
 export function recordView(topic, listed) {
   const { partition } = listed;
   const isCut = [listed.key, listed.value, ...listed.headers.map((each) => each.value)].some(
-    (payload) => payload?.truncated,
+    (payload) => payload?.truncated || payload?.json_truncated,
   );
   const longer = isCut && fetchRecord(topic, partition, positionOf(listed)).data?.records[0];
   const record = longer && recordKey(longer) === recordKey(listed) ? longer : listed;
   const { key, value, headers } = record;
   const state = remember(`format ${topic}`, () => ({ format: "" }));
   const json = value && asJson(value);
-  const format = state.format || (json && "json") || (value?.base64 ? "hex" : "text");
+  const isBinary = value?.base64 && value.json === undefined;
+  const format = state.format || (json && "json") || (isBinary ? "hex" : "text");
   const line = (/** @type {Payload} */ payload) =>
-    h("code", {}, asLine(payload, SHOWN_BYTES, state.format === "hex"), payload.truncated && "…");
+    h(
+      "code",
+      {},
+      asLine(payload, SHOWN_BYTES, state.format === "hex"),
+      isCutIn(payload, state.format === "hex") && "…",
+    );
   const download = withQuery("api/records/value", { topic, partition, record: record.record });
   return h(
     "div.stack",
@@ -92,6 +129,7 @@ export function recordView(topic, listed) {
       definitions({
         Time: instant(record.time_ms),
         Key: payloadOr(key, "none", line),
+        "Key schema": schemaText(key),
         Headers: record.header_count > 0 && [
           headers.map((each) =>
             h(
@@ -105,6 +143,7 @@ export function recordView(topic, listed) {
             h("em.muted", {}, `${record.header_count - headers.length} not shown`),
         ],
         Value: payloadOr(value, "tombstone", (payload) => bytes(payload.bytes)),
+        "Value schema": schemaText(value),
       }),
     ),
     value &&

@@ -19,9 +19,8 @@ import {
   terminalHint,
   withValues,
 } from "../lib/parts.js";
-import { asLine } from "../lib/payload.js";
 import { KEPT_RECORDS, RecordReader } from "../lib/record_reader.js";
-import { payloadOr, positionOf, recordKey, recordView } from "../lib/record_view.js";
+import { payloadOr, positionOf, preview, recordKey, recordView } from "../lib/record_view.js";
 import { setParams } from "../lib/route.js";
 import { session } from "../lib/session.js";
 import { remember } from "../lib/state.js";
@@ -142,9 +141,16 @@ function progress(view, page, query) {
 }
 
 /** @param {RecordReader} reader @param {RecordPage} page */
-function remarks({ failure, trimmed, live, outrun }, { unavailable, uncommitted_records }) {
+function remarks(reader, { unavailable, uncommitted_records }) {
+  const { failure, trimmed, live, outrun, undecoded } = reader;
   return [
     failure && notice("bad", failure.message),
+    undecoded &&
+      notice(
+        "warn",
+        "Some records could not be decoded, so only their bytes were searched. " +
+          `One has a ${undecoded}`,
+      ),
     unavailable.length > 0 &&
       notice(
         "warn",
@@ -191,8 +197,8 @@ function recordList(topic, view) {
       ],
       ["Partition", (record) => record.partition, "narrow"],
       ["Time", (record) => h("time", {}, moment(record.time_ms)), "narrow"],
-      ["Key", (record) => payloadOr(record.key, "none", asLine), "preview"],
-      ["Value", (record) => payloadOr(record.value, "tombstone", asLine), "preview"],
+      ["Key", (record) => payloadOr(record.key, "none", preview), "preview"],
+      ["Value", (record) => payloadOr(record.value, "tombstone", preview), "preview"],
     ]),
     open &&
       h(
