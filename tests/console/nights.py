@@ -12,6 +12,7 @@ import json
 import os
 import random
 import shutil
+import signal
 import socket
 import threading
 import time
@@ -26,7 +27,8 @@ EIGHT = ["lagging_group", "poison_record", "no_leader", "full_disk", "slow_acks"
 # has the number of nodes that it needs.
 PATTERNS = {"killed_consumer": 1, "hot_key": 1, "slow_poll_loop": 1, "unseen_topic": 1,
             "throttled_client": 1, "two_assignors": 1, "shared_transactional_id": 1,
-            "foreign_files": 1}
+            "foreign_files": 1, "retention_draws_near": 1, "retention_overtakes": 1,
+            "wrong_advertised_address": 3, "crashing_node": 3, "freezing_node": 3}
 POISON = b'{"order": 41, "amount": <b>NaN</b>'
 
 
@@ -471,6 +473,85 @@ def failing_tee(stage):
     stage.lnc("tee", "create", "orders", "--to", "tcp://%s:%d" % closed.getsockname())
     stage.keep_writing("orders")
     return Night("tee_waits", "cannot copy orders", "tee list", {"topics": "orders"})
+
+
+def absent_group(stage, max_age):
+    """The group `billing` reads ten records of `orders`, and stays away while producers continue."""
+    stage.lnc("topic", "create", "orders", "--max-age", max_age)
+    stage.keep_writing("orders")
+    stage.lnc("consume", "-t", "orders", "--group", "billing", "--offset", "earliest", "--commit",
+              "--count", "10")
+    return {"topics": "orders", "groups": "billing"}
+
+
+@night()
+def retention_draws_near(stage):
+    return Night("group_near_retention", "retention deletes unread records of orders/0",
+                 "--keep-for billing", absent_group(stage, "4m"), stage.paste, notice_s=230)
+
+
+@night(more="[retention]\ngrace_s = 0\n")
+def retention_overtakes(stage):
+    """Nothing brings the records back, so the operator acknowledges their loss."""
+    def acknowledge(_):
+        (problem,) = [each for each in stage.api.get("now")["problems"]
+                      if each["kind"] == "group_missed_records"]
+        stage.lnc("cluster", "acknowledge", problem["id"], "--for", "1h")
+
+    return Night("group_missed_records", "It has missed", "group describe billing",
+                 absent_group(stage, "5s"), acknowledge, stays=True, notice_s=180)
+
+
+@night()
+def wrong_advertised_address(stage):
+    """Node 3 advertises a port that the test holds without listening."""
+    closed = stage.enter_context(socket.socket())
+    closed.bind(("127.0.0.1", 0))
+    node, wrong = stage.cluster[3], f"127.0.0.1:{closed.getsockname()[1]}"
+    right = node.env
+    node.env = right | {"LANCE_NETWORK_ADVERTISED": wrong}
+    node.restart()
+    stage.cluster.wait_whole()
+    stage.lnc("topic", "create", "orders", "--partitions", "6")
+    stage.keep_writing("orders")
+
+    def correct(_):
+        node.env = right
+        node.restart()
+        for partition in range(6):
+            stage.write("orders", [order(0)], partition)
+
+    return Night("node_unreached", f"advertised address is {wrong}", "lance doctor", {}, correct,
+                 notice_s=120)
+
+
+def repeat_until_named(stage, kind, disturb):
+    """Disturbs node 3 until the console has the problem, which ends after ten calm minutes."""
+    for _ in range(8):
+        disturb(stage.cluster[3])
+        if harness.wait_up_to(lambda: any(each["kind"] == kind
+                                          for each in stage.api.get("now")["problems"]), 15, 1):
+            return
+    raise AssertionError(f"{kind} is not named: {stage.api.get('now')}")
+
+
+@night()
+def crashing_node(stage):
+    repeat_until_named(stage, "node_restarts", lambda node: node.crash())
+    return Night("node_restarts", "crashes again and again", "journalctl -u lance", {},
+                 lambda _: None, end_s=720)
+
+
+@night()
+def freezing_node(stage):
+    def freeze(node):
+        harness.freeze(node.process)
+        time.sleep(5)
+        node.process.send_signal(signal.SIGCONT)
+
+    repeat_until_named(stage, "node_freezes", freeze)
+    return Night("node_freezes", "freezes again and again", "lance doctor", {},
+                 lambda _: None, end_s=720)
 
 
 @night()

@@ -37,7 +37,7 @@ class Stage(contextlib.ExitStack):
     """The nodes have small buffers, and otherwise default settings. With `auth`, the user `admin` may
     do everything, and `invoices` may read. With `small_disk`, node 1 has a disk of its own."""
 
-    def __init__(self, nodes, auth=False, tls=False, small_disk=False, traced=False):
+    def __init__(self, nodes, auth=False, tls=False, small_disk=False, traced=False, more=""):
         super().__init__()
         self.root = harness.temp_dir()
         self.login, self.settings, self.environment = None, {"log_level": 0}, {}
@@ -49,7 +49,7 @@ class Stage(contextlib.ExitStack):
             env |= {"LANCE_IO_BACKEND": "pwritev"} if traced else {}
             self.disk = small_disk and disk_full_test.mount_small_disk(self.root, self.callback)
             self.lance = brokers.Lance(
-                nodes, more=(self._auth() if auth else "") + (self._tls() if tls else ""),
+                nodes, more=more + (self._auth() if auth else "") + (self._tls() if tls else ""),
                 each=lambda number: {
                     "env": env, "data_dir": f"{self.disk}/data" if self.disk and number == 1 else None})
             self.callback(self.lance.kill)

@@ -203,7 +203,9 @@ class Nights(browser.Test):
                 self.log_in(night.login)
 
             def missing():
-                shown = self.page.evaluate(browser.FIRST_SCREEN).lower()
+                # A pattern may follow the problem of its symptom, such as a group without consumers.
+                shown = self.page.evaluate(browser.FIRST_SCREEN if name in nights.EIGHT else
+                                           "document.querySelector('main').textContent").lower()
                 return [text for text in (night.cause, night.command) if text.lower() not in shown]
 
             named = harness.wait_up_to(lambda: not missing(),

@@ -42,7 +42,7 @@ function verdict(now, stale) {
           now.cluster && `Cluster ${now.cluster}`,
           urgent && counted(urgent, "problem"),
           acknowledged && `${acknowledged} acknowledged`,
-          `Seen from node ${now.node} at ${clock(now.time_ms)}`,
+          now.node != null && `Seen from node ${now.node} at ${clock(now.time_ms)}`,
         ]
           .filter(Boolean)
           .join(" · "),
