@@ -248,6 +248,28 @@ std::span<const problem_kind> problem_kinds() noexcept {
        .severity = warning,
        .metric = "lance_quota_held_total"},
       {.word = "client_fails", .title = "Requests of a client fail", .severity = warning},
+
+      // The nodes judge these warnings from their history (actors/health).
+      {.word = "node_restarts",
+       .title = "@ crashes again and again",
+       .severity = warning,
+       .subject = nodes,
+       .on_node = node_step::check},
+      {.word = "node_freezes",
+       .title = "@ freezes again and again",
+       .severity = warning,
+       .subject = nodes,
+       .on_node = node_step::check},
+      {.word = "node_unreached",
+       .title = "Kafka's clients do not reach @",
+       .severity = warning,
+       .subject = nodes,
+       .on_node = node_step::check},
+      {.word = "writers_gone",
+       .title = "Topic @ gets no records any more",
+       .severity = warning,
+       .subject = topics,
+       .metric = "lance_partition_end_offset_bytes"},
   });
   return rows;
 }

@@ -318,6 +318,14 @@ permission judge_request(const access_book& book, const caller& who, command cod
                      : permission::allowed;
 }
 
+std::string topic_named_by(command code, byte_view payload, const topic_names& names) {
+  const auto* what = find_operation(code);
+  if (what == nullptr || !what->asks.right ||
+      what->asks.right->resource != wire::acl_resource::topic)
+    return {};
+  return topic_of(code, payload, names).value_or("");
+}
+
 bool goes_by_caller(const access_book& book, command code) noexcept {
   if (!book.enabled)
     return false;

@@ -58,6 +58,10 @@ struct checked_right {
                                        wire::command code, byte_view payload,
                                        const topic_names& names, checked_right& checked);
 
+/// Returns the topic that a command with a right on a topic names, or else an empty text.
+[[nodiscard]] std::string topic_named_by(wire::command code, byte_view payload,
+                                         const topic_names& names);
+
 /// Whether the node that answers has to know the caller, since the answer depends on its rights.
 [[nodiscard]] bool goes_by_caller(const access_book& book, wire::command code) noexcept;
 

@@ -113,6 +113,9 @@ void client_table::update(client_activity& connection, const topic_names& names)
     prune(entry.writes, at);
     prune(entry.reads, at);
   }
+  if (entry.key->protocol == wire::spoken_protocol::kafka &&
+      !(connection.writes.empty() && connection.reads.empty()))
+    served_kafka_ = true;
   add(entry.writes, connection.writes, names, at);
   add(entry.reads, connection.reads, names, at);
   if (connection.throttled > 0)
@@ -226,11 +229,12 @@ void client_table::for_each_client(const std::function<void(wire::client_info)>&
   });
 }
 
-std::vector<wire::client_key> client_table::connected_keys() const {
+std::vector<wire::client_key> client_table::connected_keys(std::uint64_t within_ms) const {
+  const auto wall_ms = now_ms();
   std::vector<wire::client_key> keys;
   scan(
       [&](const client_entry& each) -> std::size_t {
-        if (each.connections > 0)
+        if (each.connections > 0 || (within_ms > 0 && each.last_ms + within_ms > wall_ms))
           keys.push_back(*each.key);
         return 0;
       },

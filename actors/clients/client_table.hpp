@@ -3,6 +3,7 @@
 // readers hold its lock only while they copy a few clients.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -11,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/clients/change_authors.hpp"
 #include "actors/clients/client_activity.hpp"
 #include "actors/clients/rate_meter.hpp"
 #include "runtime/clock.hpp"
@@ -73,7 +75,11 @@ class client_table {
   /// `troubled_since_ms` a client needs an error or throttling since then.
   void for_each_client(const std::function<void(wire::client_info)>& take,
                        std::uint64_t troubled_since_ms = 0) const;
-  [[nodiscard]] std::vector<wire::client_key> connected_keys() const;
+  /// The list also has the clients that have disconnected less than `within_ms` ago.
+  [[nodiscard]] std::vector<wire::client_key> connected_keys(std::uint64_t within_ms = 0) const;
+  /// Tells whether a client of Kafka's protocol has read or written here since the start.
+  [[nodiscard]] bool has_served_kafka() const noexcept { return served_kafka_; }
+  [[nodiscard]] change_authors& authors() noexcept { return authors_; }
   /// Returns the oldest refusal first.
   [[nodiscard]] std::vector<wire::client_refusal> refusals() const;
   [[nodiscard]] std::uint64_t now_ms() const noexcept { return clock_.wall_ns() / ms_in_ns; }
@@ -96,6 +102,8 @@ class client_table {
             const std::function<void()>& pause) const;
 
   const runtime::clock& clock_;
+  std::atomic<bool> served_kafka_{false};
+  change_authors authors_;
   mutable std::mutex guard_;
   std::map<wire::client_key, client_entry> clients_;
   std::list<client_entry*> disconnected_; ///< The first entry has been disconnected longest.

@@ -26,5 +26,6 @@ using planned_change = client::outcome<change_plan>;
 [[nodiscard]] planned_change plan_topic_settings(const request& asked, parameters& given);
 [[nodiscard]] planned_change plan_topic_deletion(const request& asked, parameters& given);
 [[nodiscard]] planned_change plan_record_sending(const request& asked, parameters& given);
+[[nodiscard]] planned_change plan_acknowledgement(const request& asked, parameters& given);
 
 } // namespace lance::actors::console

@@ -219,13 +219,15 @@ constexpr route change_route(std::string_view path) {
 } // namespace
 
 std::span<const route> change_routes() {
-  static constexpr std::array routes{change_route<plan_topic_creation>("/api/topic/create"),
-                                     change_route<plan_topic_settings>("/api/topic/set"),
-                                     change_route<plan_topic_deletion>("/api/topic/delete"),
-                                     change_route<plan_record_sending>("/api/topic/send"),
-                                     change_route<plan_group_reset>("/api/group/reset"),
-                                     change_route<plan_group_skip>("/api/group/skip"),
-                                     change_route<plan_node_drain>("/api/node/drain")};
+  static constexpr std::array routes{
+      change_route<plan_topic_creation>("/api/topic/create"),
+      change_route<plan_topic_settings>("/api/topic/set"),
+      change_route<plan_topic_deletion>("/api/topic/delete"),
+      change_route<plan_record_sending>("/api/topic/send"),
+      change_route<plan_group_reset>("/api/group/reset"),
+      change_route<plan_group_skip>("/api/group/skip"),
+      change_route<plan_acknowledgement>("/api/problems/acknowledge"),
+      change_route<plan_node_drain>("/api/node/drain")};
   return routes;
 }
 

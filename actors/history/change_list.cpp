@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/clients/change_authors.hpp"
 #include "actors/history/timeline.hpp"
 
 namespace lance::actors::history {
@@ -14,10 +15,20 @@ bool change_list::add(const change& next) {
   };
   const auto from = behind(next.time_us - std::min(next.time_us, skew_us));
   const auto to = std::max(from, behind(next.time_us + skew_us));
-  if (std::any_of(from, to, [&](const change& known) {
-        return known.node == next.node ? known.time_us == next.time_us : known.text == next.text;
-      }))
-    return false;
+  const auto distance = [&](const change& known) {
+    return std::max(known.time_us, next.time_us) - std::min(known.time_us, next.time_us);
+  };
+  auto same = to;
+  for (auto at = from; at != to; ++at)
+    if ((at->node == next.node ? at->time_us == next.time_us : at->text == next.text) &&
+        (same == to || distance(*at) < distance(*same)))
+      same = at;
+  if (same != to) {
+    const auto before = same->bytes();
+    add_author(same->by, next.by);
+    bytes_[static_cast<std::size_t>(same->kind)] += same->bytes() - before;
+    return same->bytes() > before;
+  }
   changes_.insert(behind(next.time_us), next);
   auto& used = bytes_[static_cast<std::size_t>(next.kind)];
   used += next.bytes();

@@ -15,6 +15,7 @@ class change_list {
   static constexpr std::size_t kind_bytes_max = 160 * KiB;
 
   /// Returns false if the list has the change already, from the same node or from another one.
+  /// Only the node that got the request knows the author, which the known change then takes over.
   bool add(const change& next);
   /// Deletes the changes that are older than a day, or lie in the future.
   void age(std::uint64_t now_ms);

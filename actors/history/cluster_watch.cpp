@@ -29,23 +29,35 @@ void cluster_watch::put(const cluster::topic& row, bool created) {
 void cluster_watch::applied(const journal_contents& tables, const applied_entry& what,
                             bool recent) {
   const std::scoped_lock lock{guard_};
-  const auto note = [&](const changes& found) {
-    if (recent)
-      for (const auto& each : found)
-        kept_.note(each);
+  const auto note = [&](changes found, requested_change asked) {
+    if (!recent || found.empty())
+      return;
+    const auto by = authors_ ? authors_(asked, found.front().topic) : std::string{};
+    for (auto& each : found) {
+      each.by = by;
+      kept_.note(std::move(each));
+    }
   };
-  if (what.topic)
-    note(apply_topic(*what.topic, recent));
+  if (what.topic) {
+    const auto asked = what.topic->kind == cluster::change_kind::deleted
+                           ? requested_change::topic_deletion
+                       : topics_.contains(what.topic->row.id) ? requested_change::topic_settings
+                                                              : requested_change::topic_creation;
+    note(apply_topic(*what.topic, recent), asked);
+  }
   for (const auto log : what.logs)
     if (const auto* placed = tables.places.find(log))
       logs_.emplace(log, log_row{placed->topic, placed->partition, recent});
   if (what.rights)
-    note(access_changes(std::exchange(rights_, tables.rights), tables.rights));
+    note(access_changes(std::exchange(rights_, tables.rights), tables.rights),
+         requested_change::access);
   if (what.nodes)
-    note(member_changes(std::exchange(members_, tables.places.nodes()), tables.places.nodes()));
+    note(member_changes(std::exchange(members_, tables.places.nodes()), tables.places.nodes()),
+         requested_change::members);
   if (std::exchange(formats_, tables.places.formats()) != tables.places.formats())
     note({{change_kind::version, change_scope::nodes,
-           "The cluster began to write format level " + std::to_string(formats_)}});
+           "The cluster began to write format level " + std::to_string(formats_)}},
+         requested_change::formats);
 }
 
 changes cluster_watch::apply_topic(const cluster::metadata_change& what, bool recent) {
@@ -68,6 +80,12 @@ changes cluster_watch::apply_topic(const cluster::metadata_change& what, bool re
 
 void cluster_watch::tick(const leader_map& leaders, std::span<const peer> peers) {
   const std::scoped_lock lock{guard_};
+  const auto now_ms = kept_.steady_ms();
+  if (const auto interval_ms = now_ms - std::exchange(ticked_ms_, now_ms).value_or(now_ms);
+      interval_ms >= freeze_ms)
+    kept_.note({change_kind::node, change_scope::nodes,
+                node_title(kept_.self()) + std::string{freeze_words} +
+                    std::to_string(interval_ms / 1000) + " s"});
   std::erase_if(peers_, [&](const auto& each) {
     return std::ranges::count(peers, each.first, &peer::id) == 0;
   });
@@ -152,6 +170,21 @@ std::vector<node_id> cluster_watch::peers(bool connected) const {
   for (const auto& [id, row] : peers_)
     if (row.connected == connected)
       found.push_back(id);
+  return found;
+}
+
+cluster_watch::place cluster_watch::own_place() const {
+  const std::scoped_lock lock{guard_};
+  place found{.alone = peers_.empty()};
+  if (const auto own = members_.find(kept_.self()); !found.alone && own != members_.end())
+    found.address = own->second.client;
+  for (const auto& [id, row] : members_)
+    if (id != kept_.self() && row.client == found.address)
+      found.same_address = id;
+  for (const auto& [log, row] : logs_)
+    if ((found.alone || row.leader == kept_.self()) && row.topic != cluster::default_topic_id &&
+        topics_.contains(row.topic))
+      ++found.leads;
   return found;
 }
 

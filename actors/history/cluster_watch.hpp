@@ -5,7 +5,9 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <utility>
 
+#include "actors/clients/change_authors.hpp"
 #include "actors/history/store.hpp"
 #include "actors/metadata/tables_observer.hpp"
 
@@ -20,8 +22,21 @@ struct watched_log {
 
 class cluster_watch final : public tables_observer {
  public:
+  /// The function returns who has asked this node for a change, or an empty text.
+  using author_source = std::function<std::string(requested_change, std::string_view topic)>;
+  /// A longer interval between two ticks means that the node has stood still.
+  static constexpr std::uint64_t freeze_ms = 4'500;
+
+  struct place {
+    bool alone = true;
+    std::string address{};                 ///< The cluster tells clients this address of the node.
+    std::optional<node_id> same_address{}; ///< This other node has the same address.
+    std::size_t leads = 0;                 ///< The node leads so many partitions of topics.
+  };
+
   /// `kept` outlives the watch.
-  explicit cluster_watch(store& kept) : kept_(kept) {}
+  explicit cluster_watch(store& kept, author_source authors = {})
+      : kept_(kept), authors_(std::move(authors)) {}
 
   void completed(const journal_contents& tables) override;
   void applied(const journal_contents& tables, const applied_entry& what, bool recent) override;
@@ -31,6 +46,7 @@ class cluster_watch final : public tables_observer {
   [[nodiscard]] std::vector<watched_log> take_logs();
   /// Returns the other nodes that are connected, or those that are not.
   [[nodiscard]] std::vector<node_id> peers(bool connected) const;
+  [[nodiscard]] place own_place() const;
   /// Calls `visit` for each existing topic that has a point in the span.
   void each_topic(const span& values,
                   const std::function<void(const std::string& name, const point&)>& visit) const;
@@ -59,6 +75,7 @@ class cluster_watch final : public tables_observer {
   void note_peer(const peer& now, bool in_majority);
 
   store& kept_;
+  const author_source authors_;
   mutable std::mutex guard_;
   std::map<topic_id, topic_row> topics_;
   std::map<log_id, log_row> logs_;
@@ -67,6 +84,7 @@ class cluster_watch final : public tables_observer {
   cluster::security rights_;
   std::uint32_t formats_ = 0;
   std::uint64_t leaders_edition_ = 0;
+  std::optional<std::uint64_t> ticked_ms_;
 };
 
 } // namespace lance::actors::history

@@ -95,6 +95,26 @@ std::string client_title(const wire::client_key& key) {
          (key.identity.empty() ? "" : " (" + key.identity + ')') + " at " + key.address;
 }
 
+// Removes each crowd of clients that differ only in their ids, and returns its title and library.
+named_values take_crowds(std::vector<wire::client_key>& clients) {
+  constexpr std::size_t crowd_min = 3;
+  const auto without_id = [](wire::client_key key) {
+    key.client_id.clear();
+    return key;
+  };
+  std::map<wire::client_key, std::size_t> counts;
+  for (const auto& each : clients)
+    ++counts[without_id(each)];
+  std::erase_if(clients, [&](const auto& each) { return counts[without_id(each)] >= crowd_min; });
+  named_values crowds;
+  for (const auto& [key, count] : counts)
+    if (count >= crowd_min)
+      crowds[std::to_string(count) + " clients" +
+             (key.identity.empty() ? "" : " (" + key.identity + ')') + " at " + key.address] =
+          library_of(key);
+  return crowds;
+}
+
 } // namespace
 
 std::string node_title(node_id node) {
@@ -190,6 +210,15 @@ changes client_changes(node_id node, std::span<const wire::client_key> before,
     found.push_back({change_kind::client, change_scope::clients, std::move(text)});
   };
   const auto here = "node " + std::to_string(node.value);
+  const auto arrivals = came.size();
+  const auto departures = left.size();
+  for (const auto& [title, library] : take_crowds(came))
+    if (found.size() < named_max)
+      add(title + " connected with " + library);
+  for (const auto& [title, library] : take_crowds(left))
+    if (found.size() < 2 * named_max)
+      add(title + " disconnected from " + here);
+  const bool crowds_left_out = found.size() >= named_max;
   for (const auto& key : std::span{came}.first(std::min(came.size(), named_max))) {
     const auto previous = std::ranges::find_if(left, [&](const wire::client_key& old) {
       return std::tie(old.client_id, old.address, old.identity, old.library) ==
@@ -205,10 +234,10 @@ changes client_changes(node_id node, std::span<const wire::client_key> before,
   }
   for (const auto& key : std::span{left}.first(std::min(left.size(), named_max)))
     add(client_title(key) + " disconnected from " + here);
-  if (came.size() > named_max)
-    add(std::to_string(came.size()) + " clients in all connected to " + here);
-  if (left.size() > named_max)
-    add(std::to_string(left.size()) + " clients in all disconnected from " + here);
+  if (came.size() > named_max || (crowds_left_out && arrivals > 0))
+    add(std::to_string(arrivals) + " clients in all connected to " + here);
+  if (left.size() > named_max || (crowds_left_out && departures > 0))
+    add(std::to_string(departures) + " clients in all disconnected from " + here);
   return found;
 }
 

@@ -16,6 +16,10 @@ namespace lance::actors::history {
 
 using changes = std::vector<change>;
 
+// These words follow the title of a node in its own changes. Health counts such changes.
+inline constexpr std::string_view crash_words = " started; its previous run recorded no clean stop";
+inline constexpr std::string_view freeze_words = " stood still for about ";
+
 /// Returns, for example, `Node 2`.
 [[nodiscard]] std::string node_title(node_id node);
 /// Returns, for example, `1 partition` or `3 partitions`.
@@ -32,7 +36,8 @@ using changes = std::vector<change>;
 /// Both texts have the form of `lance --print-config`. Keys that only one of them has belong to
 /// another version, and are no change.
 [[nodiscard]] changes config_changes(node_id node, std::string_view before, std::string_view now);
-/// Both lists are sorted.
+/// Both lists are sorted. Many clients of one program, which differ only in their ids, make one
+/// change.
 [[nodiscard]] changes client_changes(node_id node, std::span<const wire::client_key> before,
                                      std::span<const wire::client_key> now);
 

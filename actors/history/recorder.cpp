@@ -25,6 +25,8 @@ constexpr std::uint64_t copy_delay_ms = 1'000;
 /// A node that has much to copy continues after its next sample.
 constexpr std::uint64_t copy_time_max_ns = 4 * s_in_ns;
 constexpr std::uint64_t copy_overdue_ms = 4 * sample_step_ms;
+/// A client that cannot reach the advertised address may connect only briefly to ask again.
+constexpr std::uint64_t visit_counted_ms = 15'000;
 /// The last space of a full disk belongs to the metadata and the offsets of consumer groups.
 constexpr double spared_disk_bytes = 256 * MiB;
 
@@ -41,10 +43,29 @@ std::optional<std::vector<log_size>> ask_shard(const caf::actor& shard,
   return sizes.get();
 }
 
+point kafka_clients_among(std::span<const wire::client_key> clients) {
+  point counted{node_key::kafka_clients};
+  for (const auto& each : clients) {
+    if (each.protocol != wire::spoken_protocol::kafka)
+      continue;
+    const auto& from = each.address;
+    ++counted.values[0];
+    if (!from.starts_with("127.") && !from.starts_with("::ffff:127.") && from != "::1")
+      ++counted.values[1];
+  }
+  return counted;
+}
+
 } // namespace
 
 recorder::recorder(sources from, report_service& reports)
-    : from_(std::move(from)), store_(from_.directory.identity().id, clock_), tables_(store_),
+    : from_(std::move(from)), store_(from_.directory.identity().id, clock_),
+      tables_(store_,
+              [this](requested_change what, std::string_view topic) {
+                return keeps_level_5()
+                           ? from_.clients.authors().take(what, topic, store_.steady_ms())
+                           : std::string{};
+              }),
       file_(from_.files, from_.directory.path(), store_), sampled_ns_(clock_.steady_ns()) {
   reports.provide(std::string{view_report_kind}, [this](const report_call& call) {
     return view_report(call, store_, tables_, from_.lags, notice());
@@ -87,8 +108,7 @@ void recorder::begin() {
   state_ = {version_text(from_.version, from_.commit)};
   const auto previous = file_.load();
   copied_ = store_.ends();
-  note_node(previous && !previous->stopped ? " started; its previous run recorded no clean stop"
-                                           : " started");
+  note_node(previous && !previous->stopped ? std::string{crash_words} : " started");
   if (previous && previous->version != state_.version)
     store_.note(version_change(store_.self(), previous->version, state_.version));
   if (previous)
@@ -116,7 +136,11 @@ void recorder::take_sample(std::uint64_t to_ms) {
   const auto add = [&](subject about, std::vector<point> points) {
     taken.samples.push_back({store_.self(), about, {to_ms - length_ms, to_ms, std::move(points)}});
   };
-  add(subject::node, node_meter_.measure(from_.metrics, from_.stop_writes, seconds));
+  auto own = node_meter_.measure(from_.metrics, from_.stop_writes, seconds);
+  if (const auto clients = kafka_clients_among(from_.clients.connected_keys(visit_counted_ms));
+      clients.values[0] > 0 && keeps_level_5())
+    own.push_back(clients);
+  add(subject::node, std::move(own));
   add(subject::groups, lag_points(*from_.lags.last()));
   if (auto topics = measure_topics(seconds)) {
     add(subject::topics, std::move(topics->rates));
@@ -151,7 +175,7 @@ void recorder::note_own_changes() {
   if (config != state_.config)
     for (auto& each : config_changes(store_.self(), std::exchange(state_.config, config), config))
       store_.note(std::move(each));
-  const auto previous = std::exchange(clients_, from_.connected_clients());
+  const auto previous = std::exchange(clients_, from_.clients.connected_keys());
   for (auto& each : client_changes(store_.self(), previous, clients_))
     store_.note(std::move(each));
   if (const bool full = rejects_producers(from_.metrics); std::exchange(disk_full_, full) != full)
@@ -213,6 +237,10 @@ void recorder::keep(page read) {
   const std::scoped_lock lock{guard_};
   if (std::exchange(save_error_, error).empty() && !error.empty())
     runtime::log(runtime::log_level::warning, "history_not_saved", {{"error", error}});
+}
+
+bool recorder::keeps_level_5() const noexcept {
+  return from_.directory.formats().level() >= change_authors_level;
 }
 
 bool recorder::is_upgraded() const noexcept {

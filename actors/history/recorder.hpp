@@ -13,6 +13,7 @@
 
 #include <caf/actor.hpp>
 
+#include "actors/clients/client_table.hpp"
 #include "actors/clients/report_service.hpp"
 #include "actors/history/history_file.hpp"
 #include "actors/history/meters.hpp"
@@ -33,7 +34,7 @@ struct sources {
   std::string version;
   std::string commit;
   std::function<std::string()> config_text;
-  std::function<std::vector<wire::client_key>()> connected_clients;
+  client_table& clients;
 };
 
 class recorder {
@@ -45,6 +46,8 @@ class recorder {
   recorder& operator=(const recorder&) = delete;
 
   [[nodiscard]] tables_observer& observer() noexcept { return tables_; }
+  [[nodiscard]] const cluster_watch& tables() const noexcept { return tables_; }
+  [[nodiscard]] store& kept() noexcept { return store_; }
   /// Starts the thread. `shards` are the storage actors.
   void start(client::dialer own_node, std::vector<caf::actor> shards);
   /// Saves the history, ends the thread, and releases the actors. The function blocks.
@@ -60,6 +63,7 @@ class recorder {
   void note_node(const std::string& text);
   void copy_from_peers();
   void keep(page read);
+  [[nodiscard]] bool keeps_level_5() const noexcept;
   [[nodiscard]] bool is_upgraded() const noexcept;
   [[nodiscard]] std::string notice() const;
 

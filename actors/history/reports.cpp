@@ -99,6 +99,7 @@ class view_writer {
   [[nodiscard]] json listed_changes(const std::deque<change>& all) const {
     auto listed = json::array();
     std::size_t total = 0;
+    const bool sees_authors = call_.rights.has(cluster::rights::describe_access);
     for (auto at = all.rbegin(); at != all.rend() && at->time_us / 1000 >= window_.start_ms; ++at) {
       if ((query_.kind && query_.kind != at->kind) ||
           (query_.wanted == view::cluster_changes && at->kind == change_kind::client) ||
@@ -108,7 +109,8 @@ class view_writer {
         listed.push_back({{"time_ms", at->time_us / 1000},
                           {"kind", wire::to_text(at->kind)},
                           {"topic", text_or_null(at->topic)},
-                          {"text", at->text}});
+                          {"text", at->text},
+                          {"by", sees_authors ? text_or_null(at->by) : json{}}});
     }
     return {{"changes", std::move(listed)}, {"total", total}};
   }

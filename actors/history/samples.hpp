@@ -38,6 +38,9 @@ inline constexpr std::uint64_t read = 1;    ///< The values are reads and bytes 
 inline constexpr std::uint64_t disk = 2;    ///< The values are used bytes and total bytes.
 /// The values are the used bytes at which writes stop, and 1 if they have stopped.
 inline constexpr std::uint64_t disk_limit = 3;
+/// The values are the recent clients of Kafka's protocol, and those of them on other machines.
+/// A sample without such clients lacks the point.
+inline constexpr std::uint64_t kafka_clients = 8;
 /// Each of `stage_names` has one key from here on. The values are p50 and p99 in microseconds.
 inline constexpr std::uint64_t first_stage = 16;
 } // namespace node_key
@@ -99,12 +102,22 @@ struct change {
   std::string topic{};
   node_id node{};            ///< The node has noticed the change.
   std::uint64_t time_us = 0; ///< No two changes of one node have the same time.
-  [[nodiscard]] std::size_t bytes() const noexcept { return 128 + text.size() + topic.size(); }
+  std::string by{};          ///< The author is empty if unknown, and before format level 5.
+  [[nodiscard]] std::size_t bytes() const noexcept {
+    return 128 + text.size() + topic.size() + by.size();
+  }
   static void layout(auto& self, auto& io) {
     io.all(self.node, self.time_us, self.kind);
-    io(self.scope, wire::up_to(change_scope::clients));
+    constexpr unsigned has_author = 0x80;
+    auto tag = static_cast<std::uint8_t>(static_cast<unsigned>(self.scope) |
+                                         (self.by.empty() ? 0U : has_author));
+    io(tag);
+    if constexpr (!std::is_const_v<std::remove_reference_t<decltype(self)>>)
+      self.scope = static_cast<change_scope>(tag & ~has_author);
     io(self.topic);
     io(self.text, {.bytes_max = change_text_bytes_max});
+    if ((tag & has_author) != 0)
+      io(self.by);
   }
 };
 

@@ -57,6 +57,7 @@ class store {
   }
 
   [[nodiscard]] node_id self() const noexcept { return self_; }
+  [[nodiscard]] std::uint64_t steady_ms() const noexcept { return clock_.steady_ns() / ms_in_ns; }
   [[nodiscard]] std::uint64_t now_ms() const noexcept { return clock_.wall_ns() / ms_in_ns; }
 
  private:

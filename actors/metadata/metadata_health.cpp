@@ -236,6 +236,9 @@ wire::cluster_log metadata_actor::health_part::internal_row(log_id log, const ch
   std::erase_if(row.replicas, [&](node_id node) {
     return std::ranges::find(members.mute, node) != members.mute.end();
   });
+  for (const auto node : leader_.reports().damaged_on(log))
+    if (std::ranges::count(row.replicas, node) > 0)
+      row.damaged.push_back(node);
   add_report(row);
   return row;
 }

@@ -378,6 +378,9 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
     if (what != nullptr && what->asks.audited && current.enabled)
       audit_log::allowed({caller_of(from).name(), from.client.id, from.client.stranger.address,
                           wire::name_of(code), right, checked.name, "allowed"});
+    if (what != nullptr && what->asks.audited && options_.clients != nullptr)
+      options_.clients->authors().note(code, topic_named_by(code, payload, names_), caller_of(from),
+                                       runtime::real_clock{}.steady_ns() / ms_in_ns);
     return true;
   }
   if (judged == permission::no_operation) {

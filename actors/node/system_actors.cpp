@@ -190,7 +190,7 @@ void node_actors::make_history(const config::config& values) {
   history_ = std::make_unique<history::recorder>(
       history::sources{*with_.disk.files, *with_.disk.directory, with_.metrics, lags_,
                        values.disk.stop_writes, LANCE_VERSION, std::string{build_commit()},
-                       with_.settings_text, [this] { return clients_.connected_keys(); }},
+                       with_.settings_text, clients_},
       reports_);
 }
 
@@ -242,6 +242,24 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
       system_->spawn<metadata_actor>(options, std::move(tables), std::ref(*with_.disk.directory));
 }
 
+void node_actors::provide_health(const config::config& values) {
+  if (history_ != nullptr) {
+    // With kafka.alone, Kafka's clients may be given either of two addresses.
+    history_judge_.emplace(history_->kept(), history_->tables(), clients_,
+                           values.kafka.alone.empty() ? values.network.advertised : std::string{});
+    symptoms_->add_source([this](const report_call&, std::vector<wire::warning>& to) {
+      history_judge_->add_warnings(to);
+    });
+  }
+  acknowledgements_.emplace(*with_.disk.files, *with_.disk.directory,
+                            history_ != nullptr ? &history_->kept() : nullptr);
+  reports_.provide(std::string{wire::acknowledge_report}, [this](const report_call& call) {
+    return acknowledgements_->acknowledge(call);
+  });
+  reports_.provide(std::string{wire::acknowledgements_report},
+                   [this](const report_call& call) { return acknowledgements_->list(call); });
+}
+
 void node_actors::spawn_groups(const config::config& values) {
   symptoms_ = std::make_unique<symptom_reporter>(dial_own_node(networks_), lags_, with_.metrics,
                                                  values.tls.cert, shares_,
@@ -250,6 +268,7 @@ void node_actors::spawn_groups(const config::config& values) {
     add_hold_warnings(holds_, runtime::real_clock{}.steady_ns(), to);
   });
   hold_watch_ = std::make_unique<hold_watch>(dial_own_node(networks_), holds_);
+  provide_health(values);
   reports_.provide(std::string{wire::symptoms_report},
                    [this](const report_call& call) { return symptoms_->report(call); });
   lag_watch_ = std::make_unique<lag_watch>(

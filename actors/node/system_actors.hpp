@@ -25,6 +25,8 @@
 #include "actors/clients/report_service.hpp"
 #include "actors/compaction/compaction_thread.hpp"
 #include "actors/groups/lag_watch.hpp"
+#include "actors/health/acknowledgement_keeper.hpp"
+#include "actors/health/history_judge.hpp"
 #include "actors/health/hold_watch.hpp"
 #include "actors/health/symptom_reporter.hpp"
 #include "actors/history/recorder.hpp"
@@ -109,6 +111,7 @@ class node_actors {
   void make_history(const config::config& values);
   void spawn_metadata(const config::config& values, const tee_reach& reach,
                       journal_contents tables);
+  void provide_health(const config::config& values);
   void spawn_groups(const config::config& values);
   void spawn_upkeep(const config::config& values);
   void tell_routes();
@@ -126,6 +129,8 @@ class node_actors {
   retention_holds holds_;
   client_table clients_;
   std::unique_ptr<history::recorder> history_; ///< A node without a console keeps no history.
+  std::optional<history_judge> history_judge_;
+  std::optional<acknowledgement_keeper> acknowledgements_;
   report_service reports_{with_.access};
   stall_watch stalls_;
   transaction_watch transactions_;

@@ -4,7 +4,9 @@
 #include <cctype>
 #include <iterator>
 #include <set>
+#include <tuple>
 
+#include "client/health/acknowledgements.hpp"
 #include "client/health/client_problems.hpp"
 #include "client/health/group_problems.hpp"
 #include "client/health/node_problems.hpp"
@@ -114,8 +116,8 @@ void find_affected(admin& servers, diagnosis& to) {
 }
 
 void sum_up(diagnosis& to, const cluster_findings& found, bool degraded) {
-  const auto urgent = static_cast<std::size_t>(std::ranges::count_if(
-      to.problems, [](const auto& each) { return each.severity != problem_severity::advice; }));
+  const auto urgent =
+      static_cast<std::size_t>(std::ranges::count_if(to.problems, &problem::is_urgent));
   to.healthy = !degraded && found.notice.empty();
   to.state = degraded ? "degraded" : !to.healthy ? "unknown" : urgent > 0 ? "warning" : "healthy";
   const auto nodes = found.status.node_count;
@@ -165,9 +167,15 @@ diagnosis diagnose(const connection_options& servers, const cluster_findings& fo
   add_group_problems(made, open);
   std::ranges::move(share_problems(made.symptoms), std::back_inserter(made.problems));
   std::ranges::for_each(made.problems, make_safe_to_paste);
+  for (auto& each : made.problems)
+    each.id = id_of(each);
+  if (reports)
+    mark_acknowledged(made.problems,
+                      ask_acknowledgements(server, made.problems, responsive_nodes(made)),
+                      made.time_ms);
   // A nearly full disk can last for weeks, and is the cause of no other problem yet.
   std::ranges::stable_sort(made.problems, {}, [](const auto& each) {
-    return std::pair{each.severity, each.kind == "disk_low"};
+    return std::tuple{each.severity, !each.is_urgent(), each.kind == "disk_low"};
   });
   sum_up(made, found, degraded);
   made.omitted_problems = made.problems.size() - std::min(made.problems.size(), shown_problems_max);

@@ -17,7 +17,7 @@ void affected_names::shorten() {
 
 problem problem_of(std::string_view kind, const std::string& subject) {
   const auto& row = wire::problem_kind_of(kind);
-  problem made{.kind = std::string{kind}, .title = title_of(row, subject)};
+  problem made{.kind = std::string{kind}, .title = title_of(row, subject), .subject = subject};
   if (row.word.empty()) // Only a newer node knows the kind, and it stays a warning.
     made.title = "A node reports " + made.kind + (subject.empty() ? "" : " for " + subject);
   else

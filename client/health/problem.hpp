@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "runtime/types.hpp"
+#include "wire/acknowledgements.hpp"
 #include "wire/finding.hpp"
 #include "wire/problem_kinds.hpp"
 #include "wire/symptoms.hpp"
@@ -53,8 +54,19 @@ struct problem {
   affected_names clients{};
   problem_reach reach = problem_reach::named;
   std::vector<wire::concerned_partition> partitions{};
+  std::string subject{}; ///< Without a subject, the id has the first names that the problem has.
+  std::string id{};
+  std::optional<wire::acknowledgement> acknowledged{};
+
+  /// An acknowledged warning leaves the console green. A critical problem always counts.
+  [[nodiscard]] bool is_urgent() const noexcept {
+    return severity == problem_severity::critical ||
+           (severity == problem_severity::warning && !acknowledged);
+  }
   static void layout(auto& self, auto& io) {
     io("kind", self.kind);
+    io("id", self.id);
+    io("acknowledged", self.acknowledged);
     io("severity", self.severity);
     io("title", self.title);
     io("cause", self.cause);

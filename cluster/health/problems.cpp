@@ -127,6 +127,11 @@ class cluster_look {
       if (!log.damaged.empty())
         rebuilt.add(log, "replica on " + nodes_named(log.damaged), way_to_an_intact_replica(log));
     rebuilt.tell(to, "corrupted", "corrupted and not rebuilt yet");
+    same_remedy internal;
+    for (const auto& log : facts_.internal)
+      if (!log.damaged.empty())
+        internal.add(log, "replica on " + nodes_named(log.damaged), way_to_an_intact_log(log));
+    internal.tell(to, "corrupted", "corrupted");
   }
 
   void absent_nodes(std::vector<finding>& to) const {
@@ -302,6 +307,25 @@ class cluster_look {
                 ? "lnc topic set --all" + what
                 : runtime::lnc_command("topic set", topics.front(), what.substr(1))) +
            (each ? ", and the same for the others" : "");
+  }
+
+  // Only a node with a new data directory gets the internal logs again, and it loses all others.
+  [[nodiscard]] std::string way_to_an_intact_log(const wire::cluster_log& log) const {
+    const auto node = log.damaged.front();
+    const auto only_here = [&](const wire::cluster_log& each) {
+      auto others = complete_voters(each, cluster_.nodes);
+      std::erase(others, node);
+      return contains(each.replicas, node) && 2 * others.size() <= each.replicas.size();
+    };
+    const std::string cause = "an internal log is not rebuilt automatically. ";
+    if (only_here(log))
+      return cause + "Too few other replicas are intact and online: keep all data directories, "
+                     "start the nodes that are offline, and save the topics: lnc backup DIR";
+    return cause +
+           (std::ranges::any_of(cluster_.logs, only_here)
+                ? "First give each topic on " + name_of(node) + " three intact replicas. Then stop "
+                : "Stop ") +
+           name_of(node) + ", and start it on an empty data directory";
   }
 
   // Replicas are rebuilt automatically where at least two others are intact and online.

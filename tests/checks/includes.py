@@ -29,6 +29,7 @@ OURS = {
 MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, and of its own node
         "actors/net/own_node.*": ["client/"],
         "actors/history/*": ["client/"],
+        "actors/health/*": ["client/net/", "client/records/"],
         "actors/console/*": ["client/net/", "client/admin/", "client/consumer/",
                              "client/producer/", "client/records/", "client/health/"],
         "actors/health/hold_*": ["client/"],

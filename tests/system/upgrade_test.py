@@ -14,6 +14,7 @@ import threading
 import time
 import unittest
 
+import acknowledgements_in_upgrade
 import apply_in_upgrade
 import auth_test
 import busy_partitions
@@ -45,7 +46,7 @@ FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.Transaction
             offsets_in_upgrade.OffsetsWithoutPlace, throttles_in_upgrade.Throttles,
             long_ids_in_upgrade.LongTransactionalIds, groups_in_upgrade.GroupsNeverExpire,
             keep_for_in_upgrade.KeepFor,
-            streams_in_upgrade.ConcatenatedStreams)
+            streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements)
 
 
 def released(name):

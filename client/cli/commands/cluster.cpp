@@ -9,6 +9,7 @@
 
 #include "client/admin/admin.hpp"
 #include "client/cli/balance/balance.hpp"
+#include "client/cli/commands/cluster_acknowledge.hpp"
 #include "client/cli/commands/cluster_health.hpp"
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/input/units.hpp"
@@ -452,6 +453,7 @@ void add_cluster(CLI::App& app, context& shared) {
       cluster->add_subcommand("nodes", "list the nodes with their state and number of replicas");
   nodes->callback([&shared] { shared.action = [&shared] { return show_nodes(shared); }; });
   add_cluster_health(*cluster, app, shared);
+  add_cluster_acknowledge(*cluster, shared);
   add_cluster_balance(*cluster, shared);
   add_changes(*cluster, shared);
 }

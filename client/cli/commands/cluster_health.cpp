@@ -81,7 +81,15 @@ void show_warnings(context& shared, const diagnosis& seen, const cluster_picture
                     (each.kind.starts_with("group_") ? "lnc group list" : "--json"));
     if (earlier >= shown_per_kind_max)
       continue;
-    shared.notice(printable_in_line(each.title + ". " + each.cause + " " + each.remedy));
+    if (const auto& known = each.acknowledged) {
+      shared.notice(printable_in_line(each.title + ". Acknowledged by " + known->by + " until " +
+                                      show_time(known->until_ms / 1000) +
+                                      (known->note.empty() ? "" : ": " + known->note) + " [" +
+                                      each.id + "]"));
+      continue;
+    }
+    shared.notice(printable_in_line(each.title + ". " + each.cause + " " + each.remedy + " [" +
+                                    each.id + "]"));
     for (const auto& [label, command] : each.commands)
       shared.notice(printable_in_line("  " + label + ": " + command));
   }

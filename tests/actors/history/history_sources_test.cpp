@@ -51,7 +51,14 @@ TEST_CASE("history: clients connect, leave, and change their version") {
   CHECK(sentences_of(between({old}, {})) == "Client shop at ::1 disconnected from node 3. ");
   CHECK(sentences_of(between({old}, {upgraded})) ==
         "Client shop at ::1 changed from kgo 1 to kgo 2. ");
-  CHECK(between({}, std::vector(500, old)).size() == 21);
+  std::vector many(500, old);
+  for (std::size_t i = 0; i < many.size(); ++i)
+    many[i].client_id = std::to_string(1000 + i);
+  CHECK(sentences_of(between({}, many)) == "500 clients at ::1 connected with kgo 1. ");
+  CHECK(sentences_of(between(many, {})) == "500 clients at ::1 disconnected from node 3. ");
+  for (auto& each : many)
+    each.address = each.client_id;
+  CHECK(between({}, many).size() == 21);
 }
 
 TEST_CASE("history: a node that is cut off does not call the others offline") {

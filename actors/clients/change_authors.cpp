@@ -1,0 +1,81 @@
+#include "actors/clients/change_authors.hpp"
+
+#include <algorithm>
+#include <optional>
+
+namespace lance::actors {
+
+namespace {
+
+std::optional<requested_change> change_requested_by(wire::command code) noexcept {
+  using wire::command;
+  switch (code) {
+  case command::create_topic:
+  case command::create_topic_with_retention:
+  case command::create_topic_x:
+    return requested_change::topic_creation;
+  case command::set_retention:
+  case command::set_topic:
+    return requested_change::topic_settings;
+  case command::delete_topic:
+    return requested_change::topic_deletion;
+  case command::change_access:
+    return requested_change::access;
+  case command::drain_node:
+  case command::add_node:
+  case command::remove_node:
+    return requested_change::members;
+  case command::finish_upgrade:
+    return requested_change::formats;
+  default:
+    return std::nullopt;
+  }
+}
+
+} // namespace
+
+std::string author_of(const caller& who) {
+  const auto name = who.name() + (who.known() || who.address.empty() ? "" : " at " + who.address);
+  return name.substr(0, author_bytes_max);
+}
+
+void add_author(std::string& authors, std::string_view author) {
+  const std::string separator = " or ";
+  const auto listed = separator + std::string{author} + separator;
+  if (author.empty() || (separator + authors + separator).find(listed) != std::string::npos)
+    return;
+  authors += (authors.empty() ? "" : separator) + std::string{author};
+  authors.resize(std::min(authors.size(), author_bytes_max));
+}
+
+void change_authors::note(wire::command code, std::string_view topic, const caller& who,
+                          std::uint64_t now_ms) {
+  const auto what = change_requested_by(code);
+  if (!what)
+    return;
+  const std::scoped_lock lock{guard_};
+  if (requests_.size() == requests_max)
+    requests_.pop_front();
+  requests_.push_back(
+      {*what, std::string{topic.substr(0, author_bytes_max)}, author_of(who), now_ms});
+}
+
+std::string change_authors::take(requested_change what, std::string_view topic,
+                                 std::uint64_t now_ms) {
+  const std::scoped_lock lock{guard_};
+  std::erase_if(requests_, [&](const request& each) { return each.time_ms + kept_ms < now_ms; });
+  const auto explains = [&](const request& each) {
+    return each.what == what && each.topic == topic;
+  };
+  std::string authors;
+  for (const auto& each : requests_)
+    if (explains(each))
+      add_author(authors, each.author);
+  // With several authors it is unknown whose request this was, so all requests stay.
+  if (const auto first = std::ranges::find_if(requests_, explains);
+      first != requests_.end() && first->author == authors)
+    requests_.erase(first);
+  return authors;
+}
+
+} // namespace lance::actors

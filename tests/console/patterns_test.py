@@ -1,0 +1,126 @@
+"""Checks the warnings that nodes judge from their history, acknowledgements, and authors of changes.
+
+    patterns_test.py <bindir> [TestClass[.test_name] ...]"""
+
+import os
+import re
+import signal
+import socket
+import time
+
+import api
+import harness
+from stage import Stage
+
+
+def problems(console, kind):
+    return [each for each in console.get("now")["problems"] if each["kind"] == kind]
+
+
+class Patterns(harness.Test):
+    def eventually(self, condition, seconds=40):
+        """A node that has just started may refuse a request."""
+        def ask():
+            try:
+                return condition()
+            except api.Refused:
+                return None
+
+        found = harness.wait_until(ask, seconds, 0.5)
+        self.assertTrue(found)
+        return found
+
+    def crash(self, node, times):
+        """The node has saved a start when its file has the text."""
+        def noted():
+            with open(f"{node.data_dir}/history", "rb") as file:
+                return file.read().count(b"no clean stop")
+
+        self.eventually(lambda: "history" in os.listdir(node.data_dir))
+        for count in range(times):
+            node.crash()
+            self.eventually(lambda count=count: noted() > count)
+
+
+class Alone(Patterns):
+    def test_a_node_that_freezes_again_and_again_is_named(self):
+        def freezes():
+            return stage.api.get("history/changes", q="stood still")["total"]
+
+        with Stage(1) as stage:
+            process = stage.cluster[1].process
+            while (before := freezes()) < 3:
+                time.sleep(1.5)  # The node measures from its first tick on.
+                harness.freeze(process)
+                time.sleep(5)
+                process.send_signal(signal.SIGCONT)
+                self.eventually(lambda before=before: freezes() > before)
+            (found,) = self.eventually(lambda: problems(stage.api, "node_freezes"))
+            self.assertEqual(found["severity"], "warning")
+
+    def test_a_wrong_advertised_address_is_named_and_the_right_one_helps(self):
+        with Stage(1) as stage, socket.socket() as dead:
+            dead.bind(("127.0.0.1", 0))
+            node, wrong = stage.cluster[1], f"127.0.0.1:{dead.getsockname()[1]}"
+            stage.lnc("topic", "create", "orders")
+            right = node.env
+            node.env = right | {"LANCE_NETWORK_ADVERTISED": wrong}
+            node.restart()
+            stage.keep_writing("orders")
+            (found,) = self.eventually(lambda: problems(stage.api, "node_unreached"), 120)
+            self.assertIn(wrong, found["cause"])
+            node.env = right
+            node.restart()
+            stage.write("orders", [b"arrives"])
+            self.eventually(lambda: not problems(stage.api, "node_unreached"))
+
+
+class Cluster(Patterns):
+    def test_crashes_are_a_warning_that_can_be_acknowledged(self):
+        def shown(node=1, token=None):
+            console = api.Api(stage.cluster[node], token=token or stage.login)
+            return next(iter(problems(console, "node_restarts")), {})
+
+        def author(node=1, token=None):
+            return (shown(node, token).get("acknowledged") or {}).get("by")
+
+        def authors_of(text):
+            return [each["by"] for each in stage.api.get("history/changes", q=text)["changes"]]
+
+        with Stage(3, auth=True) as stage:
+            self.crash(stage.cluster[3], 3)
+            found = self.eventually(shown)
+            self.assertEqual((found["id"], found["severity"], found["acknowledged"]),
+                             ("node_restarts:3", "warning", None))
+
+            def health():
+                return harness.lnc("cluster", "health", server=stage.lance.servers, env=stage.environment)
+
+            self.eventually(lambda: (said := health()).code == 0 and "[node_restarts:3]" in said.errors)
+
+            reader = api.Api(stage.cluster[1], token=stage.invoices)
+            with self.assertRaises(api.Refused) as refused:
+                reader.post("problems/acknowledge", problem=found["id"], seconds=60)
+            self.assertEqual(refused.exception.status, 403)
+            stage.lnc("cluster", "acknowledge", "moon:3", "--for", "1h", code=2)
+            stage.lnc("cluster", "acknowledge", found["id"], code=2)
+
+            self.eventually(lambda: not stage.lnc("cluster", "acknowledge", found["id"], "--for", "4h",
+                                                  "--note", "more memory is ordered").errors)
+            self.eventually(lambda: author(2) == "token:admin")
+            self.eventually(lambda: author(token=stage.invoices) == "(hidden)")
+            self.eventually(lambda: re.search("event=audit .*token:admin.*acknowledge", stage.cluster[2].log()))
+
+            stage.paste(f"lnc --server {stage.cluster[2].server} topic create orders")
+            self.eventually(lambda: authors_of("Topic orders was created") == ["token:admin"])
+
+            stage.cluster.kill()
+            stage.cluster.start()
+            self.eventually(lambda: author() == "token:admin")
+            self.eventually(lambda: "more memory is ordered" in health().errors)
+            self.eventually(lambda: stage.api.post("problems/acknowledge", problem=found["id"], seconds=0)["done"])
+            self.eventually(lambda: shown().get("acknowledged", "absent") is None)
+
+
+if __name__ == "__main__":
+    harness.main()
