@@ -85,13 +85,16 @@ class Alone(HistoryTest):
                         "Topic orders: max.message.bytes changed from the default to 1000",
                         "Topic orders was created with 1 partition"]
             self.assertEqual(changes(api, kind="setting"), settings)
+            self.assertEqual([each["by"] for each in api.get("history/changes", q="Topic orders")["changes"]],
+                             ["anonymous at 127.0.0.1"] * 3)
             self.assertEqual(changes(api, kind="setting", offset=1, limit=2), settings[1:3])
             self.assertIn("A client (anonymous) at 127.0.0.1 connected with LWP", changes(api, kind="client"))
             kinds = {each["kind"] for each in api.get("history/changes", clients=False)["changes"]}
             self.assertEqual(kinds & {"setting", "client"}, {"setting"})
 
             node.restart()
-            self.eventually(lambda: changes(api, kind="node"), [
+            # On a busy machine the node may also note that it has stood still.
+            self.eventually(lambda: [each for each in changes(api, kind="node") if "stood still" not in each], [
                 "Node 0 started", "Node 0 stopped",
                 "Node 0 started; its previous run recorded no clean stop", "Node 0 started"])
 
