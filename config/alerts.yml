@@ -235,6 +235,31 @@ groups:
             The partitions grow, and deleted keys stay on the disk. lnc cluster health names a partition and the
             cause: too little disk space for an output file, a corrupted batch, or a failed read or write. The node
             retries automatically, and no record is lost.
+      - alert: LanceGroupLags
+        expr: lance_consumer_group_max_lag_seconds > 900 and on (group) lance_consumer_group_members > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the consumer group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
+          runbook: >-
+            The group has consumers, but they are stuck or too slow. lnc cluster health names the cause and the
+            remedy, and lnc group describe shows the lag of each partition. The rule needs the path /metrics/groups.
+      - alert: LanceRetentionOvertakes
+        expr: lance_consumer_group_retention_left_seconds >= 0
+        labels: {severity: warning}
+        annotations:
+          summary: "retention deletes unread records of the consumer group {{ $labels.group }} in {{ $value | humanizeDuration }}"
+          runbook: >-
+            Start or repair the consumers of the group. To gain time, let retention wait for it with
+            lnc topic set TOPIC --keep-for GROUP; lnc cluster health prints that command for the topic at risk.
+      - alert: LanceGroupMissedRecords
+        expr: lance_consumer_group_last_gap_timestamp_seconds > 0 and time() - lance_consumer_group_last_gap_timestamp_seconds < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "the consumer group {{ $labels.group }} has missed records"
+          runbook: >-
+            lnc group describe lists the ranges with time and cause. Tell the owners of the group: deleted records
+            return only from their source or from a backup. lnc topic set --keep-for prevents gaps by retention.
       - alert: LanceTeeStuck
         expr: lance_tees_retrying > 0
         for: 15m

@@ -145,6 +145,11 @@ enum class plant : std::uint8_t {
   session_renewed_unconfirmed,    ///< A coordinator renews sessions without a recent round.
   slow_round_starves,             ///< A round that took over an election timeout renews no session.
   out_of_range_unconfirmed,       ///< A leader calls a position out of range without a round.
+  // These bugs are in the gaps of consumer groups.
+  gap_left_out_of_snapshot, ///< The next coordinator lacks the gaps that are still open.
+  reset_counts_again,       ///< A reset lists records that are listed or were read.
+  fetched_called_unread,    ///< Records deleted between a fetch and its commit count as unread.
+  late_commit_ignored,      ///< Such records stay listed after their commit.
   count
 };
 
@@ -160,6 +165,8 @@ inline constexpr plant first_transaction_plant = plant::marker_needs_open;
 inline constexpr plant first_compaction_plant = plant::horizon_of_leader_alone;
 /// The bugs of failovers begin here.
 inline constexpr plant first_failover_plant = plant::append_ends_patience;
+/// The bugs of gaps begin here.
+inline constexpr plant first_gap_plant = plant::gap_left_out_of_snapshot;
 
 #ifdef LANCE_PLANTS
 #ifndef LANCE_PLANT

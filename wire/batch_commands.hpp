@@ -61,7 +61,15 @@ enum class lookup_kind : std::uint8_t {
   term_end = 5,
   /// The first of the batches that may have the record with the greatest time.
   newest_record = 6,
+  /// `value` is a record number. The reply tells the end of the log, and how the records from this
+  /// one on were deleted. Nodes know the kind from format level 5 on.
+  deletions = 7,
 };
+
+/// After lookup_kind::deletions, the reply's `offset` has these bits.
+inline constexpr std::uint8_t deletion_passed = 1;    ///< A reader has asked for a deleted record.
+inline constexpr std::uint8_t deletion_unwatched = 2; ///< A former leader may have had that reader.
+inline constexpr std::uint8_t deletion_lost = 4;      ///< Files with deleted records are missing.
 
 struct offset_lookup_request {
   log_id log{};
@@ -70,7 +78,7 @@ struct offset_lookup_request {
   bool uncommitted = false;
   static constexpr void layout(auto& self, auto& io) {
     io(self.log);
-    io(self.kind, up_to(lookup_kind::newest_record));
+    io(self.kind, up_to(lookup_kind::deletions));
     io.flags({.open = true}, self.uncommitted);
     io.gap(2, {.open = true});
     io(self.value);
@@ -82,13 +90,17 @@ struct offset_lookup_request {
 struct offset_lookup_reply {
   byte_offset offset{};
   record_number first_record{};
-  /// The batch was appended at this time; 0 means that there is none. Two kinds of lookup put
+  /// The batch was appended at this time; 0 means that there is none. Three kinds of lookup put
   /// another number here, which the following functions return.
   std::uint64_t time_ns = 0;
   /// After lookup_kind::term_end, returns the term that ends at the offset.
   [[nodiscard]] constexpr term ended_term() const noexcept { return term{time_ns}; }
   /// After lookup_kind::newest_record, returns where the last of the batches ends.
   [[nodiscard]] constexpr byte_offset range_end() const noexcept { return byte_offset{time_ns}; }
+  /// After lookup_kind::deletions, returns the record below which DeleteRecords has deleted all.
+  [[nodiscard]] constexpr record_number deleted_end() const noexcept {
+    return record_number{time_ns};
+  }
   static constexpr void layout(auto& self, auto& io) {
     io.all(self.offset, self.first_record, self.time_ns);
   }

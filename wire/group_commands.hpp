@@ -17,6 +17,7 @@
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
+#include "wire/group_gaps.hpp"
 #include "wire/layout.hpp"
 
 namespace lance::wire {
@@ -385,6 +386,8 @@ struct group_description {
   std::string state{};
   std::string protocol{};
   std::string committer{}; ///< protocol of the last commit: "kafka", "lwp"; empty: not known
+  std::uint64_t missed_records = 0; ///< The count includes the gaps that the list leaves out.
+  std::vector<group_gap> gaps{};    ///< The newest gap is first.
   static void layout(auto& self, auto& io) {
     io("name", self.name);
     io("coordinator", self.coordinator);
@@ -398,6 +401,8 @@ struct group_description {
     io("state", self.state, {.sparse = true});
     io("protocol", self.protocol, {.sparse = true});
     io("committer", self.committer, {.sparse = true});
+    io("missed_records", self.missed_records, {.sparse = true});
+    io("gaps", self.gaps, {.sparse = true});
   }
   friend bool operator==(const group_description&, const group_description&) = default;
 };

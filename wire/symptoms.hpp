@@ -116,6 +116,7 @@ struct group_symptoms {
   std::vector<std::string> topics{};
   std::optional<std::uint64_t> lag_records{};
   std::uint64_t lag_ms = 0;
+  std::uint64_t missed_records = 0;
   // Only a group with a problem has the remaining members.
   std::vector<std::string> clients{}; ///< The list has the client ids of the first members.
   std::vector<stuck_partition> stuck{};
@@ -137,6 +138,7 @@ struct group_symptoms {
     io("topics", self.topics);
     io("lag_records", self.lag_records);
     io("lag_ms", self.lag_ms, {.sparse = true});
+    io("missed_records", self.missed_records, {.sparse = true});
     io("clients", self.clients, {.sparse = true});
     io("stuck", self.stuck, {.sparse = true});
     io("stuck_count", self.stuck_count, {.sparse = true});

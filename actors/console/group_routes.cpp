@@ -42,6 +42,7 @@ json group_outline(const wire::group_symptoms& group, std::uint64_t now_ms) {
           {"since_ms", is_problem(group.status) ? json(now_ms - group.age_ms) : json{}},
           {"members", group.members},
           {"topics", group.topics},
+          {"missed_records", group.missed_records},
           {"lag_records", wire::json_writer::value_of(group.lag_records)},
           {"lag_seconds", measured ? json(static_cast<double>(group.lag_ms) / 1000) : json{}}};
 }
@@ -206,6 +207,13 @@ json stuck_json(const wire::group_symptoms& group, std::uint64_t now_ms) {
   return rows;
 }
 
+json gaps_json(const wire::group_description& group) {
+  auto rows = json::array();
+  for (const auto& each : group.gaps)
+    rows.emplace_back(wire::json_writer::value_of(each))["text"] = wire::text_of(each);
+  return rows;
+}
+
 json rebalances_json(const wire::group_description& group, std::uint64_t now_ms) {
   auto rows = json::array();
   for (auto each = group.recent.rbegin(); each != group.recent.rend(); ++each)
@@ -301,6 +309,8 @@ response answer_group(const request& asked) {
                {"total_partitions", group->partitions.size()},
                {"partitions", std::move(rows)},
                {"outliers", order->outliers()},
+               {"missed_records", group->missed_records},
+               {"gaps", gaps_json(*group)},
                {"stuck", stuck_json(symptoms, now_ms)},
                {"rebalances", rebalances_json(*group, now_ms)},
                {"transactions", std::move(holders)},

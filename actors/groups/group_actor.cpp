@@ -233,6 +233,7 @@ void group_actor::look(log_id log) {
   run(one);
   if (!changed)
     return;
+  one.core.start_gaps();
   runtime::log(log_level::info, "group_coordination_changed",
                {{"coordinator", one.log.leads()},
                 {"log", log.value},
@@ -314,6 +315,11 @@ void group_actor::look_at_topics() {
 }
 
 void group_actor::look_at_lags() {
+  const auto checks = options_.lags->take_checks();
+  for (const auto& one : logs_) {
+    one->core.start_gaps();
+    one->core.note_checks(checks);
+  }
   if (lag_searches_ > 0 || !options_.lags->rested())
     return;
   auto& slice = lag_slice_;

@@ -89,7 +89,7 @@ result<errc> group_log::apply(byte_view entry, std::uint64_t now_ns) {
   const auto decoded = cluster::decode_group(entry);
   if (!decoded)
     return tl::unexpected{decoded.error()};
-  const auto taken = table_.apply(*decoded);
+  const auto taken = journal_.leads() ? apply_and_log_gaps(*decoded) : table_.apply(*decoded);
   if (!journal_.leads())
     count_memory();
   else if (const auto* expired = std::get_if<cluster::groups_expired>(&*decoded))
@@ -379,22 +379,22 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
   case command::describe_group:
     return describe(request, std::string{*group}, now_ns);
   case command::set_group_offsets:
-    return set_offsets(to, wire::decode_set_group_offsets(payload));
+    return set_offsets(to, wire::decode_set_group_offsets(payload), request.who.get());
   case command::set_group_positions:
     if (const auto asked = wire::decode_set_group_positions(payload);
         asked && table_.find(*group) == nullptr) {
       if (!admit(*group, cluster::group_memory_bytes, memory_claim::newcomer))
         return host_.refuse(to, errc::throttled, memory_.refusal());
-      return make_group(asked->group, [this, to, asked](const auto& what) {
+      return make_group(asked->group, [this, to, asked, who = request.who](const auto& what) {
         if (!what.made && what.refusal == errc::throttled)
           refuse(to, what.refusal);
         else if (!what.made)
           host_.refuse(to, what.refusal, "the consumer group could not be saved");
         else
-          set_offsets(to, asked); // another one may have made it meanwhile
+          set_offsets(to, asked, who.get()); // another one may have made it meanwhile
       });
     } else {
-      return set_offsets(to, asked);
+      return set_offsets(to, asked, request.who.get());
     }
   case command::delete_group:
     return remove(to, std::string{*group});
@@ -403,7 +403,7 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
   case command::classic_group:
     return handle_classic(to, payload, request.who.get());
   case command::commit_classic_group:
-    return commit_classic(to, wire::decode_commit_classic_group(payload));
+    return commit_classic(to, wire::decode_commit_classic_group(payload), request.who.get());
   case command::get_group_positions:
     return tell_positions(request);
   case command::delete_group_positions:
@@ -608,7 +608,8 @@ void group_log::make_group(const std::string& group, journal_writer::continuatio
 }
 
 void group_log::set_offsets(const reply_address& to,
-                            const result<wire::set_group_offsets_request>& asked) {
+                            const result<wire::set_group_offsets_request>& asked,
+                            const caller* who) {
   if (!asked)
     return refuse(to, asked.error().code);
   if (table_.find(asked->group) == nullptr)
@@ -618,7 +619,7 @@ void group_log::set_offsets(const reply_address& to,
     return host_.refuse(to, errc::invalid_request,
                         "members of the consumer group read some of these partitions and would "
                         "overwrite the offsets: stop them first");
-  append_offsets(to, asked->group, std::move(planned), memory_claim::newcomer);
+  append_offsets(to, asked->group, as_reset(std::move(planned), who), memory_claim::newcomer);
 }
 
 void group_log::remove(const reply_address& to, const std::string& group) {
@@ -644,6 +645,7 @@ void group_log::describe(const control_request& request, const std::string& grou
   auto description = described(*state, unread_partitions::listed, now_ns);
   const visible_names visible{settings_.access, request.who.get()};
   std::erase_if(description.partitions, [&](const auto& each) { return !visible.has(each.topic); });
+  list_gaps(description, state->gaps, visible);
   places_.find({&group, 1}, now_ns, [this, to, told = std::move(description)](auto found) mutable {
     if (!journal_.leads()) // The search was cut short.
       return refuse(to, errc::forward_failed);
@@ -685,10 +687,11 @@ bool group_log::fill(lag_slice& slice, std::string& last_group, std::uint64_t no
   for (auto at = groups.upper_bound(last_group); at != groups.end(); ++at) {
     if (slice.full())
       return false;
-    slice.add({described(at->second, unread_partitions::left_out, now_ns),
-               at->second.offsets.empty() ? past_subscriptions_.topics_of(at->first)
-                                          : committed_topics(at->second)},
-              topics_);
+    lag_slice::group one{described(at->second, unread_partitions::left_out, now_ns),
+                         at->second.offsets.empty() ? past_subscriptions_.topics_of(at->first)
+                                                    : committed_topics(at->second)};
+    add_gaps(one, at->second);
+    slice.add(std::move(one), topics_);
     last_group = at->first;
   }
   return true;

@@ -99,6 +99,10 @@ class group_log final : public state_machine {
   /// where they are until `then` is called.
   void place_offsets(std::span<lag_slice::group> groups, std::uint64_t now_ns,
                      std::function<void()> then);
+  /// Lets the table keep gaps, if this node leads and the format level allows it.
+  void start_gaps();
+  /// Writes the checks that belong to groups of this log.
+  void note_checks(std::span<const cluster::group_gap_check> checks);
 
  private:
   using member_number = cluster::member_number;
@@ -153,6 +157,16 @@ class group_log final : public state_machine {
   mark_after(const cluster::group_entry& entry) const;
   void log_expiry(const cluster::groups_expired& entry) const;
 
+  // The gaps of groups: group_gaps.cpp.
+  void write_checks(std::vector<cluster::group_gap_check> checks);
+  void add_gaps(lag_slice::group& to, const cluster::group_table::group_state& group) const;
+  void list_gaps(wire::group_description& to, const cluster::gap_book& book,
+                 const visible_names& visible) const;
+  [[nodiscard]] result<cluster::group_entry> as_reset(result<cluster::group_entry> planned,
+                                                      const caller* who) const;
+  [[nodiscard]] bool is_reset(const wire::commit_classic_group_request& asked) const;
+  [[nodiscard]] result<> apply_and_log_gaps(const cluster::group_entry& entry);
+
   // The node's memory for groups.
   [[nodiscard]] bool admit(std::string_view group, std::size_t bytes, memory_claim claim);
   [[nodiscard]] bool admit_member(const std::string& group, led_group& one, std::string_view name,
@@ -168,7 +182,8 @@ class group_log final : public state_machine {
   void commit(const reply_address& to, const result<wire::commit_group_request>& asked,
               std::uint64_t now_ns);
   void leave(const reply_address& to, byte_view payload, std::uint64_t now_ns);
-  void set_offsets(const reply_address& to, const result<wire::set_group_offsets_request>& asked);
+  void set_offsets(const reply_address& to, const result<wire::set_group_offsets_request>& asked,
+                   const caller* who);
   void make_group(const std::string& group, journal_writer::continuation then);
   void remove(const reply_address& to, const std::string& group);
   void send_away(const reply_address& to, byte_view payload, std::uint64_t now_ns);
@@ -216,13 +231,13 @@ class group_log final : public state_machine {
 
   // Commits of Kafka's clients: kafka_commits.cpp.
   void commit_classic(const reply_address& to,
-                      const result<wire::commit_classic_group_request>& asked);
+                      const result<wire::commit_classic_group_request>& asked, const caller* who);
   [[nodiscard]] commit_verdict validate_commit(const wire::commit_classic_group_request& asked);
   [[nodiscard]] commit_verdict validate_consumer(const wire::commit_classic_group_request& asked);
   [[nodiscard]] cluster::error_code admit_pending(const wire::commit_classic_group_request& asked,
                                                   std::size_t bytes);
   void store_commit(const reply_address& to, const wire::commit_classic_group_request& asked,
-                    std::vector<cluster::error_code> codes, member_number owner);
+                    std::vector<cluster::error_code> codes, member_number owner, const caller* who);
   void reply_codes(const reply_address& to, const std::vector<cluster::error_code>& codes);
 
   // Other clients of Kafka.
@@ -262,6 +277,7 @@ class group_log final : public state_machine {
   cluster::expiry_policy policy_;
   cluster::group_expiry expiry_{table_};
   std::size_t expiry_entries_ = 0; ///< The count has the marks and removals under way.
+  std::size_t gap_entries_ = 0;    ///< The count has the checks under way.
 };
 
 } // namespace lance::actors

@@ -39,7 +39,8 @@ bool needs_next_level(const wire::commit_classic_group_request& asked,
 } // namespace
 
 void group_log::commit_classic(const reply_address& to,
-                               const result<wire::commit_classic_group_request>& asked) {
+                               const result<wire::commit_classic_group_request>& asked,
+                               const caller* who) {
   if (!asked)
     return refuse(to, asked.error().code);
   if (needs_next_level(*asked, settings_.formats))
@@ -48,7 +49,7 @@ void group_log::commit_classic(const reply_address& to,
   if (verdict.error != error_code::none)
     return reply_code(to, verdict.error);
   if (table_.find(asked->group) != nullptr)
-    return store_commit(to, *asked, std::move(verdict.codes), verdict.owner);
+    return store_commit(to, *asked, std::move(verdict.codes), verdict.owner, who);
   if (!admit(asked->group, cluster::group_memory_bytes, memory_claim::newcomer))
     return reply_code(to, error_code::policy_violation);
   make_group(asked->group, [this, to, asked, codes = std::move(verdict.codes)](const auto& what) {
@@ -57,7 +58,7 @@ void group_log::commit_classic(const reply_address& to,
     else if (!what.made)
       reply_code(to, code_of(what));
     else
-      store_commit(to, *asked, codes, cluster::nobody);
+      store_commit(to, *asked, codes, cluster::nobody, nullptr);
   });
 }
 
@@ -133,7 +134,8 @@ group_log::validate_consumer(const wire::commit_classic_group_request& asked) {
 // one.
 void group_log::store_commit(const reply_address& to,
                              const wire::commit_classic_group_request& asked,
-                             std::vector<error_code> codes, member_number owner) {
+                             std::vector<error_code> codes, member_number owner,
+                             const caller* who) {
   const auto offsets = offsets_of(asked);
   const auto plan = [&] {
     std::vector<cluster::partition_offset> taken;
@@ -158,6 +160,8 @@ void group_log::store_commit(const reply_address& to,
     std::ranges::replace(codes, error_code::none, error_code::invalid_request);
     return reply_codes(to, codes);
   }
+  if (is_reset(asked))
+    planned = as_reset(std::move(planned), who);
   note_committer(asked.group, cluster::committer_kind::kafka);
   write_counted(
       *std::move(planned), [this, to, owner, judged = std::move(codes)](const auto& what) {

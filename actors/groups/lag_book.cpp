@@ -78,6 +78,19 @@ std::string lag_metrics(const lag_book::groups& groups) {
                  "Partitions of a consumer group that have no series of their own, because the "
                  "page has reached its size limit.",
                  [](const auto& each) { return static_cast<double>(each.omitted_partitions); });
+  for_each_group(text, groups, "lance_consumer_group_missed_records",
+                 "Records in the gaps of a consumer group, of all causes.",
+                 [](const auto& each) { return static_cast<double>(each.gaps.missed_records); });
+  for_each_group(
+      text, groups, "lance_consumer_group_last_gap_timestamp_seconds",
+      "Unix time at which a consumer group has last missed records without a reset, or 0.",
+      [](const auto& each) { return static_cast<double>(each.gaps.newest_ms) / 1000; });
+  for_each_group(text, groups, "lance_consumer_group_retention_left_seconds",
+                 "Time until retention overtakes a consumer group, or -1 if that is not in sight.",
+                 [](const auto& each) {
+                   return each.retention_left_s ? static_cast<double>(*each.retention_left_s)
+                                                : -1.0;
+                 });
   for_each_partition(text, groups, "lance_consumer_group_lag_bytes",
                      "Bytes of a partition that a consumer group has not committed.",
                      [](const auto& lag) { return std::optional{static_cast<double>(lag.bytes)}; });

@@ -4,9 +4,11 @@
 
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "actors/groups/gap_reports.hpp"
 #include "client/consumer/group_view.hpp"
 #include "wire/symptoms.hpp"
 
@@ -19,6 +21,8 @@ struct watched_group {
   std::size_t omitted_partitions = 0;
   wire::group_symptoms symptoms{};
   std::uint64_t measured_ms = 0; ///< The ages in `symptoms` end at this time of the steady clock.
+  gap_summary gaps{};
+  std::optional<std::uint64_t> retention_left_s{}; ///< Retention overtakes the group then.
 };
 
 class lag_book {

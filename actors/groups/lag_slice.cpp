@@ -10,7 +10,7 @@ void lag_slice::add(group one, const topic_directory& directory) {
     const auto& topic = topics.try_emplace(id, *directory.find(id)).first->second;
     bytes += topic.logs.size() * sizeof(log_id); // for each group, since each has work with them
   }
-  bytes += memory_of(one.description);
+  bytes += memory_of(one.description) + one.questions.size() * sizeof(gap_questions::value_type);
   groups.push_back(std::move(one));
 }
 

@@ -6,19 +6,25 @@
 
 #include <cstddef>
 #include <map>
+#include <utility>
 #include <vector>
 
+#include "actors/groups/gap_reports.hpp"
 #include "actors/messages/topic_directory.hpp"
+#include "cluster/groups/gap_questions.hpp"
 #include "wire/group_commands.hpp"
 
 namespace lance::actors {
 
 struct lag_slice {
+  using gap_questions = std::vector<std::pair<log_id, cluster::gap_question>>;
   struct group {
     /// The description lists only partitions with an offset or a member.
     wire::group_description description;
     /// The other partitions of these topics count as unread.
     std::vector<topic_id> topics;
+    gap_questions questions{};
+    gap_summary gaps{};
   };
 
   /// A slice ends with the group that takes it beyond this size.

@@ -23,10 +23,11 @@ void keep_first(std::vector<Item>& items, std::size_t count) {
 
 void lag_tally::add(lag_slice slice) {
   auto described = std::move(slice.groups);
-  for (auto& [description, topics] : described) {
+  for (auto& [description, topics, questions, gaps] : described) {
     auto& one = groups_.emplace_back();
     auto& group = one.view.group;
     group = std::move(description);
+    one.gaps = std::move(gaps);
     const auto listed = group.partitions.size();
     const auto listed_bytes = memory_of(group);
     add_unread(one.view, topics, slice);

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <ctime>
+#include <iterator>
 #include <set>
 #include <utility>
 
+#include "actors/groups/lag_gaps.hpp"
 #include "actors/groups/lag_tally.hpp"
 #include "actors/net/own_node.hpp"
 
@@ -89,10 +91,14 @@ bool lag_watch::await_slice() {
 // Takes the slices of one look, of which the first is there. Returns the time that it worked.
 std::uint64_t lag_watch::look_at_all() {
   client::lag_look logs{to_own_node(ending(own_node_, stopping_, stopped_), patience)};
+  client::admin server{to_own_node(ending(own_node_, stopping_, stopped_), patience)};
+  std::optional<lag_gaps> gaps;
   lag_tally tally{detail_bytes_, [&](const auto& partition) -> std::optional<client::group_lag> {
                     if (stopped_.load())
                       return std::nullopt;
                     const auto lag = logs.at(partition);
+                    if (lag && gaps)
+                      gaps->note(partition, *lag);
                     return lag ? std::optional{*lag} : std::nullopt;
                   }};
   std::uint64_t busy_ns = 0;
@@ -101,7 +107,13 @@ std::uint64_t lag_watch::look_at_all() {
     last = slice_.last;
     // Asked one by one, each partition without a leader would delay the look by seconds.
     logs.prepare(partitions_in(slice_), slice_.confirms_ends);
+    gaps.emplace(slice_);
     tally.add(std::exchange(slice_, {}));
+    {
+      auto found = gaps->ask(server);
+      const std::lock_guard lock{checks_mutex_};
+      std::ranges::move(found, std::back_inserter(checks_));
+    }
     busy_ns += deadline::now_ns() - began;
     rested_.store(!last, std::memory_order_release);
     if (!await_slice())
@@ -109,6 +121,7 @@ std::uint64_t lag_watch::look_at_all() {
   }
   auto seen = tally.take();
   progress_.look(seen, deadline::now_ns() / ms_in_ns);
+  retention_.look(seen, server, deadline::now_ns() / ms_in_ns);
   show(seen);
   book_.keep(std::move(seen));
   return busy_ns;

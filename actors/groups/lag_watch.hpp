@@ -5,11 +5,14 @@
 
 #include <atomic>
 #include <functional>
+#include <mutex>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "actors/groups/lag_book.hpp"
 #include "actors/groups/lag_progress.hpp"
+#include "actors/groups/lag_retention.hpp"
 #include "actors/groups/lag_slice.hpp"
 #include "client/net/connector.hpp"
 #include "client/net/wakeup.hpp"
@@ -34,6 +37,11 @@ class lag_watch {
   [[nodiscard]] bool rested() const noexcept { return rested_.load(std::memory_order_acquire); }
   /// Begins or continues a look. Only when rested(); one thread.
   void look(lag_slice slice);
+  /// Returns what the thread has found for the books of gaps since the last call. Any thread.
+  [[nodiscard]] std::vector<cluster::group_gap_check> take_checks() {
+    const std::lock_guard lock{checks_mutex_};
+    return std::exchange(checks_, {});
+  }
 
  private:
   void run();
@@ -48,6 +56,9 @@ class lag_watch {
   const std::function<void()> after_look_;
   lag_progress progress_;
   lag_slice slice_; ///< the thread's while not rested
+  lag_retention retention_;
+  std::mutex checks_mutex_;
+  std::vector<cluster::group_gap_check> checks_;
   std::atomic<bool> rested_{true};
   std::atomic<bool> stopped_{false};
   client::wakeup news_;     ///< to the thread when it has no request under way

@@ -37,6 +37,7 @@ void hide_topics(wire::group_symptoms& symptoms, const client::group_view& view,
   const auto total = client::total_lag(shown);
   symptoms.partitions = static_cast<std::uint32_t>(shown.lags.size());
   symptoms.lag_records = total.records;
+  symptoms.missed_records = 0;
   symptoms.lag_ms = total.age_ns / ms_in_ns;
   std::erase_if(symptoms.topics, [&](const auto& topic) { return !visible.has(topic); });
   std::erase_if(symptoms.stuck, [&](const auto& each) { return !visible.has(each.topic); });
@@ -50,7 +51,7 @@ void hide_topics(wire::group_symptoms& symptoms, const client::group_view& view,
 
 // Returns an upper bound. Escapes can double a name, and make a client id six times as long.
 std::size_t json_bytes_of(const wire::group_symptoms& group) noexcept {
-  auto bytes = 200 + 2 * group.name.size() + 6 * group.last_departure.size();
+  auto bytes = 240 + 2 * group.name.size() + 6 * group.last_departure.size();
   bytes += is_problem(group.status) ? 350 : 0;
   if (const auto& at = group.slowest) // The key that is added later has at most 500 bytes.
     bytes += 750 + at->topic.size() + 6 * at->client_id.size();

@@ -52,9 +52,10 @@ struct data_fetch {
 /// A reader asks where a batch begins, or where the log ends.
 struct position_lookup {
   wire::lookup_kind kind = wire::lookup_kind::earliest;
-  std::uint64_t value = 0; ///< The kind says what this number means.
-  bool as_fetch = false;   ///< LWP v1 asks for the end with a Fetch, and gets such a reply.
-  batch_number term_end{}; ///< The storage actor notes here what lookup_kind::term_end finds.
+  std::uint64_t value = 0;    ///< The kind says what this number means.
+  bool as_fetch = false;      ///< LWP v1 asks for the end with a Fetch, and gets such a reply.
+  std::uint8_t deletions = 0; ///< The storage actor notes the bits of lookup_kind::deletions here.
+  batch_number term_end{};    ///< The storage actor notes here what lookup_kind::term_end finds.
 };
 
 /// A client deletes records. The reply is that of a lookup, and says where the log begins then.

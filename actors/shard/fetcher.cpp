@@ -247,6 +247,11 @@ void fetcher::look_up(const position_lookup& wanted) {
     return look_up_term_end(wanted.term_end);
   case wire::lookup_kind::newest_record:
     return look_up_newest_record();
+  case wire::lookup_kind::deletions:
+    answer.next = byte_offset{wanted.deletions};
+    answer.start_record = committed_.record;
+    answer.time_ns = visible_.first.value;
+    return end(true);
   }
 }
 

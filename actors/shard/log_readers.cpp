@@ -35,6 +35,32 @@ bool comes_from(const read_request& request, const reply_address& from) noexcept
   return request.from.network == from.network && request.from.ticket == from.ticket;
 }
 
+// Notes a read of deleted records, and answers a coordinator's question about such reads.
+void watch_deletions(shard_log& log, read_request& request) {
+  const auto& leads = log.replica.leads();
+  const auto& seen = log.replica.visible();
+  const auto start = seen.first_of(*log.files);
+  log.passed.lead(leads ? leads->in_term : term{}, start);
+  if (const auto* data = request.fetch(); data != nullptr && start > record_number{}) {
+    // A deleted place in bytes has no record number, except for the first one.
+    if (data->record && *data->record < start)
+      log.passed.note(*data->record);
+    else if (!data->record && data->start < seen.start_of(*log.files))
+      log.passed.note(record_number{data->start == byte_offset{} ? 0 : start.value - 1});
+  }
+  auto* lookup = std::get_if<position_lookup>(&request.what);
+  if (lookup == nullptr || lookup->kind != wire::lookup_kind::deletions)
+    return;
+  const record_number from{lookup->value};
+  const bool lost = std::ranges::any_of(log.files->recovered().missing, [&](const auto& each) {
+    return each.from.record < start && from < each.to.record;
+  });
+  lookup->deletions =
+      static_cast<std::uint8_t>((log.passed.has_passed(from) ? wire::deletion_passed : 0) |
+                                (log.passed.is_unwatched(from) ? wire::deletion_unwatched : 0) |
+                                (lost ? wire::deletion_lost : 0));
+}
+
 } // namespace
 
 log_readers::log_readers(shard_context& shard)
@@ -101,6 +127,7 @@ bool log_readers::serve(read_request& request, bool is_next) {
   const auto placed = data != nullptr ? fetcher::find_start(*data, *log->files, seen) : result<>{};
   if (holds_back(*log, request, fetch))
     return true;
+  watch_deletions(*log, request);
   if (!placed) // certainly: this node leads, and sees all that is committed
     return refuse(request, placed.error().code);
   if (std::holds_alternative<record_deletion>(request.what))

@@ -16,6 +16,7 @@
 #include "actors/shard/in_sync_replicas.hpp"
 #include "actors/shard/log_replica.hpp"
 #include "actors/shard/log_watches.hpp"
+#include "actors/shard/passed_reads.hpp"
 #include "runtime/working_set.hpp"
 #include "storage/segments/retention_grace.hpp"
 
@@ -89,6 +90,7 @@ struct shard_log {
   std::vector<read_request> waiting; ///< reads, for more data or for replicas
   log_watches::list watchers;        ///< fetches of several partitions
   std::uint32_t reads = 0;           ///< of its files, under way
+  passed_reads passed;
 
   // -- when it has something to do (storage_actor.cpp)
   bool changed = false;            ///< in this turn of the lane

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cluster/groups/assignor.hpp"
+#include "cluster/groups/gap_book.hpp"
 #include "cluster/metadata/topology.hpp"
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
@@ -255,13 +256,16 @@ enum class group_entry_kind : std::uint8_t {
   offsets_placed = 0x65,
   groups_idle = 0x66,
   groups_expired = 0x67,
+  gaps_checked = 0x68,
+  offsets_reset = 0x69,
+  gaps_kept = 0x6a,
 };
 
 /// Returns whether entries of this kind belong to consumer groups. Transactions share their logs.
 [[nodiscard]] constexpr bool is_group_entry(std::uint8_t number) noexcept {
   const auto kind = static_cast<group_entry_kind>(number);
   return (kind >= group_entry_kind::changed && kind <= group_entry_kind::positions_restored) ||
-         (kind >= group_entry_kind::offsets_pending && kind <= group_entry_kind::groups_expired);
+         (kind >= group_entry_kind::offsets_pending && kind <= group_entry_kind::gaps_kept);
 }
 
 struct group_changed {
@@ -480,11 +484,55 @@ struct groups_expired {
   friend bool operator==(const groups_expired&, const groups_expired&) = default;
 };
 
+struct group_gap_check {
+  std::string group;
+  gap_check check;
+  static void layout(auto& self, auto& io) { io.all(self.group, self.check); }
+  friend bool operator==(const group_gap_check&, const group_gap_check&) = default;
+};
+
+/// The coordinator has compared positions with their logs. The table keeps books of gaps from the
+/// first such entry on, which may have no checks. The entry is never rejected.
+struct gaps_checked {
+  std::uint64_t time_ms = 0;
+  std::vector<group_gap_check> checks;
+  static constexpr auto kind = group_entry_kind::gaps_checked;
+  static void layout(auto& self, auto& io) {
+    io(self.time_ms);
+    io(self.checks, {.count_max = commit_offsets_max});
+  }
+  friend bool operator==(const gaps_checked&, const gaps_checked&) = default;
+};
+
+/// An operator has set these offsets. The records that the group passes over become gaps.
+struct offsets_reset {
+  std::string group;
+  std::string by;
+  std::uint64_t time_ms = 0;
+  std::vector<partition_offset> offsets;
+  static constexpr auto kind = group_entry_kind::offsets_reset;
+  static void layout(auto& self, auto& io) {
+    io.all(self.group, self.by, self.time_ms);
+    io(self.offsets, {.count_min = 1, .count_max = commit_offsets_max}, offset_form::positions);
+  }
+  friend bool operator==(const offsets_reset&, const offsets_reset&) = default;
+};
+
+/// A snapshot has the book of a group's gaps in these entries.
+struct gaps_kept {
+  std::string group;
+  gap_page page;
+  static constexpr auto kind = group_entry_kind::gaps_kept;
+  static void layout(auto& self, auto& io) { io.all(self.group, self.page); }
+  friend bool operator==(const gaps_kept&, const gaps_kept&) = default;
+};
+
 using group_entry =
     std::variant<group_changed, group_kept, group_removed, group_offsets_committed,
                  group_offsets_kept, topic_forgotten, next_group_member, classic_changed,
                  classic_kept, positions_removed, committer_changed, offsets_pending,
-                 offsets_settled, positions_restored, offsets_placed, groups_idle, groups_expired>;
+                 offsets_settled, positions_restored, offsets_placed, groups_idle, groups_expired,
+                 gaps_checked, offsets_reset, gaps_kept>;
 
 /// The same as a build of format level 1 reads it: offsets in bytes alone.
 [[nodiscard]] group_entry in_first_format(group_entry entry);

@@ -80,6 +80,21 @@ bool consistent(const groups_idle& entry) {
 bool consistent(const groups_expired& entry) {
   return std::ranges::none_of(entry.groups, [](const auto& name) { return name.empty(); });
 }
+bool consistent(const gaps_checked& entry) {
+  return std::ranges::none_of(entry.checks, [](const auto& one) { return one.group.empty(); });
+}
+bool consistent(const offsets_reset& entry) {
+  return !entry.group.empty() && ascending(entry.offsets, &partition_offset::at);
+}
+bool consistent(const gaps_kept& entry) {
+  const auto is_sound = [](const gap_list& list) {
+    return std::ranges::all_of(list.gaps(),
+                               [](const gap& one) { return one.range.first < one.range.end; });
+  };
+  return !entry.group.empty() && ascending(entry.page.marks, &gap_mark::at) &&
+         is_sound(entry.page.closed) &&
+         std::ranges::all_of(entry.page.marks, is_sound, &gap_mark::open);
+}
 bool consistent(const topic_forgotten&) {
   return true;
 }

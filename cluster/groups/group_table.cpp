@@ -1,6 +1,7 @@
 #include "cluster/groups/group_table.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "cluster/groups/group_sizes.hpp"
 #include "runtime/plant.hpp"
@@ -48,7 +49,8 @@ std::size_t memory_of_rows(const group_table::group_state& group) noexcept {
 } // namespace
 
 std::size_t group_table::memory_bytes() const noexcept {
-  return row_bytes_ + offset_count_ * offset_memory_bytes + metadata_bytes_ + pending_bytes_;
+  return row_bytes_ + offset_count_ * offset_memory_bytes + metadata_bytes_ + pending_bytes_ +
+         gap_bytes_;
 }
 
 double group_table::fill() const noexcept {
@@ -79,6 +81,15 @@ bool group_table::awaits(const offset_place& place) const noexcept {
 bool group_table::group_state::unused() const noexcept {
   return !has_members() && pending.empty() &&
          std::ranges::all_of(offsets, [](const auto& one) { return one.second.noted; });
+}
+
+std::optional<std::uint64_t>
+group_table::group_state::record_at(topic_partition at) const noexcept {
+  const auto known = offsets.find(at);
+  if (known == offsets.end() || known->second.is_negative())
+    return std::nullopt;
+  const auto& record = known->second.record;
+  return record ? std::optional{record->value} : std::nullopt;
 }
 
 const group_table::group_state* group_table::find(std::string_view group) const noexcept {
@@ -228,10 +239,21 @@ void group_table::put(const std::string& group, std::uint64_t revision, const cl
   row_bytes_ += memory_of_rows(of);
 }
 
+void group_table::change_gaps(group_state& of, const auto& edit) {
+  gap_bytes_ -= of.gaps.memory_bytes();
+  edit(of.gaps);
+  gap_bytes_ += of.gaps.memory_bytes();
+}
+
 void group_table::put(group_state& of, std::span<const partition_offset> offsets) {
   for (const auto& one : offsets) {
     const auto [at, fresh] = of.offsets.try_emplace(one.at, partition_offset{});
     offset_count_ += fresh ? 1 : 0;
+    if (const auto& former = at->second; tracks_gaps_ && former.record && !former.is_negative() &&
+                                         former.record != one.record &&
+                                         (former.noted || of.gaps.find(one.at) == nullptr))
+      change_gaps(of,
+                  [&](gap_book& gaps) { gaps.begin(one.at, former.record->value, former.noted); });
     metadata_bytes_ += one.metadata.size() - at->second.metadata.size();
     at->second = one;
     at->second.metadata.shrink_to_fit();
@@ -278,6 +300,7 @@ result<> group_table::change(const group_removed& entry) {
   for (const auto& [partition, offset] : at->second.offsets)
     metadata_bytes_ -= offset.metadata.size();
   pending_bytes_ -= at->second.pending.memory_bytes();
+  gap_bytes_ -= at->second.gaps.memory_bytes();
   groups_.erase(at);
   return {};
 }
@@ -303,6 +326,7 @@ result<> group_table::change(const group_offsets_kept& entry) {
 result<> group_table::change(const topic_forgotten& entry) {
   for (auto& [name, of] : groups_) {
     change_pending(of, [&](pending_offsets& pending) { pending.drop(entry.topic); });
+    change_gaps(of, [&](gap_book& gaps) { gaps.forget(entry.topic); });
     offset_count_ -= std::erase_if(of.offsets, [&](const auto& one) {
       const bool gone = one.first.topic == entry.topic;
       metadata_bytes_ -= gone ? one.second.metadata.size() : 0;
@@ -318,6 +342,8 @@ result<> group_table::change(const positions_removed& entry) {
     return fail(errc::invalid_request);
   for (const auto& partition : entry.partitions) {
     change_pending(at->second, [&](pending_offsets& pending) { pending.drop(partition); });
+    if (tracks_gaps_)
+      change_gaps(at->second, [&](gap_book& gaps) { gaps.forget(partition); });
     if (const auto gone = at->second.offsets.extract(partition)) {
       --offset_count_;
       metadata_bytes_ -= gone.mapped().metadata.size();
@@ -418,6 +444,46 @@ result<> group_table::change(const groups_expired& entry) {
   return {};
 }
 
+result<> group_table::change(const gaps_checked& entry) {
+  tracks_gaps_ = true;
+  for (const auto& each : entry.checks)
+    if (const auto at = groups_.find(each.group); at != groups_.end()) {
+      auto& of = at->second;
+      const gap_book::moment now{of.record_at(each.check.sample.at), of.row.revision,
+                                 entry.time_ms};
+      change_gaps(of, [&](gap_book& gaps) { gaps.check(each.check, now); });
+    }
+  return {};
+}
+
+result<> group_table::change(const offsets_reset& entry) {
+  const auto at = groups_.find(entry.group);
+  if (at == groups_.end())
+    return fail(errc::invalid_request);
+  auto& of = at->second;
+  change_gaps(of, [&](gap_book& gaps) {
+    for (const auto& one : entry.offsets)
+      if (one.record && !one.is_negative())
+        gaps.reset(one.at, one.record->value, entry.by,
+                   {of.record_at(one.at), of.row.revision, entry.time_ms});
+      else
+        gaps.forget(one.at);
+  });
+  // put() must not mark the former position of a partition that the book has just forgotten.
+  const bool tracks = std::exchange(tracks_gaps_, false);
+  commit(of, entry.offsets);
+  tracks_gaps_ = tracks;
+  return {};
+}
+
+result<> group_table::change(const gaps_kept& entry) {
+  const auto at = groups_.find(entry.group);
+  if (at == groups_.end())
+    return fail(errc::invalid_request);
+  change_gaps(at->second, [&](gap_book& gaps) { gaps.restore(entry.page); });
+  return {};
+}
+
 std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) const {
   std::vector<std::vector<std::byte>> entries;
   const auto add = [&](const group_offsets_kept& some) {
@@ -428,6 +494,8 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
       entries.push_back(encode(positions_restored{some.group, some.offsets}));
   };
   entries.push_back(encode(next_group_member{next_member_}));
+  if (tracks_gaps_)
+    entries.push_back(encode(gaps_checked{}));
   if (age_s_ > 0 || new_cluster_)
     entries.push_back(encode(groups_idle{{age_s_, 0}, new_cluster_, {}}));
   for (const auto& [name, of] : groups_) {
@@ -448,6 +516,8 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
       add(some);
     for (auto& each : of.pending.snapshot(name))
       entries.push_back(encode(std::move(each)));
+    for (auto& each : of.gaps.pages())
+      entries.push_back(encode(gaps_kept{name, std::move(each)}));
     if (of.idle_since)
       entries.push_back(encode(groups_idle{*of.idle_since, false, {name}}));
   }

@@ -40,6 +40,13 @@ class group_table {
     pending_offsets pending{};
     /// Only an idle group has a mark. Each commit and each change of the row removes it.
     std::optional<idle_mark> idle_since{};
+    gap_book gaps{};
+    /// Returns the committed record number, if the group has one in the partition.
+    [[nodiscard]] std::optional<std::uint64_t> record_at(topic_partition at) const noexcept;
+    /// Returns false for a group whose consumers assign the partitions to themselves.
+    [[nodiscard]] bool has_had_members() const noexcept {
+      return row.generation > 0 || (classic && classic->generation > 0);
+    }
     [[nodiscard]] bool is_idle() const noexcept { return !has_members() && pending.empty(); }
     [[nodiscard]] bool has_members() const noexcept {
       return !row.members.empty() || (classic && !classic->members.empty());
@@ -112,10 +119,12 @@ class group_table {
   /// Returns the age of the log, as a coordinator has last written it (group_expiry.hpp).
   [[nodiscard]] std::uint64_t age_s() const noexcept { return age_s_; }
   [[nodiscard]] bool is_of_new_cluster() const noexcept { return new_cluster_; }
+  [[nodiscard]] bool tracks_gaps() const noexcept { return tracks_gaps_; }
 
   friend bool operator==(const group_table& a, const group_table& b) {
     return a.next_member_ == b.next_member_ && a.age_s_ == b.age_s_ &&
-           a.new_cluster_ == b.new_cluster_ && a.groups_ == b.groups_;
+           a.new_cluster_ == b.new_cluster_ && a.tracks_gaps_ == b.tracks_gaps_ &&
+           a.groups_ == b.groups_;
   }
 
  private:
@@ -138,6 +147,10 @@ class group_table {
   result<> change(const offsets_placed& entry);
   result<> change(const groups_idle& entry);
   result<> change(const groups_expired& entry);
+  result<> change(const gaps_checked& entry);
+  result<> change(const offsets_reset& entry);
+  result<> change(const gaps_kept& entry);
+  void change_gaps(group_state& of, const auto& edit);
   void change_pending(group_state& of, const auto& edit);
   void commit(group_state& of, std::span<const partition_offset> offsets);
   group_state& replace_row_of(const std::string& group);
@@ -151,9 +164,11 @@ class group_table {
   std::size_t metadata_bytes_ = 0;
   std::size_t row_bytes_ = 0;
   std::size_t pending_bytes_ = 0;
+  std::size_t gap_bytes_ = 0;
   member_number next_member_{1};
   std::uint64_t age_s_ = 0;
   bool new_cluster_ = false;
+  bool tracks_gaps_ = false;
 };
 
 } // namespace lance::cluster

@@ -56,6 +56,16 @@ FIRES = {
                              'lance_build_info{version="1",commit="b"}': "1" + FLAT}, 61),
     "LanceTransactionOpen": ({"lance_transaction_oldest_age_seconds": "301" + FLAT}, 0),
     "LanceCompactionBlocked": ({"lance_compaction_blocked_partitions": "1" + FLAT}, 16),
+    "LanceGroupLags": ({'lance_consumer_group_max_lag_seconds{group="a"}': "901" + FLAT,
+                        'lance_consumer_group_members{group="a"}': "1" + FLAT,
+                        'lance_consumer_group_max_lag_seconds{group="b"}': "901" + FLAT,
+                        'lance_consumer_group_members{group="b"}': "0" + FLAT}, 16),
+    "LanceRetentionOvertakes": ({
+        'lance_consumer_group_retention_left_seconds{group="a"}': "600" + FLAT,
+        'lance_consumer_group_retention_left_seconds{group="b"}': "-1" + FLAT}, 1),
+    "LanceGroupMissedRecords": ({
+        'lance_consumer_group_last_gap_timestamp_seconds{group="a"}': "30" + FLAT,
+        'lance_consumer_group_last_gap_timestamp_seconds{group="b"}': "0" + FLAT}, 1),
     "LanceTeeStuck": ({"lance_tees_retrying": "1" + FLAT}, 16),
 }
 

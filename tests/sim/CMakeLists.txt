@@ -59,6 +59,10 @@ add_executable(lance_failover_sim seed_runner.cpp ${failover_sim_sources}
   "${CMAKE_SOURCE_DIR}/actors/groups/confirmed_reads.cpp")
 target_link_libraries(lance_failover_sim PRIVATE lance_planted)
 
+file(GLOB gap_sim_sources CONFIGURE_DEPENDS gaps/*.cpp)
+add_executable(lance_gap_sim seed_runner.cpp ${gap_sim_sources})
+target_link_libraries(lance_gap_sim PRIVATE lance_planted)
+
 # lance_sim_test(<words of the name> <cost> <program> <argument>...): tests that cost more start first.
 # The forms under a sanitizer are unit tests; the longer ones need an optimised build.
 add_custom_target(simulators)
@@ -84,6 +88,7 @@ elseif(LANCE_SANITIZE) # a hundred times slower
   lance_sim_test("a few transactions" 100 lance_transaction_sim --seeds 60)
   lance_sim_test("a few compactions" 100 lance_compaction_sim --seeds 8)
   lance_sim_test("a few failovers" 100 lance_failover_sim --seeds 20)
+  lance_sim_test("a few gaps" 100 lance_gap_sim --seeds 50)
   return()
 endif()
 lance_sim_test("a few seeds" 50 lance_sim --seeds 60)
@@ -97,6 +102,7 @@ lance_sim_test("consumer groups, and their planted bugs are found" 50 lance_grou
 lance_sim_test("transactions, and their planted bugs are found" 50 lance_transaction_sim)
 lance_sim_test("compaction, and its planted bugs are found" 50 lance_compaction_sim)
 lance_sim_test("failovers, and their planted bugs are found" 50 lance_failover_sim)
+lance_sim_test("gaps, and their planted bugs are found" 50 lance_gap_sim)
 lance_sim_test("planted bugs of replication are found" 100 lance_cluster_sim --plants)
 
 # That the switch switches: a build with plants has the bug it was told, a normal one has none.

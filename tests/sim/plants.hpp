@@ -143,6 +143,10 @@ inline constexpr std::array<std::string_view, plant_kinds> plant_names{
     "session_renewed_unconfirmed",
     "slow_round_starves",
     "out_of_range_unconfirmed",
+    "gap_left_out_of_snapshot",
+    "reset_counts_again",
+    "fetched_called_unread",
+    "late_commit_ignored",
 };
 
 static_assert(!plant_names.back().empty(), "every plant has a name");

@@ -165,4 +165,5 @@ lance_system_test("published client through a follower" SCRIPT cluster_test.py
   ARGS IngestThroughAFollower CompressedIngestThroughAFollower PipeliningThroughAFollower
   RecordCounts)
 lance_system_test("limits of a node" SCRIPT node_limits_test.py ALONE)
+lance_system_test("gaps of consumer groups" SCRIPT gaps_test.py ARGS OneNode ThreeNodes)
 lance_system_test("shares that fill" SCRIPT shares_test.py)

@@ -20,6 +20,7 @@ import auth_test
 import busy_partitions
 import clusters
 import console_in_upgrade
+import gaps_in_upgrade
 import group_test
 import groups_in_upgrade
 import harness
@@ -46,6 +47,7 @@ FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.Transaction
             offsets_in_upgrade.OffsetsWithoutPlace, throttles_in_upgrade.Throttles,
             long_ids_in_upgrade.LongTransactionalIds, groups_in_upgrade.GroupsNeverExpire,
             keep_for_in_upgrade.KeepFor,
+            gaps_in_upgrade.Gaps,
             streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements)
 
 

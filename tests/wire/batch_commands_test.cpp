@@ -85,6 +85,8 @@ TEST_CASE("a lookup of an unknown kind is refused, reserved bytes are not looked
   payload[4] = std::byte{6};
   CHECK(decode_offset_lookup(payload).value().kind == lookup_kind::newest_record);
   payload[4] = std::byte{7};
+  CHECK(decode_offset_lookup(payload).value().kind == lookup_kind::deletions);
+  payload[4] = std::byte{8};
   CHECK(decode_offset_lookup(payload).error().code == errc::invalid_request);
 }
 

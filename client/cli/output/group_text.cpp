@@ -116,6 +116,13 @@ std::string table_of_partitions(const group_view& view, bool records_first) {
                               {"END-RECORD", end_record_of}});
 }
 
+std::string line_of(const wire::group_gap& gap) {
+  return "  " + show_time(gap.time_ms / 1000) + "  " + gap.topic + "/" +
+         std::to_string(gap.partition) + "  " + show_record(gap.first_record) + " to " +
+         show_record(gap.end_record - 1) + "  " + show_count(gap.records, "record") +
+         (gap.merged ? " of these, " : ", ") + printable_in_line(wire::text_of(gap));
+}
+
 } // namespace
 
 std::string many_lines(const group_view& view, bool records_first) {
@@ -139,6 +146,10 @@ std::string many_lines(const group_view& view, bool records_first) {
     lines.add("restless", unrest);
   else if (!group.recent.empty())
     lines.add("last change", cause_of(group.recent.back()));
+  if (group.missed_records > 0)
+    lines.add("gaps", show_count(group.missed_records, "record") + " passed over");
+  for (const auto& gap : group.gaps)
+    lines.add_line(line_of(gap));
   if (group.partitions.empty())
     return lines.take();
   if (!records_first)

@@ -18,7 +18,7 @@ int main(int count, char** words) {
                              .counted_names = failover::counted_names,
                              .default_seeds = 1'000,
                              .first_plant = runtime::first_failover_plant,
-                             .end_plant = runtime::plant::count};
+                             .end_plant = runtime::first_gap_plant};
   // The planted bugs are searched in the quicker histories.
   const sim::seed_runner many{.program = "lance_failover_sim --many",
                               .run_history = failover::run_with_many_logs,

@@ -1,0 +1,147 @@
+// The part of group_log that keeps the gaps of consumer groups (cluster/groups/gap_book.hpp).
+#include <algorithm>
+#include <set>
+
+#include "actors/groups/group_log.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/formats.hpp"
+#include "runtime/log.hpp"
+
+namespace lance::actors {
+
+namespace {
+
+std::uint64_t gap_clock_ms() {
+  return runtime::real_clock{}.wall_ns() / ms_in_ns;
+}
+
+} // namespace
+
+void group_log::start_gaps() {
+  if (!journal_.leads() || table_.tracks_gaps() || gap_entries_ > 0 ||
+      runtime::level_of(settings_.formats) < runtime::group_gaps_level)
+    return;
+  write_checks({});
+}
+
+void group_log::write_checks(std::vector<cluster::group_gap_check> checks) {
+  ++gap_entries_;
+  journal_.append(
+      encode(cluster::group_entry{cluster::gaps_checked{gap_clock_ms(), std::move(checks)}}),
+      [this](const auto&) { --gap_entries_; });
+}
+
+// A check that is not written is made again by the next look.
+void group_log::note_checks(std::span<const cluster::group_gap_check> checks) {
+  if (!journal_.leads() || !table_.tracks_gaps())
+    return;
+  std::vector<cluster::group_gap_check> own;
+  for (const auto& each : checks) {
+    if (table_.find(each.group) != nullptr)
+      own.push_back(each);
+    if (own.size() == cluster::commit_offsets_max)
+      write_checks(std::exchange(own, {}));
+  }
+  if (!own.empty())
+    write_checks(std::move(own));
+}
+
+void group_log::add_gaps(lag_slice::group& to,
+                         const cluster::group_table::group_state& group) const {
+  if (!table_.tracks_gaps())
+    return;
+  to.gaps = summary_of(group.gaps, to.description, topics_, gap_clock_ms());
+  std::set<log_id> assigned;
+  for (const auto& each : to.description.partitions)
+    if (!each.owner.empty())
+      assigned.insert(each.log);
+  for (const auto id : committed_topics(group)) {
+    const auto* topic = topics_.find(id);
+    const auto width = topic == nullptr ? 0U : static_cast<std::uint32_t>(topic->logs.size());
+    const auto ask = [&](cluster::topic_partition at) {
+      const auto log = topic->logs[at.partition];
+      if (const auto asked = cluster::question_about(group, at, width, assigned.contains(log)))
+        to.questions.emplace_back(log, *asked);
+    };
+    for (auto each = group.offsets.lower_bound({id, 0});
+         each != group.offsets.end() && each->first < cluster::topic_partition{id, width}; ++each)
+      ask(each->first);
+    for (auto count = width; count > 0 && group.gaps.is_new({id, count - 1}); --count)
+      if (!group.offsets.contains({id, count - 1}))
+        ask({id, count - 1});
+  }
+}
+
+void group_log::list_gaps(wire::group_description& to, const cluster::gap_book& book,
+                          const visible_names& visible) const {
+  for (const auto* each : book.gaps()) {
+    auto shown = shown_gap(*each, topics_);
+    if (!visible.has(shown.topic))
+      continue;
+    to.missed_records += shown.records;
+    if (to.gaps.size() < wire::shown_gaps_max)
+      to.gaps.push_back(std::move(shown));
+  }
+  if (visible.has_all_topics())
+    to.missed_records = book.records();
+}
+
+result<cluster::group_entry> group_log::as_reset(result<cluster::group_entry> planned,
+                                                 const caller* who) const {
+  auto* kept = planned ? std::get_if<cluster::group_offsets_kept>(&*planned) : nullptr;
+  if (kept == nullptr || !table_.tracks_gaps() || table_.find(kept->group)->offsets.empty())
+    return planned;
+  auto by = who == nullptr ? caller{}.name() : who->name();
+  if (who != nullptr && !who->known() && !who->address.empty())
+    by += " at " + who->address;
+  if (by.size() > cluster::gap_author_bytes_max)
+    by.resize(cluster::gap_author_bytes_max);
+  return cluster::offsets_reset{std::move(kept->group), std::move(by), gap_clock_ms(),
+                                std::move(kept->offsets)};
+}
+
+// Kafka's tools reset offsets with the request of a consumer that assigns itself. Such a consumer
+// usually has a group of its own, and knows the leader epoch of what it has fetched.
+bool group_log::is_reset(const wire::commit_classic_group_request& asked) const {
+  const auto* group = table_.find(asked.group);
+  return asked.member.empty() && asked.instance.empty() && group != nullptr &&
+         group->has_had_members() && !group->has_members() &&
+         std::ranges::none_of(asked.offsets,
+                              [](const auto& each) { return each.leader_epoch.has_value(); });
+}
+
+// The log gets one line for each group whose gaps the entry has increased.
+result<> group_log::apply_and_log_gaps(const cluster::group_entry& entry) {
+  std::map<std::string_view, std::uint64_t> before;
+  if (const auto* checked = std::get_if<cluster::gaps_checked>(&entry))
+    for (const auto& each : checked->checks)
+      before.emplace(each.group, 0);
+  else if (const auto* reset = std::get_if<cluster::offsets_reset>(&entry))
+    before.emplace(reset->group, 0);
+  for (auto& [name, records] : before)
+    if (const auto* group = table_.find(name))
+      records = group->gaps.records();
+  auto applied = table_.apply(entry);
+  for (const auto& [name, records] : before) {
+    const auto* group = table_.find(name);
+    const auto now = group == nullptr ? 0 : group->gaps.records();
+    if (now <= records || group->gaps.gaps().empty())
+      continue;
+    const auto& newest = *group->gaps.gaps().front();
+    const auto shown = shown_gap(newest, topics_);
+    runtime::log(newest.is_alarming() ? runtime::log_level::warning : runtime::log_level::info,
+                 "group_records_missed",
+                 {{"group", name},
+                  {"records", now - records},
+                  {"topic", shown.topic},
+                  {"partition", shown.partition},
+                  {"first_record", shown.first_record},
+                  {"end_record", shown.end_record},
+                  {"cause", wire::to_text(shown.cause)},
+                  {"by", shown.by},
+                  {"perhaps_read", shown.perhaps_read}});
+  }
+  return applied;
+}
+
+} // namespace lance::actors

@@ -1,0 +1,35 @@
+// The thread that measures the lag also asks the partitions' leaders what the books of gaps need
+// (cluster/groups/gap_book.hpp), so no commit waits for a leader. The class has one owner.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/groups/lag_slice.hpp"
+#include "client/consumer/lag_look.hpp"
+
+namespace lance::actors {
+
+class lag_gaps {
+ public:
+  /// Takes the questions out of the slice.
+  explicit lag_gaps(lag_slice& slice);
+
+  /// The lag shows where the first record behind a committed position is.
+  void note(const wire::group_partition_info& partition, const client::group_lag& lag);
+  /// Returns the checks that are worth an entry, without those whose leader does not answer. The
+  /// call blocks. It must follow all calls of note(), because only a log that still has a position
+  /// afterwards has told the truth about the next record.
+  [[nodiscard]] std::vector<cluster::group_gap_check> ask(client::admin& server) const;
+
+ private:
+  using place = std::pair<log_id, std::uint64_t>;
+
+  std::vector<std::pair<std::string, lag_slice::gap_questions>> groups_;
+  std::map<place, std::uint64_t> next_records_;
+};
+
+} // namespace lance::actors

@@ -1,0 +1,28 @@
+// Adds two warnings to each look at the lag: that a consumer group has missed records, and that
+// retention is going to overtake it. The rules are in docs/monitoring.md. The class has one owner.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "actors/groups/lag_book.hpp"
+#include "actors/groups/retention_forecast.hpp"
+
+namespace lance::actors {
+
+class lag_retention {
+ public:
+  /// The call follows lag_progress::look(). It blocks, because it asks for the topics' retention
+  /// while some group lags.
+  void look(lag_book::groups& groups, client::admin& server, std::uint64_t now_ms);
+
+ private:
+  struct trend {
+    retention_forecast forecast{};
+    std::uint64_t warned_since_ms = 0;
+  };
+  std::map<std::string, trend> trends_; ///< Only groups that lag have a trend.
+};
+
+} // namespace lance::actors

@@ -1,0 +1,30 @@
+// These functions decide what a coordinator asks about the partitions of a consumer group, and
+// which answers are worth an entry (gap_book.hpp). They are pure, for any thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "cluster/groups/group_table.hpp"
+
+namespace lance::cluster {
+
+struct gap_question {
+  gap_sample sample{};
+  std::uint64_t known_end = 0; ///< A log that ends below this record was set back.
+  std::uint64_t settled = 0;
+  std::uint64_t listed_end = 0;  ///< The book knows of all deletions below this record.
+  bool has_news = false;         ///< The group has changed since the last check.
+  bool is_unwatched_new = false; ///< No check has seen the members begin the new partition at 0.
+};
+
+/// Returns nothing for a partition in which the group has not begun. The topic has `partitions`.
+[[nodiscard]] std::optional<gap_question> question_about(const group_table::group_state& group,
+                                                         topic_partition at,
+                                                         std::uint32_t partitions, bool assigned);
+/// Returns whether the check can change the book. An idle group in an idle log causes no entry.
+[[nodiscard]] bool is_worth_an_entry(const gap_question& asked, const gap_check& seen) noexcept;
+/// Returns whether the leader has to complete the check (wire::lookup_kind::deletions).
+[[nodiscard]] bool needs_deletions(const gap_question& asked, const gap_check& seen) noexcept;
+
+} // namespace lance::cluster

@@ -1,0 +1,400 @@
+#include "tests/sim/gaps/gap_world.hpp"
+
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/shard/passed_reads.hpp"
+#include "cluster/groups/gap_questions.hpp"
+#include "tests/sim/checkers/violations.hpp"
+#include "tests/sim/random_stream.hpp"
+
+namespace lance::sim::gaps {
+
+namespace {
+
+using namespace cluster;
+
+constexpr topic_id the_topic{1};
+constexpr const char* the_group = "readers";
+constexpr std::size_t partitions_max = 3;
+constexpr int steps = 120;
+
+enum counted : std::uint8_t {
+  jumps,
+  late_commits,
+  resets,
+  new_partitions,
+  coordinators,
+  late_checks,
+  unread_gaps,
+  doubtful_gaps
+};
+
+struct record_fate {
+  bool is_marker = false;
+  bool sent = false;
+  bool in_hand = false; ///< The present member has fetched the record.
+  bool committed = false;
+  bool accepted = false; ///< A check has seen the commit, and has not listed the record.
+};
+
+struct partition {
+  std::vector<record_fate> records{};
+  std::uint64_t start = 0;
+  std::uint64_t deleted = 0;
+  std::uint64_t begin = 0; ///< The group has begun at this record.
+  std::optional<std::uint64_t> fetch_position{};
+  actors::passed_reads passed{};
+  term in_term{1};
+};
+
+class gap_world {
+ public:
+  gap_world(std::uint64_t seed, bool print) : random_(seed, 1), print_(print) {}
+
+  seed_report run() {
+    apply(gaps_checked{});
+    join(true);
+    for (std::uint32_t number = 0; number < 2; ++number) {
+      auto& log = logs_.emplace_back();
+      log.records.resize(random_.below(4));
+      log.fetch_position = log.begin = log.records.size();
+      commit(number);
+    }
+    if (calm_) // Only a check proves that the members have begun inside the log.
+      look();
+    for (int step = 0; step < steps && !broken_.any(); ++step) {
+      const auto number = static_cast<std::uint32_t>(random_.below(logs_.size()));
+      calm_ ? calm_step(number) : any_step(number);
+      check_list();
+    }
+    finish();
+    report_.violation = broken_.first();
+    return report_;
+  }
+
+ private:
+  [[nodiscard]] const group_table::group_state& group() const { return *table_.find(the_group); }
+  [[nodiscard]] std::optional<std::uint64_t> position(std::uint32_t number) const {
+    return group().record_at({the_topic, number});
+  }
+
+  void event(const char* what, std::uint64_t number, std::uint64_t value) {
+    ++report_.events;
+    report_.hash =
+        ((report_.hash * 31) + number) * 1'000'003 + value + std::string_view{what}.size();
+    if (print_)
+      std::printf("%s %s %s\n", what, std::to_string(number).c_str(),
+                  std::to_string(value).c_str());
+  }
+
+  void apply(const group_entry& entry) {
+    const auto decoded = decode_group(encode(entry));
+    if (!decoded || !table_.apply(*decoded))
+      broken_.report("entries are accepted", std::to_string(entry.index()));
+  }
+
+  void calm_step(std::uint32_t number) {
+    switch (random_.below(7)) {
+    case 0:
+      return produce(number);
+    case 1:
+      return fetch(number);
+    case 2:
+      return commit(number);
+    case 3:
+      return remove(number, logs_[number].fetch_position.value_or(0));
+    case 4:
+      return random_.below(4) == 0 ? change_coordinator() : look();
+    default:
+      return advance_look();
+    }
+  }
+
+  void any_step(std::uint32_t number) {
+    switch (random_.below(24)) {
+    case 0:
+      return remove(number, logs_[number].records.size());
+    case 1:
+    case 2:
+      return join(!has_member_ || random_.coin());
+    case 3:
+    case 4:
+      return reset(number);
+    case 5:
+      ++logs_[number].in_term.value;
+      logs_[number].passed = {};
+      return event("new leader", number, 0);
+    case 6:
+      return add_partition();
+    case 7:
+    case 8:
+      return produce(number);
+    default:
+      return calm_step(number);
+    }
+  }
+
+  // -- the logs
+
+  void produce(std::uint32_t number) {
+    auto& records = logs_[number].records;
+    for (auto count = random_.between(1, 6); count > 0; --count)
+      records.push_back({.is_marker = random_.below(5) == 0});
+    event("produced up to", number, records.size());
+  }
+
+  void remove(std::uint32_t number, std::uint64_t most) {
+    auto& log = logs_[number];
+    if (most <= log.start)
+      return;
+    log.start = random_.between(log.start + 1, most);
+    log.deleted = random_.coin() ? log.start : log.deleted;
+    if (log.start > position(number).value_or(0) && log.start <= log.fetch_position)
+      ++report_.counts[late_commits];
+    event("deleted up to", number, log.start);
+  }
+
+  void add_partition() {
+    if (logs_.size() == partitions_max || !group().gaps.knows(the_topic))
+      return;
+    logs_.emplace_back();
+    ++report_.counts[new_partitions];
+    event("new partition", logs_.size() - 1, 0);
+  }
+
+  // -- the consumer
+
+  [[nodiscard]] std::uint64_t jump_in(const partition& log) const {
+    return to_latest_ ? log.records.size() : log.start;
+  }
+
+  // The previous member leaves without a commit. Only a rebalance assigns a new partition.
+  void join(bool with_member) {
+    classic_row row{.generation = ++generation_, .protocol_type = "consumer"};
+    if (with_member)
+      row.members.push_back({.id = "reader"});
+    apply(table_.plan_classic(the_group, row).value());
+    apply(committer_changed{the_group, committer_kind::kafka});
+    has_member_ = with_member;
+    for (std::uint32_t number = 0; number < logs_.size(); ++number) {
+      auto& log = logs_[number];
+      for (auto& each : log.records)
+        each.in_hand = false;
+      auto from = position(number);
+      if (!from || (looks_up_start_ && *from < log.start))
+        from = jump_in(log);
+      log.fetch_position = with_member ? from : std::nullopt;
+    }
+    event("members", 0, with_member ? 1 : 0);
+  }
+
+  void fetch(std::uint32_t number) {
+    auto& log = logs_[number];
+    if (!log.fetch_position)
+      return;
+    auto& at = *log.fetch_position;
+    log.passed.lead(log.in_term, record_number{log.start});
+    if (at < log.start) {
+      log.passed.note(record_number{at});
+      at = jump_in(log);
+      ++report_.counts[jumps];
+      return event("jumped to", number, at);
+    }
+    for (auto count = random_.between(1, 8); count > 0 && at < log.records.size(); --count, ++at)
+      log.records[at].sent = log.records[at].in_hand = true;
+    event("fetched up to", number, at);
+  }
+
+  [[nodiscard]] static partition_offset offset_at(std::uint32_t number, std::uint64_t record) {
+    return {{the_topic, number}, byte_offset{record}, record_number{record}};
+  }
+
+  void commit(std::uint32_t number) {
+    auto& log = logs_[number];
+    if (!log.fetch_position)
+      return;
+    const std::vector offsets{offset_at(number, *log.fetch_position)};
+    if (random_.coin()) {
+      apply(table_.plan_judged_commit(the_group, offsets).value());
+    } else {
+      apply(offsets_pending{the_group, {1, 1}, 0, offsets});
+      apply(offsets_settled{the_group, {1, 1}, true});
+    }
+    for (auto& each : log.records)
+      each.committed = each.committed || each.in_hand;
+    event("committed", number, *log.fetch_position);
+  }
+
+  void reset(std::uint32_t number) {
+    if (has_member_)
+      return;
+    const auto& log = logs_[number];
+    const auto target = random_.between(log.start, log.records.size());
+    apply(offsets_reset{the_group, "ann", ++now_ms_, {offset_at(number, target)}});
+    ++report_.counts[resets];
+    event("reset to", number, target);
+  }
+
+  // -- the coordinator: a look takes a sample, asks for the extent, asks for the deletions, and is
+  // applied, and anything may happen between these steps.
+
+  void advance_look() {
+    if (stage_ == 0)
+      take_samples();
+    for (auto& [asked, seen] : looked_) {
+      auto& log = logs_[asked.sample.at.partition];
+      if (stage_ == 1)
+        read_extent(log, seen);
+      else if (stage_ == 2 && needs_deletions(asked, seen))
+        read_deletions(log, asked, seen);
+    }
+    if (stage_ == 3)
+      write_checks();
+    event("look", 0, stage_);
+    stage_ = (stage_ + 1) % 4;
+  }
+
+  void look() {
+    do
+      advance_look();
+    while (stage_ != 0);
+  }
+
+  void take_samples() {
+    looked_.clear();
+    const auto width = static_cast<std::uint32_t>(logs_.size());
+    for (std::uint32_t number = 0; number < width; ++number)
+      if (const auto asked = question_about(group(), {the_topic, number}, width,
+                                            logs_[number].fetch_position.has_value()))
+        looked_.emplace_back(*asked, gap_check{.sample = asked->sample});
+  }
+
+  static void read_extent(const partition& log, gap_check& seen) {
+    seen.start = log.start;
+    seen.end = log.records.size();
+    seen.next = std::max(seen.sample.position, log.start);
+    while (seen.next < seen.end && log.records[seen.next].is_marker)
+      ++seen.next;
+  }
+
+  static void read_deletions(partition& log, const gap_question& asked, gap_check& seen) {
+    log.passed.lead(log.in_term, record_number{log.start});
+    seen.deleted = log.deleted;
+    seen.passed = log.passed.has_passed(record_number{seen.sample.lowest});
+    seen.unwatched = log.passed.is_unwatched(record_number{seen.sample.lowest});
+    seen.set_back = log.records.size() < asked.known_end;
+  }
+
+  void write_checks() {
+    gaps_checked entry{++now_ms_, {}};
+    for (const auto& [asked, seen] : looked_)
+      if (is_worth_an_entry(asked, seen))
+        entry.checks.push_back({the_group, seen});
+    apply(entry);
+    if (random_.below(8) == 0) {
+      ++report_.counts[late_checks];
+      apply(entry);
+    }
+  }
+
+  // The next coordinator has only a snapshot, and the look of its predecessor ends.
+  void change_coordinator() {
+    const auto entries = table_.snapshot();
+    table_ = group_table{};
+    for (const auto& each : entries)
+      apply(decode_group(each).value());
+    stage_ = 0;
+    ++report_.counts[coordinators];
+    event("new coordinator", 0, 0);
+  }
+
+  // -- the promises
+
+  void report(std::string_view promise, std::uint32_t number, std::uint64_t record) {
+    broken_.report(promise,
+                   "record " + std::to_string(record) + " of partition " + std::to_string(number));
+  }
+
+  // Returns for each record whether a gap has it.
+  std::vector<bool> listed_in(std::uint32_t number) {
+    const auto& records = logs_[number].records;
+    std::vector<bool> listed(records.size());
+    std::vector<bool> exact(records.size());
+    for (const auto* each : group().gaps.gaps()) {
+      if (each->at.partition != number)
+        continue;
+      for (auto at = each->range.first; at < each->range.end; ++at) {
+        listed.at(at) = true;
+        if (each->is_merged())
+          continue;
+        if (exact[at])
+          report("no record is counted twice", number, at);
+        if (records[at].accepted ||
+            (records[at].committed && each->certainty == gap_certainty::unread))
+          report("a record that was read and committed is not listed", number, at);
+        exact[at] = true;
+      }
+    }
+    return listed;
+  }
+
+  void check_list() {
+    for (std::uint32_t number = 0; number < logs_.size(); ++number) {
+      const auto listed = listed_in(number);
+      const auto* mark = group().gaps.find({the_topic, number});
+      if (mark == nullptr || mark->is_new || !mark->unchecked.empty())
+        continue;
+      for (std::uint64_t at = 0; at < mark->settled; ++at) {
+        auto& record = logs_[number].records.at(at);
+        record.accepted = record.accepted || (record.committed && !listed[at]);
+      }
+    }
+  }
+
+  void finish() {
+    for (std::uint32_t number = 0; calm_ && number < logs_.size(); ++number)
+      commit(number);
+    for (int round = 0; round < 3; ++round)
+      look();
+    for (std::uint32_t number = 0; number < logs_.size(); ++number) {
+      const auto& log = logs_[number];
+      const auto listed = listed_in(number);
+      for (auto at = log.begin; at < std::max(log.start, position(number).value_or(0)); ++at)
+        if (!log.records[at].is_marker && !log.records[at].sent && !listed[at])
+          report("each record that was passed over is listed", number, at);
+    }
+    for (const auto* each : group().gaps.gaps()) {
+      ++report_.counts[each->certainty == gap_certainty::unread ? unread_gaps : doubtful_gaps];
+      if (calm_)
+        report("a steady group has no gap", each->at.partition, each->range.first);
+    }
+  }
+
+  random_stream random_;
+  const bool print_;
+  const bool calm_ = random_.below(4) == 0;
+  const bool to_latest_ = random_.coin();
+  /// Some clients compare their offset with the start of the log instead of fetching it.
+  const bool looks_up_start_ = random_.coin();
+  group_table table_;
+  std::vector<partition> logs_;
+  bool has_member_ = false;
+  std::int32_t generation_ = 0;
+  std::uint64_t now_ms_ = 0;
+  std::uint64_t stage_ = 0;
+  std::vector<std::pair<gap_question, gap_check>> looked_;
+  violations broken_;
+  seed_report report_{.counts = std::vector<std::uint64_t>(counted_names.size())};
+};
+
+} // namespace
+
+seed_report run_history(std::uint64_t seed, bool print) {
+  return gap_world{seed, print}.run();
+}
+
+} // namespace lance::sim::gaps

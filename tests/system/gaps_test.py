@@ -1,0 +1,124 @@
+"""Records that a consumer group passes over are listed, and health warns before retention does it.
+
+    gaps_test.py <bindir> [TestClass[.test_name] ...]"""
+
+import json
+import os
+import shlex
+import struct
+import sys
+
+import clusters
+import harness
+
+sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
+import raw  # noqa: E402  (the path first)
+
+SECONDS = 120
+QUICK = "[retention]\ninterval_s = 1\ngrace_s = 0\n"
+DELETE_RECORDS = 21
+
+
+class GapsTest(harness.Test):
+    def lnc(self, *words, **options):
+        told = harness.lnc(*words, server=self.servers(), **options)
+        self.assertEqual(told.code, 0, told)
+        return told
+
+    def wait_for(self, look, expected):
+        self.assertTrue(harness.wait_until(lambda: look() == expected, SECONDS, 0.5), look())
+
+    def begin(self):
+        """The group `billing` stands at record 10 of 100."""
+        self.lnc("topic", "create", "orders")
+        self.lnc("produce", "-t", "orders", stdin=b"a\n" * 100)
+        self.lnc("group", "reset", "billing", "-t", "orders", "--to", "record:10", "--create")
+
+    def gaps(self):
+        told = harness.lnc("--json", "group", "describe", "billing", server=self.servers())
+        if told.code != 0:
+            return None
+        return sorted((each["first_record"], each["end_record"], each["cause"])
+                      for each in told.json_lines()[0].get("gaps", []))
+
+    def problem(self, kind):
+        told = harness.lnc("--json", "cluster", "health", server=self.servers())
+        problems = json.loads(told.text)["problems"] if told.code == 0 else []
+        return next((each for each in problems if each["kind"] == kind), None)
+
+    def await_problem(self, kind):
+        found = []
+        self.wait_for(lambda: found.append(self.problem(kind)) or found[-1] is not None, True)
+        return found[-1]
+
+
+class OneNode(GapsTest):
+    def setUp(self):
+        self.broker = harness.Broker(config=harness.SMALL_SEGMENTS + QUICK,
+                                     env={"LANCE_DISK_WARN": "0.98",
+                                          "LANCE_DISK_STOP_WRITES": "0.99"}).start()
+        self.addCleanup(self.broker.kill)
+        self.begin()
+
+    def servers(self):
+        return self.broker.ready["lwp"]
+
+    def test_each_cause_is_listed_and_survives_a_kill(self):
+        self.lnc("group", "reset", "billing", "-t", "orders", "--to", "record:20")
+        self.assertEqual(self.gaps(), [(10, 20, "reset")])
+        self.assertIn("reset or skip of anonymous", self.lnc("group", "describe", "billing").text)
+
+        deleted = raw.ask(self.broker.address(), DELETE_RECORDS, 1,
+                          raw.one_partition("orders", "q", 30) + struct.pack(">i", 60_000))
+        deleted.take("i")
+        self.assertEqual(deleted.one_partition("iqh"), (0, 30, 0))
+        expected = [(10, 20, "reset"), (20, 30, "delete_records")]
+        self.wait_for(self.gaps, expected)
+        self.assertIn("up to 10 records", self.await_problem("group_missed_records")["cause"])
+        self.assert_logged("event=group_records_missed group=billing records=10", self.broker)
+
+        self.lnc("topic", "set", "orders", "--max-age", "1s")
+        expected.append((30, 100, "retention"))
+        self.wait_for(self.gaps, expected)
+        self.broker.kill()
+        self.broker.start()
+        self.wait_for(self.gaps, expected)
+        self.wait_for(lambda: 'lance_consumer_group_missed_records{group="billing"} 90\n'
+                      in self.broker.http("/metrics/groups", name="metrics")[2], True)
+        self.wait_for(lambda: json.loads(self.broker.http("/api/group?name=billing")[2])
+                      .get("missed_records"), 90)
+
+    def test_health_warns_before_retention_overtakes_and_its_command_helps(self):
+        # The backlog grows by a little with each look, and stays far below the limit in any case.
+        self.lnc("topic", "set", "orders", "--max-bytes", "4MiB")
+        self.lnc("produce", "-t", "orders", stdin=(b"x" * 1023 + b"\n") * 2200)
+
+        def grows():
+            self.lnc("produce", "-t", "orders", stdin=b"x" * 1023 + b"\n")
+            return self.problem("group_near_retention") is not None
+
+        self.wait_for(grows, True)
+        self.assertEqual(self.gaps(), [])
+        command = self.await_problem("group_near_retention")["commands"][0]["command"]
+        self.assertIn("--keep-for billing", command)
+        self.lnc(*shlex.split(command)[1:])
+        self.wait_for(grows, False)
+
+
+class ThreeNodes(GapsTest):
+    def servers(self):
+        return self.cluster.servers
+
+    def test_the_next_coordinator_has_the_gaps(self):
+        self.cluster = clusters.Cluster()
+        self.addCleanup(self.cluster.kill)
+        self.cluster.start()
+        self.begin()
+        self.lnc("group", "reset", "billing", "-t", "orders", "--to", "record:20")
+        group = self.lnc("--json", "group", "describe", "billing").json_lines()[0]
+        self.cluster[group["coordinator"]].kill()
+        self.wait_for(self.gaps, [(10, 20, "reset")])
+
+
+if __name__ == "__main__":
+    harness.main()
