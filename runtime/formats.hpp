@@ -41,6 +41,7 @@
 //                          throttles of moves: their entry, and SetThrottles
 //                          entries that mark idle consumer groups, and let them expire
 //                          gaps of consumer groups: their entries, and kind 7 of OffsetLookup
+//                          the setting `keep.for.groups` of topics
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -74,6 +75,7 @@ inline constexpr std::uint32_t concatenated_streams_level = 5;
 /// OffsetCommit stores a record number, and the coordinator finds its place in bytes later.
 inline constexpr std::uint32_t unplaced_offsets_level = 5;
 inline constexpr std::uint32_t move_throttles_level = 5;
+inline constexpr std::uint32_t kept_groups_level = 5; ///< Retention waits for named groups.
 inline constexpr std::uint32_t group_gaps_level = 5;
 inline constexpr std::uint32_t group_expiry_level = 5; ///< Idle consumer groups expire.
 inline constexpr std::uint32_t relay_level = 5;        ///< frames of the kind `relay`

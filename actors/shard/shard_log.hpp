@@ -17,6 +17,7 @@
 #include "actors/shard/log_replica.hpp"
 #include "actors/shard/log_watches.hpp"
 #include "actors/shard/passed_reads.hpp"
+#include "actors/shard/retention_holds.hpp"
 #include "runtime/working_set.hpp"
 #include "storage/segments/retention_grace.hpp"
 
@@ -29,6 +30,7 @@ struct log_retention {
   batch_number deleted_start{}; ///< the same, asked for by DeleteRecords
   batch_number decided_start{}; ///< decided: segments below it go as soon as they can
   bool segments_closed = false; ///< since retention was last enforced
+  std::shared_ptr<retention_holds::hold> hold{}; ///< With null, retention waits for no group.
 };
 
 struct shard_log {
