@@ -272,7 +272,9 @@ response answer_group(const request& asked) {
     partitions.push_back(group->partitions[at]);
   const auto now_ms = runtime::real_clock{}.wall_ns() / ms_in_ns;
   client::admin server{asked.node};
-  auto seen = client::ask_symptoms(server, {.group = *name}, {group->coordinator});
+  auto seen = client::ask_symptoms(
+      server, {.group = *name, .with_keys = asked.serves_records && !asked.hides_payloads},
+      {group->coordinator});
   const auto page = measure_page(asked, partitions, seen.notices);
   const auto open = client::ask_long_transactions(asked.node, seen.notices);
   auto& symptoms = seen.groups[*name];
