@@ -42,6 +42,8 @@
 //                          entries that mark idle consumer groups, and let them expire
 //                          gaps of consumer groups: their entries, and kind 7 of OffsetLookup
 //                          the setting `keep.for.groups` of topics
+//                          the file `acknowledgements`; authors of changes and Kafka's clients in
+//                          the history
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -75,6 +77,8 @@ inline constexpr std::uint32_t concatenated_streams_level = 5;
 /// OffsetCommit stores a record number, and the coordinator finds its place in bytes later.
 inline constexpr std::uint32_t unplaced_offsets_level = 5;
 inline constexpr std::uint32_t move_throttles_level = 5;
+inline constexpr std::uint32_t acknowledgements_level = 5; ///< Problems can be acknowledged.
+inline constexpr std::uint32_t change_authors_level = 5;
 inline constexpr std::uint32_t kept_groups_level = 5; ///< Retention waits for named groups.
 inline constexpr std::uint32_t group_gaps_level = 5;
 inline constexpr std::uint32_t group_expiry_level = 5; ///< Idle consumer groups expire.

@@ -25,7 +25,6 @@ enum class requested_change : std::uint8_t {
   formats
 };
 
-inline constexpr std::uint32_t change_authors_level = 5;
 inline constexpr std::size_t author_bytes_max = 255;
 
 /// Returns the caller's identities, or `anonymous at ADDRESS`.
@@ -35,7 +34,7 @@ void add_author(std::string& authors, std::string_view author);
 
 class change_authors {
  public:
-  static constexpr std::uint64_t kept_ms = 10'000;
+  static constexpr std::uint64_t kept_ms = 30'000;
   static constexpr std::size_t requests_max = 1'024;
 
   /// Ignores commands that change no table. `topic` is empty unless the command is about a topic.

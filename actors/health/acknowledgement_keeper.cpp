@@ -59,7 +59,7 @@ result<std::string> acknowledgement_keeper::acknowledge(const report_call& call)
 
 std::string acknowledgement_keeper::store(const wire::acknowledge_request& request,
                                           const std::string& by) {
-  if (directory_.formats().level() < acknowledgements_level)
+  if (directory_.formats().level() < runtime::acknowledgements_level)
     return "problems can be acknowledged when the upgrade is finished: lnc cluster upgrade "
            "--finish";
   auto changed = table_;

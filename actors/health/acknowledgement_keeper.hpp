@@ -12,8 +12,6 @@
 
 namespace lance::actors {
 
-inline constexpr std::uint32_t acknowledgements_level = 5;
-
 class acknowledgement_keeper {
  public:
   /// Reads the file. All arguments outlive the keeper. `changes` is null without a history.

@@ -240,7 +240,7 @@ void recorder::keep(page read) {
 }
 
 bool recorder::keeps_level_5() const noexcept {
-  return from_.directory.formats().level() >= change_authors_level;
+  return from_.directory.formats().level() >= runtime::change_authors_level;
 }
 
 bool recorder::is_upgraded() const noexcept {
