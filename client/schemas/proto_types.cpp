@@ -4,7 +4,7 @@
 
 namespace lance::client::schemas {
 
-// A later file replaces a type of the same name, so a reference wins over a built-in type.
+// A later file replaces a type of the same name.
 proto_type& proto_types::add_type(const std::string& scope, std::string_view name) {
   auto& type = types_.emplace_back(proto_type{scope + '.' + std::string{name}});
   budget_.charge(type.name);
@@ -28,7 +28,9 @@ void proto_types::add_symbol(proto_type& to, std::int32_t number, std::string_vi
 
 const proto_type* proto_types::find(std::string_view full_name) const {
   const auto found = by_name_.find(full_name);
-  return found != by_name_.end() ? found->second : nullptr;
+  if (found != by_name_.end())
+    return found->second;
+  return fallback_ != nullptr ? fallback_->find(full_name) : nullptr;
 }
 
 void proto_types::link() {

@@ -59,6 +59,9 @@ struct proto_type {
 
 class proto_types {
  public:
+  /// Names that no file of this object defines are looked up in `fallback`, which outlives it.
+  explicit proto_types(const proto_types* fallback = nullptr) : fallback_(fallback) {}
+
   /// Adds a file, as .proto text or as a FileDescriptorProto. Returns its top-level messages.
   std::vector<const proto_type*> add_text(std::string_view text);
   std::vector<const proto_type*> add_descriptor(byte_view bytes);
@@ -74,6 +77,7 @@ class proto_types {
   [[nodiscard]] std::size_t memory_bytes() const noexcept { return budget_.bytes(); }
 
  private:
+  const proto_types* fallback_;
   std::deque<proto_type> types_;
   std::map<std::string_view, const proto_type*> by_name_;
   schema_budget budget_;

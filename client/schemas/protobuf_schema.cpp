@@ -279,11 +279,23 @@ class protobuf_decoder {
   wire_reader wire_;
 };
 
+struct built_in_files {
+  built_in_files() {
+    for (const auto text : proto_built_ins)
+      types.add_text(text);
+    types.link();
+  }
+  proto_types types;
+};
+
+const proto_types& built_in_types() {
+  static const built_in_files files;
+  return files.types;
+}
+
 class protobuf_schema final : public schema {
  public:
-  explicit protobuf_schema(std::span<const std::string> texts) {
-    for (const auto text : proto_built_ins)
-      types_.add_text(text);
+  explicit protobuf_schema(std::span<const std::string> texts) : types_(&built_in_types()) {
     for (const auto& text : texts) {
       const auto descriptor = parse_base64(text);
       messages_ = descriptor ? types_.add_descriptor(*descriptor) : types_.add_text(text);

@@ -62,10 +62,11 @@ schema::parse(std::string_view type, std::span<const std::string> texts) {
   }
 }
 
-tl::expected<std::string, std::string> schema::decode(const encoded_payload& from) const {
+tl::expected<std::string, std::string> schema::decode(const encoded_payload& from,
+                                                      std::size_t json_bytes_max) const {
   // A few bytes can stand for any amount of JSON, such as an array of 2^60 nulls. A bound that
   // grows with the payload also bounds the time for a batch of many small records.
-  json_writer json{std::min<std::size_t>(64 * KiB + 256 * from.body.size(), 16 * MiB)};
+  json_writer json{std::min<std::size_t>(64 * KiB + 256 * from.body.size(), json_bytes_max)};
   try {
     write(from, json);
   } catch (const malformed& why) {

@@ -10,6 +10,7 @@
 
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
+#include "runtime/types.hpp"
 
 namespace lance::client::schemas {
 
@@ -33,7 +34,8 @@ class schema {
   parse(std::string_view type, std::span<const std::string> texts);
 
   /// Returns one line of JSON, or the reason why the payload does not fit the schema.
-  [[nodiscard]] tl::expected<std::string, std::string> decode(const encoded_payload& from) const;
+  [[nodiscard]] tl::expected<std::string, std::string>
+  decode(const encoded_payload& from, std::size_t json_bytes_max = 16 * MiB) const;
   [[nodiscard]] virtual std::string_view format() const noexcept = 0;
   [[nodiscard]] virtual std::size_t memory_bytes() const noexcept = 0;
 
