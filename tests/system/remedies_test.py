@@ -330,6 +330,13 @@ class Nodes(Operator):
         corrupt_first(directory, b"billing")
         cluster.launch([3])
         self.assert_logged("event=batch_damaged .*start it on an empty data directory", cluster[3])
+
+        def proposes_to_empty():
+            return any(each["partitions"][0]["topic"] == "__groups" and
+                       "node 3, and start it on an empty data directory" in each["remedy"]
+                       for each in self.findings("corrupted") or [])
+
+        self.assertTrue(harness.wait_until(proposes_to_empty, 30, 0.2), self.findings("corrupted"))
         cluster.kill([3])
         cluster.wipe(3)
         cluster.start([3])
