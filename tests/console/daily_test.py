@@ -123,7 +123,7 @@ class DailyWork(browser.Test):
         self.open("group", name="audit")
         self.expect("events/0", "2–6", "token:root", within='[aria-label="Gaps"] tr')
 
-    def test_a_warning_is_not_green_until_it_is_acknowledged(self):
+    def test_a_warning_is_amber_unless_it_is_acknowledged(self):
         card = 'article:has-text("disk")'
         self.open()
         self.expect(within=f"main:has(.verdict.warn) {card}.warn")

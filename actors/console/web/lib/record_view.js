@@ -99,14 +99,23 @@ function valueText(value, format, json) {
   ];
 }
 
-/** @param {string} topic @param {LogRecord} listed */
-export function recordView(topic, listed) {
-  const { partition } = listed;
+/**
+ * Fetches a record again if the list has cut one of its payloads.
+ * @param {string} topic
+ * @param {LogRecord} listed
+ */
+function withLongerPayloads(topic, listed) {
   const isCut = [listed.key, listed.value, ...listed.headers.map((each) => each.value)].some(
     (payload) => payload?.truncated || payload?.json_truncated,
   );
-  const longer = isCut && fetchRecord(topic, partition, positionOf(listed)).data?.records[0];
-  const record = longer && recordKey(longer) === recordKey(listed) ? longer : listed;
+  const longer = isCut && fetchRecord(topic, listed.partition, positionOf(listed)).data?.records[0];
+  return longer && recordKey(longer) === recordKey(listed) ? longer : listed;
+}
+
+/** @param {string} topic @param {LogRecord} listed */
+export function recordView(topic, listed) {
+  const { partition } = listed;
+  const record = withLongerPayloads(topic, listed);
   const { key, value, headers } = record;
   const state = remember(`format ${topic}`, () => ({ format: "" }));
   const json = value && asJson(value);

@@ -199,7 +199,6 @@ function details(group, params) {
       .filter((problem) => !suspected || problem.kind !== "group_stuck")
       .map((problem) => problemCard(problem, Date.now())),
     !suspected && card,
-    gapSection(group),
     transactions.length > 0 &&
       section("Transactions that hold it up", transactionTable(transactions)),
     section("Lag", lagPlots(group.name), rangeSwitch()),
@@ -207,6 +206,7 @@ function details(group, params) {
       group.total_partitions ? partitionTable(group) : empty("No partitions"),
       pager(group.total_partitions),
     ]),
+    gapSection(group),
     section("Members", members.length ? memberTable(members) : empty("No members")),
     section(
       "Rebalances",
