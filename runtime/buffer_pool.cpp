@@ -5,6 +5,7 @@
 #include <cerrno>
 
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "runtime/check.hpp"
 #include "runtime/numa.hpp"
@@ -33,9 +34,25 @@ std::byte* map_aligned(std::size_t bytes) noexcept {
   return begin + before;
 }
 
+// Returns the pages that lie entirely in the memory. On arm64 a page may have 16 or 64 KiB, so two
+// extents may share one, and madvise() would round a length up into the buffers of the next extent.
+byte_span whole_pages(byte_span memory) noexcept {
+  const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  const auto before = (page - std::bit_cast<std::uintptr_t>(memory.data()) % page) % page;
+  if (before >= memory.size())
+    return {};
+  return memory.subspan(before, (memory.size() - before) / page * page);
+}
+
+void discard_pages(byte_span memory) noexcept {
+  const auto pages = whole_pages(memory);
+  ::madvise(pages.data(), pages.size(), MADV_DONTNEED);
+}
+
 // The call changes no byte, so another thread may use the memory meanwhile.
 void populate(byte_span memory) noexcept {
-  (void)::madvise(memory.data(), memory.size(), MADV_POPULATE_WRITE);
+  const auto pages = whole_pages(memory);
+  (void)::madvise(pages.data(), pages.size(), MADV_POPULATE_WRITE);
 }
 
 } // namespace
@@ -125,7 +142,7 @@ void buffer_pool::release_all() noexcept {
 void buffer_pool::release_unused() {
   fetch_returned();
   if (prefault_.extent && !prefault_.under_way) {
-    ::madvise(prefault_.memory.data(), prefault_.memory.size(), MADV_DONTNEED);
+    discard_pages(prefault_.memory);
     prefault_.extent.reset();
   }
   const auto each = buffers_in_extent();
@@ -142,7 +159,7 @@ void buffer_pool::release_unused() {
     const auto buffers = std::min(each, options_.count - first);
     if (!resident_[extent] || unused[extent] < buffers)
       continue;
-    ::madvise(slots_[first].data, buffers * options_.buffer_bytes, MADV_DONTNEED);
+    discard_pages(memory_of(extent));
     releases_[extent].fetch_add(1, std::memory_order_relaxed);
     leaves[extent] = true;
     resident_[extent] = false;

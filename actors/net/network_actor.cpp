@@ -178,7 +178,7 @@ void network_actor::on_exit() {
 
 void network_actor::feed(void* self) {
   auto* actor = static_cast<network_actor*>(self);
-  actor->fed_.store(true, std::memory_order_release);
+  actor->fed_.exchange(true, std::memory_order_release);
   actor->home_lane().notify();
 }
 
@@ -863,7 +863,7 @@ void network_actor::take(forward_replies& replies) {
     if (to->protocol().relay(each.to.ticket, std::move(each.frame)) && each.read)
       count_fetched(*to, *each.read, bytes);
   }
-  fed_.store(true, std::memory_order_release); // who waits for room on the way may find some now
+  fed_.exchange(true, std::memory_order_release); // who waits for room on the way may find some now
 }
 
 // -- answers ---------------------------------------------------------------------------------

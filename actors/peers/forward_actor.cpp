@@ -135,7 +135,7 @@ void forward_actor::on_exit() {
 
 void forward_actor::feed(void* self) {
   auto* actor = static_cast<forward_actor*>(self);
-  actor->fed_.store(true, std::memory_order_release);
+  actor->fed_.exchange(true, std::memory_order_release);
   actor->home_lane().notify();
 }
 
@@ -534,7 +534,7 @@ void forward_actor::serve_waiting() {
   while (!arrivals_.empty() && decompressed_ns_ <= turn_limit_ns && serve(arrivals_.front()))
     arrivals_.pop_front();
   if (!arrivals_.empty() && decompressed_ns_ > turn_limit_ns)
-    fed_.store(true, std::memory_order_relaxed);
+    fed_.exchange(true, std::memory_order_relaxed);
 }
 
 // True when the frame is done with.
@@ -712,7 +712,7 @@ void forward_actor::answer_client(const asked_frame& what, std::vector<std::byte
     if (reply.to.network == options_.number) {
       reply.frame = std::move(frame);
       own_answers_.push_back(std::move(reply));
-      fed_.store(true, std::memory_order_release); // which take_own_answers() takes
+      fed_.exchange(true, std::memory_order_release); // which take_own_answers() takes
       return;
     }
   }

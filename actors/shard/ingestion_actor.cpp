@@ -168,7 +168,7 @@ void ingestion_actor::on_exit() {
 
 void ingestion_actor::feed(void* self) {
   auto* actor = static_cast<ingestion_actor*>(self);
-  actor->fed_.store(true, std::memory_order_release);
+  actor->fed_.exchange(true, std::memory_order_release);
   actor->home_lane().notify();
 }
 

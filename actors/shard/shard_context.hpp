@@ -71,7 +71,7 @@ struct shard_context final : private catch_up_host {
   /// The actor that appends to an internal log, and reads it.
   [[nodiscard]] const caf::actor& user_of(log_id internal) const noexcept;
   /// The actor has another turn, although no message comes.
-  void turn_again() noexcept { has_turn.store(true, std::memory_order_relaxed); }
+  void turn_again() noexcept { has_turn.exchange(true, std::memory_order_relaxed); }
 
   // -- logs
   /// Null: it is not open.

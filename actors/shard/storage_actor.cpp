@@ -179,7 +179,7 @@ void storage_actor::on_exit() {
 // Any thread: buffers or messages have returned, or the helper has done something.
 void storage_actor::wake(void* self) {
   auto* actor = static_cast<storage_actor*>(self);
-  actor->shard_.has_turn.store(true, std::memory_order_release);
+  actor->shard_.has_turn.exchange(true, std::memory_order_release);
   actor->home_lane().notify();
 }
 

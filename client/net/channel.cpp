@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstring>
 
 #include "wire/fetch_partitions.hpp"
@@ -119,6 +120,9 @@ result<bool> channel::read_some() {
 void channel::make_room(std::size_t wanted) {
   if (buffer_.use_count() > 1)
     return leave_buffer(wanted);
+  // use_count() is a relaxed load. The fence orders the last reads of another thread, which has
+  // released the buffer, before the writes to it.
+  std::atomic_thread_fence(std::memory_order_acquire);
   if (begin_ == end_)
     begin_ = end_ = front_bytes;
   auto& bytes = *buffer_;
@@ -139,6 +143,7 @@ void channel::leave_buffer(std::size_t wanted) {
   const auto size = front_bytes + std::max(wanted, rest.size()) + buffer_bytes;
   const auto free =
       std::ranges::find_if(left_, [](const auto& each) { return each.use_count() == 1; });
+  std::atomic_thread_fence(std::memory_order_acquire); // The reason is the same as in make_room().
   auto next = free == left_.end() ? std::make_shared<buffer>() : std::move(*free);
   if (free != left_.end())
     left_.erase(free);
