@@ -16,6 +16,12 @@ string(REPLACE "CMakeLists.txt" "" relative_source "${this_file}")
 add_compile_options("-fmacro-prefix-map=${relative_source}="
   "-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 
+# On arm64 a plain char is unsigned, and g++ fuses a multiplication with an addition. These options
+# make the code compute there what it computes on x86-64, where nearly all tests run.
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(aarch64|arm64)$")
+  add_compile_options(-fsigned-char -ffp-contract=off -Wno-psabi)
+endif()
+
 # A project that takes this tree in, by add_subdirectory or FetchContent, gets lance::client alone.
 option(LANCE_PROGRAMS "Build lance and lnc, the system tests and the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(LANCE_TESTS "Build the unit tests, and for them the libraries of the server" ${LANCE_PROGRAMS})
@@ -44,6 +50,11 @@ if(PROJECT_IS_TOP_LEVEL) # else the other project decides how it compiles
   find_program(LANCE_MOLD mold)
   if(LANCE_MOLD)
     add_link_options(-fuse-ld=mold)
+    if(CMAKE_CROSSCOMPILING) # A cross compiler does not look for ld.mold in PATH.
+      file(MAKE_DIRECTORY "${CMAKE_BINARY_DIR}/linker")
+      file(CREATE_LINK "${LANCE_MOLD}" "${CMAKE_BINARY_DIR}/linker/ld.mold" SYMBOLIC)
+      add_link_options("-B${CMAKE_BINARY_DIR}/linker")
+    endif()
   endif()
 elseif(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON) # a third of the time

@@ -347,6 +347,19 @@ bool lane::work_once() {
   return run_jobs() || any;
 }
 
+namespace {
+
+// Tells the processor that this thread spins, so that it leaves the core to its sibling thread.
+void pause_in_spin() noexcept {
+#if defined(__x86_64__)
+  __builtin_ia32_pause();
+#elif defined(__aarch64__)
+  asm volatile("isb"); // Most cores treat `yield` as no operation.
+#endif
+}
+
+} // namespace
+
 // Reads the clock once in a turn, and once more where timers expired or the lane slept.
 void lane::run() {
   std::uint64_t idle_since = 0;
@@ -386,7 +399,7 @@ void lane::run() {
       idle_since = began;
     const auto looks_ns = options_.cpu >= 0 ? look_around_ns : 0;
     if (options_.idle == idle_policy::spin || began - idle_since < looks_ns) {
-      __builtin_ia32_pause();
+      pause_in_spin();
       continue;
     }
     now_ns = park(now_ns);

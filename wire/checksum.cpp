@@ -8,6 +8,10 @@
 #if defined(__x86_64__)
 #include <nmmintrin.h>
 #include <wmmintrin.h>
+#elif defined(__aarch64__)
+#include <arm_acle.h>
+#include <arm_neon.h>
+#include <sys/auxv.h>
 #endif
 
 namespace lance::wire {
@@ -84,18 +88,40 @@ bool has_instruction() noexcept {
   static const bool answer = __builtin_cpu_supports("sse4.2") > 0;
   return answer;
 }
-#else
-std::uint32_t instruction_raw(std::uint32_t crc, byte_view bytes) noexcept {
-  return sliced_raw(checksum_kind::castagnoli, crc, bytes);
+#elif defined(__aarch64__)
+// ARMv8 has instructions for both polynomials. They are optional before ARMv8.1.
+template <checksum_kind Kind>
+[[gnu::target("+crc")]] std::uint32_t instruction_raw(std::uint32_t crc, byte_view bytes) noexcept {
+  constexpr bool castagnoli = Kind == checksum_kind::castagnoli;
+  const auto* at = bytes.data();
+  auto left = bytes.size();
+  for (; left >= 8; left -= 8, at += 8) {
+    const auto word = load_le<std::uint64_t>(at);
+    crc = castagnoli ? __crc32cd(crc, word) : __crc32d(crc, word);
+  }
+  for (; left > 0; --left, ++at) {
+    const auto byte = std::to_integer<std::uint8_t>(*at);
+    crc = castagnoli ? __crc32cb(crc, byte) : __crc32b(crc, byte);
+  }
+  return crc;
 }
-constexpr bool has_instruction() noexcept {
-  return false;
+
+bool has_instruction() noexcept {
+  static const bool answer = (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  return answer;
 }
 #endif
 
 std::uint32_t small_raw(checksum_kind kind, std::uint32_t crc, byte_view bytes) noexcept {
+#if defined(__x86_64__)
   if (kind == checksum_kind::castagnoli && has_instruction())
     return instruction_raw(crc, bytes);
+#elif defined(__aarch64__)
+  if (has_instruction())
+    return kind == checksum_kind::castagnoli
+               ? instruction_raw<checksum_kind::castagnoli>(crc, bytes)
+               : instruction_raw<checksum_kind::iso_hdlc>(crc, bytes);
+#endif
   return sliced_raw(kind, crc, bytes);
 }
 
@@ -133,20 +159,33 @@ constexpr std::uint32_t product(std::uint32_t polynomial, std::uint32_t a, std::
 
 // The same by the CPU's carry-less multiplication. Reflected, the low half of that product has the
 // powers from x^32 on, which four steps of the checksum reduce.
+[[maybe_unused]] std::uint32_t reduced(checksum_kind kind, std::uint64_t carryless) noexcept {
+  const auto wide = carryless << 1U;
+  const auto& t = slices_of[static_cast<std::size_t>(kind)];
+  return t[3][wide & 0xFFU] ^ t[2][(wide >> 8) & 0xFFU] ^ t[1][(wide >> 16) & 0xFFU] ^
+         t[0][(wide >> 24) & 0xFFU] ^ static_cast<std::uint32_t>(wide >> 32);
+}
+
 #if defined(__x86_64__)
 [[gnu::target("pclmul")]] std::uint32_t instruction_product(checksum_kind kind, std::uint32_t a,
                                                             std::uint32_t b) noexcept {
   const auto both = _mm_clmulepi64_si128(_mm_cvtsi64_si128(a), _mm_cvtsi64_si128(b), 0);
-  const auto wide = static_cast<std::uint64_t>(_mm_cvtsi128_si64(both)) << 1U;
-  const auto& t = slices_of[static_cast<std::size_t>(kind)];
-  return t[3][wide & 0xFFU] ^ t[2][(wide >> 8) & 0xFFU] ^ t[1][(wide >> 16) & 0xFFU] ^
-         t[0][(wide >> 24) & 0xFFU] ^ static_cast<std::uint32_t>(wide >> 32);
+  return reduced(kind, static_cast<std::uint64_t>(_mm_cvtsi128_si64(both)));
+}
+#elif defined(__aarch64__)
+[[gnu::target("+crypto")]] std::uint32_t instruction_product(checksum_kind kind, std::uint32_t a,
+                                                             std::uint32_t b) noexcept {
+  return reduced(kind, vgetq_lane_u64(vreinterpretq_u64_p128(vmull_p64(a, b)), 0));
 }
 #endif
 
 std::uint32_t fastest_product(checksum_kind kind, std::uint32_t a, std::uint32_t b) noexcept {
 #if defined(__x86_64__)
   static const bool multiplies = __builtin_cpu_supports("pclmul") > 0;
+  if (multiplies)
+    return instruction_product(kind, a, b);
+#elif defined(__aarch64__)
+  static const bool multiplies = (::getauxval(AT_HWCAP) & HWCAP_PMULL) != 0;
   if (multiplies)
     return instruction_product(kind, a, b);
 #endif

@@ -65,7 +65,15 @@ std::string us(std::uint64_t ns) {
 
 // --- io_uring ----------------------------------------------------------------------------------
 
-constexpr auto newer_kernel = "apt install linux-image-amd64  # Debian 12 has 6.1";
+#if defined(__aarch64__)
+constexpr std::string_view install_kernel = "apt install linux-image-arm64";
+#else
+constexpr std::string_view install_kernel = "apt install linux-image-amd64";
+#endif
+
+std::string newer_kernel() {
+  return std::string{install_kernel} + "  # Debian 12 has 6.1";
+}
 
 // 6 of "6.1.0-18-amd64"; nothing when it does not begin with two numbers.
 std::optional<int> major_version(const std::string& release) {
@@ -81,14 +89,14 @@ bool uring_wanted(const facts& known) {
 
 std::string uring_advice(const facts& known) {
   if (known.chosen.capabilities.refusal == EOPNOTSUPP)
-    return newer_kernel;
+    return newer_kernel();
   if (known.kernel.io_uring_disabled.value_or(0) != 0)
     return "sysctl -w kernel.io_uring_disabled=0";
   if (known.kernel.seccomp.value_or(0) != 0)
     return "allow io_uring_setup, io_uring_enter and io_uring_register in the seccomp profile "
            "(docker run --security-opt seccomp=PROFILE.json)";
   if (known.chosen.capabilities.refusal == ENOSYS)
-    return "apt install linux-image-amd64  # io_uring needs Linux 5.1, better 6.1";
+    return std::string{install_kernel} + "  # io_uring needs Linux 5.1, better 6.1";
   return "lance --print-config  # the fallback works; set io.backend = \"pwritev\" to choose it";
 }
 
@@ -345,7 +353,7 @@ constexpr check checks[] = {
        if (!major)
          return skipped("the kernel's version is not known");
        const auto what = "Linux " + known.kernel.release;
-       return *major < 6 ? warned(what + ": older than 6.0", newer_kernel) : well(what);
+       return *major < 6 ? warned(what + ": older than 6.0", newer_kernel()) : well(what);
      }},
     {"io_uring",
      "Without io_uring, files and sockets need more system calls, and acknowledgements take "
@@ -364,7 +372,7 @@ constexpr check checks[] = {
        for (const auto& name : known.kernel.missing_uring_operations)
          missing += ' ' + name;
        if (!missing.empty())
-         return warned("io_uring lacks" + missing, newer_kernel);
+         return warned("io_uring lacks" + missing, newer_kernel());
        return well(can.multishot_receive ? "io_uring works, with all operations that LANCE uses"
                                          : "io_uring works");
      }},

@@ -97,6 +97,7 @@ FOREIGN = {
     "benchmark/*": [],
     "seccomp.h": [],
     # The kernel's own: folders that decide do not ask it.
+    "sys/auxv.h": ["wire/checksum.cpp"],
     "sys/*": SHELLS,
     "netinet/*": SHELLS,
     "arpa/*": SHELLS,
@@ -111,6 +112,7 @@ FOREIGN = {
     "pthread.h": ["runtime/*"],
     "sched.h": ["runtime/*"],
     "*intrin.h": ["wire/checksum.cpp", "runtime/*"],
+    "arm_*.h": ["wire/checksum.cpp"],
     "ifaddrs.h": SHELLS,
     "linux/*": ["runtime/*", "storage/disk/posix_durable.cpp"],
     "malloc.h": ["runtime/free_memory.cpp"],
