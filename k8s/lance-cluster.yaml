@@ -224,17 +224,17 @@ spec:
           enabled = true
           token_file = "/etc/lance-admin/tokens"
           [http]
-          bind = "0.0.0.0:8080"
+          bind = "[::]:8080"
           [kafka]
           alone = "localhost:9092"
-          bind = "0.0.0.0:9092"
+          bind = "[::]:9092"
           [log]
           format = "json"
           [metrics]
-          bind = "0.0.0.0:9090"
+          bind = "[::]:9090"
           [network]
-          bind = "0.0.0.0:1992"
-          peer_bind = "0.0.0.0:1993"
+          bind = "[::]:1992"
+          peer_bind = "[::]:1993"
           [node]
           data_dir = "/var/lib/lance"
           [replication]

@@ -46,8 +46,10 @@ result<int> listen_there(const addrinfo& where, port_use use, bool beside_ipv4) 
     return fail(errc::io_failed, errno);
   const int on = 1;
   ::setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  if (where.ai_family == AF_INET6 && beside_ipv4)
-    ::setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
+  if (where.ai_family == AF_INET6) { // [::] serves IPv4 too, whatever net.ipv6.bindv6only says.
+    const int only_ipv6 = beside_ipv4 ? 1 : 0;
+    ::setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &only_ipv6, sizeof only_ipv6);
+  }
   if (use == port_use::further)
     ::setsockopt(descriptor, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
   if (::bind(descriptor, where.ai_addr, where.ai_addrlen) == 0 &&
@@ -84,6 +86,19 @@ result<found_addresses> look_up(const std::string& address, std::string& explana
     return fail(lookup_fault(error));
   }
   return found_addresses{raw, &::freeaddrinfo};
+}
+
+// [::] means all addresses of the machine. On a kernel without IPv6 those are the ones of IPv4.
+std::string as_far_as_supported(const std::string& address) {
+  constexpr std::string_view everywhere = "[::]:";
+  if (!address.starts_with(everywhere))
+    return address;
+  const int probe = ::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (probe >= 0)
+    ::close(probe);
+  else if (errno == EAFNOSUPPORT)
+    return "0.0.0.0:" + address.substr(everywhere.size());
+  return address;
 }
 
 // The first address of a family, or null.
@@ -209,7 +224,7 @@ result<std::vector<listening_socket>> listen_on(const std::string& address, std:
                                                 std::string& explanation,
                                                 std::chrono::milliseconds patience,
                                                 address_families wanted) {
-  const auto found = look_up(address, explanation);
+  const auto found = look_up(as_far_as_supported(address), explanation);
   if (!found)
     return tl::unexpected{found.error()};
   if (address.starts_with(':')) // all of this machine's, which is 0.0.0.0 as it always was

@@ -73,6 +73,12 @@ class Chart(harness.Test):
         self.assertNotIn("cluster", config)
         self.assertEqual(node_file(chart(), "acl").splitlines()[1:], ["token:admin all *"])
 
+    def test_all_ports_serve_ipv4_and_ipv6(self):
+        config = tomllib.loads(node_file(chart(), "config"))
+        self.assertEqual({value for keys in config.values() for key, value in keys.items()
+                          if key.endswith("bind")},
+                         {f"[::]:{port}" for port in (1992, 1993, 8080, 9090, 9092)})
+
     def test_no_rendering_has_a_secret_or_a_privilege(self):
         objects = chart() + chart(*ALL_VALUES)
         self.assertNotIn("Secret", [each["kind"] for each in objects])

@@ -8,10 +8,10 @@
 {{- end -}}
 {{- $config := dict
   "node" (dict "data_dir" "/var/lib/lance")
-  "network" (dict "bind" "0.0.0.0:1992" "peer_bind" "0.0.0.0:1993")
-  "kafka" (dict "bind" "0.0.0.0:9092" "alone" (include "lance.externalAddress" .))
-  "http" (dict "bind" "0.0.0.0:8080")
-  "metrics" (dict "bind" "0.0.0.0:9090")
+  "network" (dict "bind" "[::]:1992" "peer_bind" "[::]:1993")
+  "kafka" (dict "bind" "[::]:9092" "alone" (include "lance.externalAddress" .))
+  "http" (dict "bind" "[::]:8080")
+  "metrics" (dict "bind" "[::]:9090")
   "replication" (dict "peers" $peers)
   "log" (dict "format" "json")
   "cluster" dict -}}

@@ -21,6 +21,8 @@ namespace {
 
 // A kernel that looks at SO_REUSEPORT in bind() only, as gVisor's does.
 bool late_sharing_ignored = false;
+// A kernel that was started with ipv6.disable=1.
+thread_local bool ipv6_missing = false;
 
 void close_all(const std::vector<listening_socket>& sockets) {
   for (const auto& each : sockets)
@@ -49,6 +51,28 @@ extern "C" int setsockopt(int socket, int level, int name, const void* value,
                     ::getsockname(socket, reinterpret_cast<sockaddr*>(&bound), &length) == 0 &&
                     bound.sin_port != 0;
   return late ? 0 : static_cast<int>(::syscall(SYS_setsockopt, socket, level, name, value, size));
+}
+
+// This function hides that of the C library, too.
+extern "C" int socket(int family, int type, int protocol) noexcept {
+  if (ipv6_missing && family == AF_INET6) {
+    errno = EAFNOSUPPORT;
+    return -1;
+  }
+  return static_cast<int>(::syscall(SYS_socket, family, type, protocol));
+}
+
+TEST_CASE("the wildcard address of IPv6 serves IPv4, also on a kernel without IPv6", "[listener]") {
+  const bool missing = GENERATE(false, true);
+  std::string explanation;
+  ipv6_missing = missing;
+  const auto sockets = listen_on("[::]:0", 2, explanation, 1s, address_families::all);
+  ipv6_missing = false;
+  REQUIRE(sockets);
+  if (missing)
+    CHECK(sockets->front().address.starts_with("0.0.0.0:"));
+  ::close(connect_to(sockets->front().address));
+  close_all(*sockets);
 }
 
 TEST_CASE("a port that somebody is just leaving is waited for, one that is kept is not for ever",
