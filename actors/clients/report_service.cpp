@@ -99,7 +99,7 @@ wire::node_report report_service::run(const job& what) const {
   const authorizer rights{*book, who};
   if (!who.node && !rights.can_decide())
     return {.status = report_status::unavailable,
-            .body = "the node is loading the cluster's access rules"};
+            .body = "the node is loading the cluster's users and ACLs"};
   if (book->enabled && !book->write_only && !rights.is_admitted())
     return failed_report({errc::not_authenticated});
   auto body = (*what.provider)({what.query, who, rights, visible_names{&access_, &who}});

@@ -16,7 +16,7 @@ tl::unexpected<login_refusal> login_refused(int status, std::string reason,
 
 tl::unexpected<login_refusal> tokens_not_loaded() {
   return login_refused(
-      503, "this node has not loaded the cluster's tokens yet; try again, or open another node");
+      503, "this node has not loaded the cluster's users yet; try again, or open another node");
 }
 
 tl::unexpected<login_refusal> session_ended() {

@@ -20,7 +20,7 @@ task<std::optional<std::vector<std::byte>>> session::respond() {
   const bool guarded = needed.cluster || needed.group || needed.topic || needed.transaction;
   while (guarded && !rights().can_decide()) {
     if (connection_.now_ns() >= connection_.request_ns() + acls_wait_ns)
-      co_await end("the cluster's ACLs and access rules are being loaded");
+      co_await end("the cluster's ACLs are being loaded");
     co_await wait_until(connection_.now_ns() + 100 * ms_in_ns);
   }
   request_guard guard{*this, *this, row.name, needed, head_.version};

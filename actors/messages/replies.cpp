@@ -76,7 +76,7 @@ std::string refusal_sentence(errc code, std::uint32_t topic) {
   case errc::not_authenticated:
     return "Authentication required";
   case errc::not_authorized:
-    return "permission denied: no access rule allows this for " + name;
+    return "permission denied: no ACL or rule allows this for " + name;
   case errc::read_only:
     return name +
            " is read-only: the disk is full, or its log is closed or corrupted; reads continue";

@@ -20,11 +20,11 @@ std::string why_refused(errc why) {
   case errc::topic_exists:
     return "a token with this name exists: revoke it first";
   case errc::unknown_member:
-    return "there is no such token, rule or quota";
+    return "there is no such user, token, rule or quota";
   case errc::throttled:
-    return "the maximum number of tokens, rules or quotas is reached";
+    return "the maximum number of users, rules or quotas is reached";
   default:
-    return "invalid token, rule or quota: see ChangeAccess (59) in wire/protocol.md";
+    return "invalid user, rule or quota: see ChangeAccess (59) in wire/protocol.md";
   }
 }
 
@@ -215,16 +215,17 @@ void metadata_actor::change_access(const reply_address& to, const caller& who,
   if (!std::holds_alternative<cluster::quota_kept>(*planned) && next.apply(*planned) &&
       loses_administration(*options_.access->current(), options_.access->with(next), who,
                            clock_.wall_ns() / s_in_ns))
-    return refuse(to, errc::invalid_request,
-                  "this would remove your own admin rights: first give all rights on '*', or an "
-                  "ACL to alter the cluster, to yourself or to another identity that you can use");
+    return refuse(
+        to, errc::invalid_request,
+        "this would remove your own admin rights: first give all rights on '*', or an "
+        "ACL to alter the cluster, to yourself or to another user that you can log in as");
   turns_.write(journal_, cluster::encode(*planned),
                [this, to](const journal_writer::outcome& what) {
                  if (!what.made)
                    refuse(to, what.refusal, "the change could not be saved");
                  else if (what.refusal != errc{})
                    refuse(to, what.refusal,
-                          "conflict: tokens or rules were changed by another request; try again");
+                          "conflict: users or ACLs were changed by another request; try again");
                  else
                    reply_json(to, "{}");
                });

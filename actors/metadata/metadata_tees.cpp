@@ -95,7 +95,7 @@ void metadata_actor::tee_part::create(const control_request& request,
                              ": add it to tee.targets on each node");
   if (leaves && request.who != nullptr && lends_token(*request.who, *target))
     return actor_.refuse(to, errc::not_authorized,
-                         "tee.token_file has a token for this target: only identities with the "
+                         "tee.token_file has a token for this target: only users with the "
                          "right admin on all topics may use it (lnc acl)");
   write(
       to,

@@ -146,7 +146,7 @@ std::string network_actor::refusal_to_fetch(connection& from, log_id log, std::u
     const auto judged = judge_fetch(from, log, reads);
     if (judged == permission::not_yet)
       return wire::error_text(errc::forward_failed,
-                              "the cluster's access rules are being loaded; try again");
+                              "the cluster's ACLs are being loaded; try again");
     if (judged != permission::allowed) {
       if (knows(from) && not_heard_of(log.value))
         return refusal_text(errc::forward_failed, log.value);

@@ -228,7 +228,7 @@ void word_denial(problem& to, const wire::client_info& client) {
              (error.operation.empty() ? "send " + error.request : error.operation + " it") +
              ", or an ACL denies it.";
   to.remedy = "If the client should have the right, grant it, or delete the ACL that denies it.";
-  to.commands = {{"Show the rules and ACLs", "lnc acl list --cluster"}};
+  to.commands = {{"Show the ACLs and rules", "lnc acl list --cluster"}};
   // The client chooses the name, and `*` in an ACL would grant the right on all names.
   if (error.operation.empty() || error.name.empty() || error.name == "*" || identity == "anonymous")
     return;

@@ -638,8 +638,8 @@ class backup_command {
 } // namespace
 
 void add_backup(CLI::App& app, context& shared) {
-  auto* command = app.add_subcommand(
-      "backup", "save all topics, committed offsets and access rules in a directory");
+  auto* command =
+      app.add_subcommand("backup", "save all topics, committed offsets and ACLs in a directory");
   auto options = std::make_shared<backup_options>();
   command
       ->add_option("directory", options->directory,

@@ -995,8 +995,8 @@ class restore_command {
 } // namespace
 
 void add_restore(CLI::App& app, context& shared) {
-  auto* command = app.add_subcommand(
-      "restore", "restore topics, committed offsets and access rules from a backup");
+  auto* command =
+      app.add_subcommand("restore", "restore topics, committed offsets and ACLs from a backup");
   auto options = std::make_shared<restore_options>();
   command->add_option("directory", options->directory, "directory that 'lnc backup' has written")
       ->required();

@@ -131,7 +131,7 @@ exit_code print_clients(context& shared, client_list_options options) {
   if (all->truncated)
     shared.complain("the list is too long and was cut: name a text or a topic to search for");
   if (all->own_only)
-    shared.notice("only clients with your identity are listed; an administrator sees all");
+    shared.notice("only the clients of your user are listed; an administrator sees all");
   if (disconnected > 0 && !shared.json)
     shared.notice("--all also lists " + show_count(disconnected, "disconnected client"));
   if (!all->refusals.empty() && !shared.json)
@@ -169,7 +169,7 @@ void add_client(CLI::App& app, context& shared) {
   auto* listing = command->add_subcommand(
       "list", "list connected clients with their topics, rates, throttling and last error");
   listing->add_option("text", options->query.text,
-                      "part of a client id, address, identity, library, topic or error code");
+                      "part of a client id, address, user, library, topic or error code");
   listing
       ->add_option("-t,--topic", options->query.topics,
                    "only clients that write or read this topic; may be repeated")

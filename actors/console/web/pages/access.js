@@ -42,12 +42,12 @@ const REFRESH_MS = 30_000;
 const QUOTAS_REFRESH_MS = 300_000; // Each request for the quotas is a line in the audit log.
 const DENIED_WITHIN_S = 3600;
 const DENIED_CLIENTS = 10;
-const LISTS = { users: "Users", rules: "Rules", acls: "ACLs", quotas: "Quotas" };
+const LISTS = { users: "Users", acls: "ACLs", rules: "Rules", quotas: "Quotas" };
 
 /** @type {Record<string, string>} */
 const CAUSES = {
   no_authentication: "Authentication is off on this node, so every client may do everything.",
-  not_known_yet: "This node does not know the rules of the cluster yet.",
+  not_known_yet: "This node does not know the ACLs of the cluster yet.",
   denied_by_acl: "A DENY comes before every rule and ACL:",
   granted: "Allowed by:",
   no_rules: "No rule or ACL exists, so every authenticated client may do everything.",
@@ -104,7 +104,7 @@ function checkForm({ identity, address, resource, target }) {
   return h(
     "form.search",
     { key: resource ?? "topic", onsubmit: withValues(setParams) },
-    field("User or identity", "identity", { value: identity, required: true }),
+    field("User", "identity", { value: identity, required: true }),
     field("From address", "address", { value: address, placeholder: "unknown" }),
     choice(
       "Resource",
@@ -130,7 +130,7 @@ function deniedClients() {
     "Last denied clients",
     table("Denied clients", denied.slice(0, DENIED_CLIENTS), keyOf, [
       ["Client", (each) => twoLines(each.client_id || "(no client id)", each.address)],
-      ["Identity", (each) => each.identity],
+      ["User", (each) => each.identity],
       ["Denied", ({ last_error: error }) => `${error?.operation} ${error?.resource} ${error?.name}`],
       ["Last time", (each) => `${age(data.now_ms - (each.last_error?.last_ms ?? 0))} ago`],
       ["Action", denialLink, "action"],
@@ -146,12 +146,12 @@ const quota = (limit) => (limit === undefined ? "not set" : limit ? byteRate(lim
 const COLUMNS = {
   users: [
     [
-      "Identity",
+      "User",
       ({ identity }) => link("access", { identity, resource: "cluster" }, identity),
       undefined,
       "identity",
     ],
-    ["Credential", (row) => (row.kind === "user" ? "password" : "token"), undefined, "kind"],
+    ["Logs in with", (row) => (row.kind === "user" ? "password" : "token"), undefined, "kind"],
     ["Created", (row) => moment(row.created_ms || null), "number", "created_ms"],
     [
       "Expires",
@@ -164,7 +164,7 @@ const COLUMNS = {
     ],
   ],
   rules: [
-    ["Identity", (row) => row.identity, undefined, "identity"],
+    ["User", (row) => row.identity, undefined, "identity"],
     ["Rights", (row) => row.rights, undefined, "rights"],
     ["Names", (row) => row.names.join(", ")],
   ],
@@ -182,7 +182,7 @@ const COLUMNS = {
     ["Host", (row) => row.host, undefined, "host"],
   ],
   quotas: [
-    ["Identity or client id", (row) => row.identity, undefined, "identity"],
+    ["User or client id", (row) => row.identity, undefined, "identity"],
     ["Produce", (row) => quota(row.ingest_bytes_per_s), "number", "ingest_bytes_per_s"],
     ["Consume", (row) => quota(row.fetch_bytes_per_s), "number", "fetch_bytes_per_s"],
   ],

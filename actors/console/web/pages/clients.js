@@ -94,7 +94,7 @@ function gaps({ missing, own_only }) {
   return [
     warnings(missing.map(({ node, reason }) => `The list lacks node ${node}: ${reason}.`)),
     own_only &&
-      notice("plain", "You see only your own identity. An administrator sees all clients."),
+      notice("plain", "You see only the clients of your user. An administrator sees all clients."),
   ];
 }
 
@@ -124,7 +124,7 @@ function clientTable({ clients, now_ms, outliers }) {
   const columns = [
     ["Client", title, undefined, "client_id"],
     [
-      "Identity",
+      "User",
       (client) => twoLines(client.identity, client.tls ? "TLS" : "plaintext"),
       undefined,
       "identity",
