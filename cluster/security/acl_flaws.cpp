@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "cluster/security/acl_table.hpp"
-#include "cluster/security/credentials.hpp"
 #include "cluster/security/rights.hpp"
 #include "runtime/ip_address.hpp"
 #include "wire/control.hpp"
@@ -54,18 +52,37 @@ bool has_misplaced_star(const wire::acl& entry) noexcept {
          (entry.name != wire::acl_wildcard || entry.pattern != wire::acl_pattern::literal);
 }
 
-std::string principal_flaw(const std::string& principal) {
-  const auto identity = identity_of(principal);
-  if (!identity)
-    return "a principal begins with 'User:', as in User:shop or User:cert:NAME";
-  const std::string_view whole{*identity};
-  const auto name = whole.substr(whole.find(':') + 1);
-  if (has_outer_blanks(name))
+// A subject is spelled as in RFC 2253, without blanks around `=` and the commas between its parts.
+bool has_blanks_between_parts(std::string_view subject) noexcept {
+  for (std::size_t at = 0; at + 1 < subject.size(); ++at) {
+    const auto two = subject.substr(at, 2);
+    if (two.front() == '\\')
+      ++at;
+    else if (two == ", " || two == " ," || two == " =" || two == "= ")
+      return true;
+  }
+  return false;
+}
+
+std::string principal_flaw(std::string_view principal) {
+  const bool of_group = principal.starts_with("Group:");
+  if (!of_group && !principal.starts_with("User:"))
+    return "a principal begins with 'User:' or 'Group:', as in User:shop or User:CN=shop";
+  auto name = principal.substr(principal.find(':') + 1);
+  if (!of_group && name == wire::acl_wildcard)
+    return {};
+  const bool of_alt_name = !of_group && name.starts_with("cert:");
+  if (of_alt_name || (!of_group && name.starts_with("token:")))
+    name.remove_prefix(name.find(':') + 1);
+  if (name.empty())
+    return "the principal has no name";
+  const bool subject = !of_group && !of_alt_name && name.find('=') < name.find(':');
+  if (has_outer_blanks(name) && !(subject && name.ends_with("\\ ")))
     return "the name in the principal begins or ends with a blank";
-  if (name.empty() ||
-      (whole.starts_with("token:") && !credentials{}.add({.name = std::string{name}})))
-    return "no user or token can have the name in the principal; all clients are User:*, and a "
-           "certificate is User:cert:NAME";
+  if (subject && has_blanks_between_parts(name))
+    return "a subject has no blanks around its commas and equals signs: write User:CN=shop,O=Shop";
+  if (!subject && !of_alt_name && name.find('*') != std::string_view::npos)
+    return "a star in a principal is no pattern; all clients are User:*";
   return {};
 }
 
@@ -107,6 +124,11 @@ std::string why_never_matches(const wire::acl& entry) {
     return "no request needs the operation " + std::string{wire::to_text(entry.operation)} +
            " on a resource of the type " + std::string{wire::to_text(entry.resource)};
   return {};
+}
+
+bool needs_kafka_principals(std::string_view principal) noexcept {
+  return principal.starts_with("Group:") ||
+         (!principal.starts_with("User:cert:") && principal.find('=') != std::string_view::npos);
 }
 
 std::string why_suspicious(const wire::acl& entry) {

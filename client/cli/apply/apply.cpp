@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <variant>
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -13,6 +14,7 @@
 #include "client/cli/commands/topic_set.hpp"
 #include "client/cli/input/plain_file.hpp"
 #include "client/cli/input/units.hpp"
+#include "client/cli/output/acl_warning.hpp"
 #include "client/cli/output/retention_notice.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/saved_text.hpp"
@@ -159,6 +161,15 @@ class apply_run {
     if (change.kind == apply_kind::acl && formats < runtime::acl_level)
       return refuse(errc::unsupported, "ACLs need format level 4: upgrade the servers, then run "
                                        "lnc cluster upgrade --finish");
+    if (const auto* added =
+            change.request ? std::get_if<wire::added_acls>(&*change.request) : nullptr) {
+      const auto& acl = added->acls.front();
+      auto warning = printable_in_line(warning_of_principal(server_, acl));
+      if (!warning.empty() && acl.permission == wire::acl_permission::deny)
+        return refuse(errc::unsupported, std::move(warning));
+      if (!warning.empty())
+        shared_.complain("warning: " + warning);
+    }
     const bool of_client_id =
         change.kind == apply_kind::quota && change.name.starts_with("client:");
     if (change.kind != apply_kind::topic && !of_client_id && caller_.empty())

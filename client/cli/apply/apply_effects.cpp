@@ -83,12 +83,15 @@ void warn_of_acl(std::vector<std::string>& to, const std::string& place, const w
     to.push_back(place + warning);
 }
 
-// Tokens in the files of nodes are not listed, so an unknown name is no mistake.
+// Tokens in the files of nodes are not listed, so an unknown name is no mistake. The cluster does
+// not store the users of certificates and of issuers, whose names have `=` or `:`.
 void warn_of_unknown_users(std::vector<std::string>& to, const manifest& wanted,
                            std::set<std::string> known) {
   const auto check = [&](const std::string& identity, manifest_line line) {
     constexpr std::string_view token = "token:";
-    if (identity.starts_with(token) && known.insert(identity).second)
+    if (identity.starts_with(token) &&
+        identity.find_first_of("=:", token.size()) == std::string::npos &&
+        known.insert(identity).second)
       to.push_back(wanted.place(line) + "the cluster has no user or token '" +
                    identity.substr(token.size()) +
                    "': check the name, unless it is a token in the files of the nodes");

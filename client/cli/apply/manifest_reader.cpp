@@ -8,6 +8,7 @@
 
 #include "client/admin/retention.hpp"
 #include "client/cli/apply/manifest.hpp"
+#include "client/cli/input/identity_word.hpp"
 #include "client/cli/input/units.hpp"
 #include "cluster/security/access.hpp"
 #include "cluster/security/credentials.hpp"
@@ -292,7 +293,7 @@ void read_acl_entry(entry_reader& entry, manifest& into) {
 
 void read_rule_entry(entry_reader& entry, manifest& into) {
   entry.expect_keys({"identity", "rights", "topics"}, 3);
-  const auto identity = entry.text("identity").value_or("");
+  const auto identity = identity_named(entry.text("identity").value_or(""));
   std::uint8_t rights = 0;
   for (const auto& word : entry.texts("rights"))
     if (const auto bits = cluster::parse_rights(word))
@@ -313,14 +314,15 @@ void read_rule_entry(entry_reader& entry, manifest& into) {
 
 void read_quota_entry(entry_reader& entry, manifest& into) {
   entry.expect_keys({"identity", "ingest", "fetch"}, 1);
-  const wire::quota_facts limits{entry.text("identity").value_or(""), entry.size("ingest"),
-                                 entry.size("fetch")};
+  const wire::quota_facts limits{quota_subject_named(entry.text("identity").value_or("")),
+                                 entry.size("ingest"), entry.size("fetch")};
   if (!entry.is_valid())
     return;
   if (!cluster::quota_subject::parse(limits.identity))
-    entry.reject("identity", "'" + limits.identity +
-                                 "' is not an identity: use token:NAME, cert:NAME, client:ID, "
-                                 "'token:NAME client:ID', or *");
+    entry.reject("identity",
+                 "'" + limits.identity +
+                     "' is not an identity: use User:NAME, token:NAME, cert:NAME, client:ID, "
+                     "'User:NAME client:ID', or *");
   if (!limits.ingest && !limits.fetch)
     entry.reject("identity", "a quota needs ingest, fetch or both");
   entry.add_once(into.quotas, limits.identity, {limits, entry.line()});

@@ -12,20 +12,28 @@ namespace lance::client::cli {
 
 namespace {
 
-std::optional<wire::node_storage> storage_of_node(const context& shared,
-                                                  const wire::cluster_node& node) {
+outcome<wire::node_storage> storage_of_node(const context& shared, const wire::cluster_node& node) {
   const auto address = parse_endpoint(node.client);
   if (!address)
-    return std::nullopt;
+    return refuse(errc::unsupported, "the node advertises no address");
   auto direct = impatient(shared);
   direct.servers = {*address};
   direct.cluster = nullptr; // The shared state would lead to the server that answered last.
   admin server{direct};
   // Behind a load balancer, another node may answer at the address.
-  if (const auto hello = server.hello(); !hello || hello->node != node.id)
-    return std::nullopt;
-  auto storage = server.describe_storage();
-  return storage ? std::optional{std::move(*storage)} : std::nullopt;
+  const auto hello = server.hello();
+  if (!hello)
+    return tl::unexpected{hello.error()};
+  if (hello->node != node.id)
+    return refuse(errc::unsupported, "another node answers there");
+  return server.describe_storage();
+}
+
+std::string why_undescribed(const failure& what) {
+  if (what.code != errc::not_authenticated)
+    return to_text(what);
+  return "the node refuses your login: a token in a file is known only to the nodes that have the "
+         "file, so make one for all with lnc token create NAME --cluster";
 }
 
 tried<> check_remaining_nodes(const wire::cluster_description& cluster, std::size_t remaining,
@@ -123,7 +131,8 @@ outcome<cluster_sizes> measure_cluster(const context& shared, admin& server,
     auto storage = storage_of_node(shared, node);
     if (!storage) {
       shared.notice("node " + std::to_string(node.id.value) + " does not describe its disk at " +
-                    node.client + ": the plan does not check its free space");
+                    node.client + ": the plan does not check its free space (" +
+                    why_undescribed(storage.error()) + ")");
       continue;
     }
     for (const auto& each : std::exchange(storage->partitions, {})) {

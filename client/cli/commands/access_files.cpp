@@ -13,6 +13,7 @@
 
 #include "client/admin/admin.hpp"
 #include "client/cli/commands/acls.hpp"
+#include "client/cli/input/identity_word.hpp"
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/plain_file.hpp"
 #include "client/cli/input/units.hpp"
@@ -168,6 +169,7 @@ bool read_tokens(token_file& file, bool to_change, bool may_be_new) {
 struct token_words {
   bool cluster = false;             ///< not in a file: kept by the servers
   std::string file = "data/tokens"; ///< where a broker with the default configuration looks
+  bool lacks_file = false;          ///< No file was named, and the default does not exist.
   std::string name;
   std::string expires;
 };
@@ -229,6 +231,9 @@ exit_code create_token(context& shared, const token_words& words) {
   out.put(shared.json ? told.dump() + "\n" : *secret + "\n");
   shared.notice("save the token now, it is not shown again: " +
                 (words.cluster ? "the cluster" : words.file) + " does not store the token itself");
+  if (!words.cluster && !file_goes_out)
+    shared.notice("only nodes that read this file accept the token; for all nodes of a running "
+                  "cluster, use --cluster");
   return exit_code::done;
 }
 
@@ -265,6 +270,12 @@ exit_code revoke_token(context& shared, const token_words& words) {
     warn_of_loss(shared, "the access of clients that use the token '" + words.name + "'");
     return change_kept(shared, wire::revoked_token{words.name});
   }
+  if (words.lacks_file) {
+    shared.complain(words.file + ": no such file; for a user or token of the cluster, run " +
+                    runtime::lnc_command("token revoke --cluster", words.name) +
+                    ", or else name the node's file with --file");
+    return exit_code::not_found;
+  }
   token_file file{shared, words.file};
   if (!read_tokens(file, true, false))
     return file.end;
@@ -299,6 +310,7 @@ bool read_rules(rule_file& file, bool to_change, bool may_be_new) {
 struct rule_words {
   bool cluster = false;
   std::string file;
+  bool lacks_file = false; ///< No file was named.
   std::string identity;
   std::string rights;
   std::vector<std::string> topics;
@@ -521,9 +533,19 @@ exit_code check_rules(context& shared, const rule_words& words) {
   return allowed ? exit_code::done : exit_code::refused;
 }
 
+// Without a file, a command that reads asks the cluster. A command that changes something does not
+// guess where: a script in the wrong directory would change the access to a whole cluster.
+enum class without_file : std::uint8_t { ask_cluster, stay_local };
+
+bool is_absent(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::status(path, ignored).type() == std::filesystem::file_type::not_found;
+}
+
 template <class Words>
 CLI::App* add_deed(CLI::App& under, context& shared, const std::shared_ptr<Words>& words,
-                   const char* name, const char* help, exit_code (*deed)(context&, const Words&)) {
+                   const char* name, const char* help, exit_code (*deed)(context&, const Words&),
+                   without_file fallback = without_file::stay_local) {
   // The broker's own variables for these keys.
   const char* variable =
       std::is_same_v<Words, token_words> ? "LANCE_AUTH_TOKEN_FILE" : "LANCE_AUTH_ACL";
@@ -536,11 +558,19 @@ CLI::App* add_deed(CLI::App& under, context& shared, const std::shared_ptr<Words
                     "use what the cluster stores for all nodes, and ignore --file");
   if (!words->file.empty())
     file->capture_default_str();
-  command->callback([&shared, words, deed] {
+  command->callback([&shared, words, deed, file, fallback] {
+    words->lacks_file = words->file.empty() || (file->count() == 0 && is_absent(words->file));
+    const bool falls_back =
+        !words->cluster && words->lacks_file && fallback == without_file::ask_cluster;
+    words->cluster = words->cluster || falls_back;
     shared.offline = !words->cluster;
-    shared.action = [&shared, words, deed] {
+    shared.action = [&shared, words, deed, falls_back] {
+      if (falls_back)
+        shared.notice("lnc asks the cluster; for what a node has in its own file, use --file FILE");
       if (words->file.empty() && !words->cluster)
-        return shared.wrong_usage("use --file FILE or --cluster");
+        return shared.wrong_usage(
+            "use --file FILE or --cluster: --cluster changes what the cluster "
+            "stores for all nodes, --file the file of one node");
       return deed(shared, *words);
     };
   });
@@ -550,31 +580,34 @@ CLI::App* add_deed(CLI::App& under, context& shared, const std::shared_ptr<Words
 } // namespace
 
 void add_token(CLI::App& app, context& shared) {
-  auto* token = app.add_subcommand("token", "manage authentication tokens");
+  auto* token = app.add_subcommand("token", "manage tokens, with which users log in");
   token->require_subcommand(1);
   const auto words = std::make_shared<token_words>();
   auto* create =
       add_deed(*token, shared, words, "create", "create a token and print it once", create_token);
-  create->add_option("name", words->name, "name of the token; its identity is token:NAME")
-      ->required();
+  create->add_option("name", words->name, "name of the user; ACLs call it User:NAME")->required();
   create
       ->add_option("--expires", words->expires,
                    "lifetime, such as 30d; default: the token never expires")
       ->type_name("TIME")
       ->check(is_seconds());
-  add_deed(*token, shared, words, "list", "list the tokens, without their secrets", list_tokens);
+  add_deed(*token, shared, words, "list", "list users and tokens, without their secrets",
+           list_tokens, without_file::ask_cluster);
   auto* revoke = add_deed(*token, shared, words, "revoke", "revoke a token", revoke_token);
   revoke->add_option("name", words->name, "name of the token")->required();
 }
 
 void add_acl(CLI::App& app, context& shared) {
-  auto* acl = app.add_subcommand("acl", "manage permissions on topics and consumer groups");
+  auto* acl = app.add_subcommand(
+      "acl", "manage the permissions of users: ACLs, and rules as their short form");
   acl->require_subcommand(1);
   const auto words = std::make_shared<rule_words>();
   const auto identity = [&](CLI::App* command) {
     command
         ->add_option("identity", words->identity,
-                     "token:NAME, cert:NAME, anonymous, or * for all authenticated clients")
+                     "User:NAME or token:NAME, Group:NAME, cert:NAME, anonymous, or * for all "
+                     "authenticated clients")
+        ->transform([](const std::string& word) { return identity_named(word); })
         ->required();
   };
   const auto rights = [&](CLI::App* command) {
@@ -583,19 +616,21 @@ void add_acl(CLI::App& app, context& shared) {
                      "produce, consume, group, create, describe, admin or all")
         ->required();
   };
-  auto* more = add_deed(*acl, shared, words, "allow", "add a rule", allow);
+  auto* more =
+      add_deed(*acl, shared, words, "allow", "add a rule, the short form of several ACLs", allow);
   identity(more);
   rights(more);
   more->add_option("topics", words->topics,
                    "names of topics or consumer groups; * matches any characters")
       ->required();
-  add_deed(*acl, shared, words, "list", "list the rules, and the ACLs of the cluster", list_rules);
+  add_deed(*acl, shared, words, "list", "list the rules, and the ACLs of the cluster", list_rules,
+           without_file::ask_cluster);
   identity(add_deed(*acl, shared, words, "remove",
-                    "remove all rules of an identity, and the ACLs that allow it something",
+                    "remove all rules of a user, and the ACLs that allow it something",
                     remove_rules));
-  auto* check =
-      add_deed(*acl, shared, words, "check",
-               "check whether the rules allow a request; exit code 4 if denied", check_rules);
+  auto* check = add_deed(*acl, shared, words, "check",
+                         "check whether ACLs and rules allow a request; exit code 4 if denied",
+                         check_rules, without_file::ask_cluster);
   identity(check);
   rights(check);
   check->add_option("topic", words->topic, "name of a topic or consumer group")->required();

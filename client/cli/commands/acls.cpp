@@ -53,15 +53,19 @@ exit_code change_acl(context& shared, const acl_options& options, bool add) {
   }
   const auto done = add ? cluster.change_access(wire::added_acls{{entry}})
                         : cluster.change_access(wire::removed_acls{{entry}});
-  if (const auto warning = warning_of(entry); done && add && !warning.empty())
-    shared.complain(printable_in_line("warning: " + warning));
+  if (done && add)
+    for (const auto& warning : {warning_of(entry), warning_of_principal(cluster, entry)})
+      if (!warning.empty())
+        shared.complain(printable_in_line("warning: " + warning));
   return done ? exit_code::done : shared.give_up(done.error());
 }
 
 void add_acl_change(CLI::App& acl, context& shared, const char* name, const char* help, bool add) {
   const auto options = std::make_shared<acl_options>();
   auto* command = acl.add_subcommand(name, help);
-  command->add_option("principal", options->entry.principal, "User:NAME, or User:* for all")
+  command
+      ->add_option("principal", options->entry.principal,
+                   "User:NAME, Group:NAME, or User:* for all")
       ->required();
   command->add_option("operation", options->operation, "operation, as Kafka defines it")
       ->required()
@@ -86,8 +90,8 @@ void add_acl_change(CLI::App& acl, context& shared, const char* name, const char
 } // namespace
 
 void add_acl_changes(CLI::App& acl, context& shared) {
-  add_acl_change(acl, shared, "add", "add an ACL of Kafka's kind", true);
-  add_acl_change(acl, shared, "delete", "delete an ACL of Kafka's kind", false);
+  add_acl_change(acl, shared, "add", "add an ACL to the cluster", true);
+  add_acl_change(acl, shared, "delete", "delete an ACL from the cluster", false);
 }
 
 exit_code list_acls(context& shared) {

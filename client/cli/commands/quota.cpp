@@ -7,6 +7,7 @@
 
 #include "client/admin/admin.hpp"
 #include "client/cli/commands/commands.hpp"
+#include "client/cli/input/identity_word.hpp"
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/units.hpp"
 
@@ -93,8 +94,9 @@ void add_quota(CLI::App& app, context& shared) {
   const auto identity = [&](CLI::App* command) {
     command
         ->add_option("identity", words->identity,
-                     "token:NAME, cert:NAME, or * for every client without a quota of its own; "
-                     "for Kafka's clients also client:ID, or 'token:NAME client:ID'")
+                     "User:NAME or token:NAME, cert:NAME, or * for every client without a quota of "
+                     "its own; for Kafka's clients also client:ID, or 'User:NAME client:ID'")
+        ->transform([](const std::string& given) { return quota_subject_named(given); })
         ->required();
   };
   add(*quota, shared, words, "list", "list the quotas that the cluster stores", list);

@@ -1,5 +1,6 @@
 #include "client/cli/output/acl_warning.hpp"
 
+#include "client/admin/admin.hpp"
 #include "client/cli/output/acl_text.hpp"
 #include "cluster/security/acl_flaws.hpp"
 
@@ -11,6 +12,15 @@ std::string warning_of(const wire::acl& entry) {
   if (const auto why = cluster::why_suspicious(entry); !why.empty())
     return "ACL " + acl_arguments(entry) + " matches its name letter by letter: " + why;
   return {};
+}
+
+std::string warning_of_principal(admin& server, const wire::acl& entry) {
+  if (!cluster::needs_kafka_principals(entry.principal) ||
+      server.offers(cluster::kafka_principals_feature))
+    return {};
+  return "ACL " + acl_arguments(entry) +
+         " matches no client in this cluster: subjects and groups need a finished upgrade to "
+         "version 0.5.0, and auth.principals = \"kafka\"";
 }
 
 } // namespace lance::client::cli

@@ -5,9 +5,17 @@
 
 #include "wire/acl.hpp"
 
+namespace lance::client {
+class admin;
+} // namespace lance::client
+
 namespace lance::client::cli {
 
 /// Returns a sentence if the ACL can never match, or probably misses what it was meant for.
 [[nodiscard]] std::string warning_of(const wire::acl& entry);
+
+/// Returns the warning for an ACL whose subject or group this cluster does not know as a principal,
+/// or an empty text. The function may connect to the server.
+[[nodiscard]] std::string warning_of_principal(admin& server, const wire::acl& entry);
 
 } // namespace lance::client::cli
