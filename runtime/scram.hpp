@@ -18,6 +18,10 @@ namespace lance::runtime {
 
 enum class scram_hash : std::uint8_t { sha_256, sha_512 };
 
+[[nodiscard]] constexpr std::string_view mechanism_name(scram_hash hash) noexcept {
+  return hash == scram_hash::sha_256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
+}
+
 /// Of a secret with 256 random bits: more rounds would not make it harder to guess, and Kafka's
 /// clients refuse fewer.
 inline constexpr std::uint32_t scram_iterations = 4'096;

@@ -1,8 +1,29 @@
 #include "actors/auth/access_book.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace lance::actors {
+
+caller access_book::with_login(caller who, std::optional<client_login> login) const {
+  std::erase_if(who.identities, [](const auto& each) {
+    return wire::is_user_identity(each) || wire::is_group_identity(each);
+  });
+  if (login) {
+    for (const auto& each : login->groups)
+      who.identities.push_back(wire::group_identity(each));
+    who.identities.push_back(wire::user_identity(login->user));
+  }
+  who.login = std::move(login);
+  return who;
+}
+
+bool access_book::has_revoked(const caller& who, std::uint64_t now_s,
+                              std::uint64_t shown_in) const {
+  return (!who.login || who.login->origin == login_origin::stored) &&
+         !std::ranges::all_of(who.identities,
+                              [&](const auto& each) { return counts(each, now_s, shown_in); });
+}
 
 access_book joined(access_book files, const cluster::security& kept) {
   if (files.tokens.rows().empty())
@@ -22,7 +43,7 @@ access_book joined(access_book files, const cluster::security& kept) {
                     (files.rules->know_anonymous() || files.acls.allows_anonymous());
   files.token_terms.clear();
   for (const auto& row : files.tokens.rows())
-    files.token_terms.emplace("token:" + row.name,
+    files.token_terms.emplace(wire::user_identity(row.name),
                               access_book::token_term{row.expires_s, row.hash, row.created_s});
   return files;
 }

@@ -11,6 +11,7 @@
 #include <unordered_map>
 
 #include "actors/auth/login_throttle.hpp"
+#include "actors/messages/caller.hpp"
 #include "cluster/security/access.hpp"
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/security.hpp"
@@ -40,12 +41,18 @@ struct access_book {
   /// is the same one, and has not expired. Certificates are judged when they are shown.
   [[nodiscard]] bool counts(const std::string& identity, std::uint64_t now_s,
                             std::uint64_t shown_in = ~std::uint64_t{0}) const {
-    if (!identity.starts_with("token:"))
+    if (!wire::is_user_identity(identity))
       return true;
     const auto found = token_terms.find(identity);
     return found != token_terms.end() && found->second.first_edition <= shown_in &&
            (found->second.expires_s == 0 || now_s < found->second.expires_s);
   }
+
+  /// Returns the caller with the user and the groups of `login` in place of its previous ones.
+  [[nodiscard]] caller with_login(caller who, std::optional<client_login> login) const;
+  /// Tells whether the caller's login is a stored one that no longer counts().
+  [[nodiscard]] bool has_revoked(const caller& who, std::uint64_t now_s,
+                                 std::uint64_t shown_in) const;
 };
 
 /// What a node's own files say and what its cluster keeps for all nodes, as one. Where both have a

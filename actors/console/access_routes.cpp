@@ -139,7 +139,7 @@ response list_access_users(const request& asked, const access_page& page) {
   const auto now_s = runtime::real_clock{}.wall_ns() / s_in_ns;
   std::vector<json> rows;
   for (const auto& each : asked.book->tokens.rows())
-    if (const auto identity = "token:" + each.name; page.matches(identity))
+    if (const auto identity = wire::user_identity(each.name); page.matches(identity))
       rows.push_back({{"identity", identity},
                       {"kind", each.passwords.empty() ? "token" : "user"},
                       {"created_ms", each.created_s * 1000},

@@ -41,7 +41,7 @@ class failed_logins {
     with_.metrics.add(runtime::counter::errors_auth);
     with_.metrics.add(why == login_fault::expired_token ? runtime::counter::auth_expired_token
                                                         : runtime::counter::auth_unknown_token);
-    audit_.refused({.identity = name.empty() ? caller{}.name() : "token:" + name,
+    audit_.refused({.identity = name.empty() ? caller{}.name() : wire::user_identity(name),
                     .client_id = console_client_id,
                     .address = address,
                     .command = "login",
@@ -76,7 +76,7 @@ http_answer with_cookie(http_answer answer, const visitor& client, const std::st
 caller caller_by_certificate(const provenance& from) {
   caller who{{}, false, from.address};
   for (const auto& each : from.certificate_names)
-    who.identities.push_back("cert:" + each);
+    who.identities.push_back(wire::certificate_identity(each));
   return who;
 }
 
@@ -143,7 +143,7 @@ login_result<void> login_routes::identify(const http_message& asked, visitor& cl
     return {};
   const auto name = token_name(asked, client);
   if (name)
-    client.who.identities.push_back("token:" + *name);
+    client.who = client.book->with_login(client.who, client_login{.user = *name});
   else if (!client.who.known() || name.error().not_before_ns != 0) // A wrong secret is reported.
     return tl::unexpected{name.error()};
   return {};
@@ -182,8 +182,8 @@ login_result<http_answer> login_routes::log_in(const request& asked, visitor cli
             : sessions_->log_in(*client.book, asked.text("user").value_or(""), *password, address);
   if (!cookie)
     return tl::unexpected{cookie.error()};
-  client.who = caller_by_certificate(client.from);
-  client.who.identities.push_back("token:" + cookie->name);
+  client.who = client.book->with_login(caller_by_certificate(client.from),
+                                       client_login{.user = cookie->name});
   client.session = *cookie;
   audit_session(client, "login");
   return with_cookie(describe(client), client, cookie->text(), with_.values.console.session_s);

@@ -27,7 +27,6 @@
 #include "actors/net/forwarded_batches.hpp"
 #include "actors/net/protocol.hpp"
 #include "actors/net/socket_ends.hpp"
-#include "runtime/scram.hpp"
 #include "wire/kafka/record_batch.hpp"
 #include "wire/kafka/requests.hpp"
 
@@ -189,20 +188,9 @@ class session final : public client_protocol, private request_context, private c
   void refuse_fetch(error_code why);
 
   // authentication.cpp
-  /// What the client hears of a message of its mechanism.
-  struct login_step {
-    std::string answer{};
-    std::optional<std::string_view> refusal{};
-    bool over = true;   ///< else the client sends another one
-    bool retry = false; ///< The cluster's users are not known yet.
-  };
-  task<login_step> check_plain(byte_view message);
-  task<login_step> check_proof(std::string_view message);
-  task<login_step> log_in(byte_view message);
+  /// Returns a challenge, an acceptance or a refusal of `mechanism_`, once the client may get it.
+  task<sasl_step> log_in(byte_view message);
   task<> wait_until(std::uint64_t at_ns);
-  /// Writes the refusal to the audit log.
-  [[nodiscard]] login_step refuse_login(std::string_view user, std::string_view why);
-  [[nodiscard]] login_step challenge(std::string_view message);
 
   connection& connection_;
   protocol_host& host_;
@@ -246,15 +234,10 @@ class session final : public client_protocol, private request_context, private c
 
   // Bytes of the front reply that have left:
   std::size_t sent_ = 0;
-  bool raw_authentication_ = false; ///< after a handshake of version 0
-  struct scram_login {
-    runtime::scram_exchange exchange;
-    std::string token{}; ///< its name, once the client has said it
-    runtime::scram_password password{};
-  };
-  std::optional<scram_login> scram_; ///< none: the mechanism is PLAIN
-  bool parting_ = false;             ///< the connection ends with this response
-  socket_end address_;               ///< under which the client reached this node, once asked for
+  bool raw_authentication_ = false;           ///< after a handshake of version 0
+  std::unique_ptr<sasl_mechanism> mechanism_; ///< Without a handshake the mechanism is PLAIN.
+  bool parting_ = false;                      ///< the connection ends with this response
+  socket_end address_; ///< under which the client reached this node, once asked for
 };
 
 } // namespace lance::actors::kafka

@@ -1,23 +1,47 @@
 // Who is at the other end of a connection, as far as it has been shown.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "wire/identity.hpp"
+
 namespace lance::actors {
 
+enum class login_origin : std::uint8_t {
+  stored,      ///< A file or the cluster has the token or user, and may revoke it.
+  certificate, ///< The user is the subject of a certificate.
+  issuer,      ///< An identity provider vouches for the user.
+};
+
+/// A login is replaced and dropped as a whole. Its names are plain ones, not identities.
+struct client_login {
+  std::string user{};
+  std::vector<std::string> groups{};
+  /// The login ends at this time of the wall clock. With 0 it has no end of its own.
+  std::uint64_t end_ms = 0;
+  login_origin origin = login_origin::stored;
+  friend bool operator==(const client_login&, const client_login&) = default;
+};
+
 struct caller {
-  /// `token:<name>`, `cert:<subjectAltName>`; empty for a stranger.
+  /// The names of a certificate come first, then groups, and the user last. A stranger has none.
+  /// access_book::with_login() derives user and groups from `login`.
   std::vector<std::string> identities;
   bool node = false;     ///< this process itself: it may do everything, within no quota
   std::string address{}; ///< The client's numeric address is empty where it is not known.
+  /// Only the client's own node has the login. Other nodes get the identities.
+  std::optional<client_login> login{};
 
   [[nodiscard]] bool known() const noexcept { return !identities.empty(); }
-  /// For the log.
+  /// Returns the identities without groups, for quotas and for the log.
   [[nodiscard]] std::string name() const {
     std::string text;
     for (const auto& each : identities)
-      text += (text.empty() ? "" : " ") + each;
+      if (!wire::is_group_identity(each))
+        text += (text.empty() ? "" : " ") + each;
     return text.empty() ? "anonymous" : text;
   }
 };

@@ -63,8 +63,7 @@ struct client_notes {
   caller stranger; ///< This is the client before it has authenticated: it has only its address.
   std::shared_ptr<const caller> anonymous; ///< Other actors get this in place of a stranger.
   std::uint64_t login_edition = 0;         ///< The token was shown under this edition of the book.
-  std::string id;           ///< The client names itself in Kafka's headers, or in Hello.
-  std::string claimed_user; ///< SASL PLAIN sends this name beside the token.
+  std::string id; ///< The client names itself in Kafka's headers, or in Hello.
   audit_budget audited;
   /// Kafka's guard has checked the request in hand, so the gate passes the commands of its handler.
   bool authorized = false;
@@ -104,6 +103,10 @@ struct client_notes {
   bool waits_for_send = false;   ///< for a send buffer
   bool waits_for_memory = false; ///< for anything else
   client_activity activity;      ///< The protocol adds to the activity too.
+
+  [[nodiscard]] const caller& current_caller() const noexcept {
+    return who != nullptr ? *who : stranger;
+  }
 };
 
 class connection final : public runtime::stream {

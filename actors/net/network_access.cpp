@@ -1,8 +1,9 @@
-// The part of network_actor that knows who is there, what they may, and how much.
+// The part of network_actor that knows what clients may do, and how much.
 #include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "actors/clients/client_table.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/net/network_actor.hpp"
@@ -14,10 +15,6 @@ namespace lance::actors {
 using runtime::counter;
 
 namespace {
-
-const caller& caller_of(const connection& which) noexcept {
-  return which.client.who != nullptr ? *which.client.who : which.client.stranger;
-}
 
 /// The gate checks these commands also after Kafka's guard. Their rights are the same in both
 /// protocols, and a handler may create or delete a topic that was not known to the guard.
@@ -196,93 +193,12 @@ void network_actor::release_held(std::uint64_t now_ns) {
     home_lane().arm(quota_timer_, next);
 }
 
-// False: its identity has as many connections as it may. It counts as what it was before, then.
-bool network_actor::count_connection(connection& of) {
-  if (options_.quotas == nullptr || of.client.who == nullptr)
-    return true;
-  auto name = of.client.who->name();
-  if (name == of.client.counted_as)
-    return true;
-  if (!options_.quotas->join(name)) {
-    metrics_.add(counter::quota_connections);
-    if (const auto told = quota_lines_.take(now_ns_))
-      runtime::log(runtime::log_level::warning, "too_many_connections",
-                   {{"identity", name}, {"suppressed", told->held_back}});
-    return false;
-  }
-  uncount_connection(of);
-  of.client.counted_as = std::move(name);
-  return true;
-}
-
-void network_actor::uncount_connection(connection& of) {
-  if (!of.client.counted_as.empty())
-    options_.quotas->leave(of.client.counted_as);
-  of.client.counted_as.clear();
-}
-
-// -- who is there ----------------------------------------------------------------------------
-
-bool network_actor::knows(connection& which) {
-  return options_.access == nullptr || which.client.who != nullptr || book().anonymous ||
-         book().write_only || !book().enabled;
-}
+// -- permissions -----------------------------------------------------------------------------
 
 authorizer network_actor::rights_of(connection& which) {
-  static const access_book without_authentication;
   // A new book may take identities from the connection, so it is fetched before the caller.
-  const auto& current = options_.access != nullptr ? book() : without_authentication;
-  return {current, caller_of(which)};
-}
-
-// The caller's token may have ended since the console checked it.
-void network_actor::act_for(connection& inner, const delegated_caller& delegated) {
-  auto who = delegated.who;
-  if (options_.access != nullptr) {
-    const auto& current = book();
-    const auto now_s = home_lane().time().wall_ns() / s_in_ns;
-    std::erase_if(who.identities, [&](const auto& each) {
-      return !current.counts(each, now_s, delegated.login_edition);
-    });
-    inner.client.login_edition = current.edition;
-  }
-  inner.client.id = "console";
-  inner.client.stranger.address = who.address;
-  inner.client.who = who.known() ? std::make_shared<const caller>(std::move(who)) : nullptr;
-}
-
-const access_book& network_actor::book() {
-  if (book_ == nullptr || book_->edition != options_.access->edition()) {
-    book_ = options_.access->current();
-    forget_who_counts_no_more();
-    for (auto& each : connections_) // clients that need no token may send long frames
-      if (each->open())
-        each->client.payload_limit = payload_limit_of(*each);
-  }
-  return *book_;
-}
-
-// Tokens that were revoked or have expired meanwhile: their connections are strangers' again.
-void network_actor::forget_who_counts_no_more() {
-  const auto now_s = home_lane().time().wall_ns() / s_in_ns;
-  for (auto& each : connections_) {
-    if (!each->open() || each->client.who == nullptr)
-      continue;
-    const auto gone = [&](const auto& identity) {
-      return !book_->counts(identity, now_s, each->client.login_edition);
-    };
-    const auto& identities = each->client.who->identities;
-    if (std::none_of(identities.begin(), identities.end(), gone))
-      continue;
-    auto left = *each->client.who;
-    std::erase_if(left.identities, gone);
-    each->client.who = left.known() ? std::make_shared<const caller>(std::move(left)) : nullptr;
-    if (each->client.who == nullptr)
-      uncount_connection(*each);
-    each->client.payload_limit = payload_limit_of(*each);
-    each->client.last_access = {};
-    each->client.begun_ns = now_ns_; // as much time as anybody to show another one
-  }
+  const auto& current = book();
+  return {current, which.client.current_caller()};
 }
 
 std::shared_ptr<const caller> network_actor::asker(connection& from) {
@@ -295,13 +211,6 @@ std::shared_ptr<const caller> network_actor::asker(connection& from) {
   return anonymous;
 }
 
-std::uint32_t network_actor::payload_limit_of(const connection& which) {
-  const bool stranger = options_.access != nullptr && book().enabled && !book().anonymous &&
-                        which.client.who == nullptr;
-  return stranger ? std::min(stranger_frame_bytes, options_.max_frame_bytes)
-                  : options_.max_frame_bytes;
-}
-
 std::optional<errc> network_actor::judge_ingest(connection& from, std::uint32_t topic) {
   if (options_.access == nullptr)
     return std::nullopt;
@@ -309,7 +218,7 @@ std::optional<errc> network_actor::judge_ingest(connection& from, std::uint32_t 
   auto& last = from.client.last_access;
   if (last.edition == now.edition && last.topic == topic)
     return last.refusal;
-  const auto judged = actors::judge_ingest(now, caller_of(from), topic, names_);
+  const auto judged = actors::judge_ingest(now, from.client.current_caller(), topic, names_);
   if (judged == permission::allowed) {
     last = {now.edition, topic, {}};
     return std::nullopt;
@@ -331,7 +240,8 @@ permission network_actor::judge_fetch(connection& from, log_id log, bool reads) 
   const auto judged =
       client.check(reads ? cluster::rights::read_topic : cluster::rights::describe_topic, topic);
   // An unknown topic gets the answer of a forbidden one, unless no topic is forbidden.
-  const bool hidden = topic.empty() && book_->rules && !book_->write_only && !caller_of(from).node;
+  const bool hidden = topic.empty() && logins_.last_book().rules &&
+                      !logins_.last_book().write_only && !from.client.current_caller().node;
   return judged == permission::allowed && hidden ? client.refusal() : judged;
 }
 
@@ -372,14 +282,17 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
     return true;
   const auto& current = book();
   checked_right checked;
-  const auto judged = judge_request(current, caller_of(from), code, payload, names_, checked);
+  const auto judged =
+      judge_request(current, from.client.current_caller(), code, payload, names_, checked);
   const auto* right = checked.right ? &*checked.right : nullptr;
   if (guarded || judged == permission::allowed) {
     if (what != nullptr && what->asks.audited && current.enabled)
-      audit_log::allowed({caller_of(from).name(), from.client.id, from.client.stranger.address,
-                          wire::name_of(code), right, checked.name, "allowed"});
+      audit_log::allowed({from.client.current_caller().name(), from.client.id,
+                          from.client.stranger.address, wire::name_of(code), right, checked.name,
+                          "allowed"});
     if (what != nullptr && what->asks.audited && options_.clients != nullptr)
-      options_.clients->authors().note(code, topic_named_by(code, payload, names_), caller_of(from),
+      options_.clients->authors().note(code, topic_named_by(code, payload, names_),
+                                       from.client.current_caller(),
                                        runtime::real_clock{}.steady_ns() / ms_in_ns);
     return true;
   }
@@ -413,8 +326,8 @@ void network_actor::note_refusal(connection& from, std::string_view command,
   metrics_.add(counter::errors_auth);
   metrics_.add(why == permission::not_authenticated ? counter::auth_not_authenticated
                                                     : counter::auth_not_authorized);
-  audit_.refused({caller_of(from).name(), from.client.id, from.client.stranger.address, command,
-                  right, name,
+  audit_.refused({from.client.current_caller().name(), from.client.id, from.client.stranger.address,
+                  command, right, name,
                   why == permission::not_authenticated ? "not authenticated" : "not authorized"},
                  from.client.audited, now_ns_);
   report_denial(from, command, right, name, why);
@@ -422,151 +335,18 @@ void network_actor::note_refusal(connection& from, std::string_view command,
 
 // -- logins ----------------------------------------------------------------------------------
 
-void network_actor::note_failed_login(connection& from, std::string_view user,
-                                      std::string_view why) {
-  metrics_.add(counter::errors_auth);
-  ++from.client.failed_logins;
-  if (user.empty())
-    user = from.client.claimed_user;
-  report_failed_login(from, user, why);
-  audit_.refused({.identity = user.empty() ? caller{}.name() : "token:" + std::string{user},
-                  .client_id = from.client.id,
-                  .address = from.client.stranger.address,
-                  .command = wire::name_of(wire::command::authenticate),
-                  .outcome = "login failed: " + std::string{why}},
-                 from.client.audited, now_ns_);
+void network_actor::wake_logins(std::uint64_t at_ns) {
+  if (login_timer_.deadline_ns == 0 || at_ns < login_timer_.deadline_ns)
+    home_lane().arm(login_timer_, at_ns);
 }
 
-login_throttle* network_actor::logins() {
-  return options_.access != nullptr && book().enabled ? &options_.access->logins() : nullptr;
-}
-
-void network_actor::wake_at(connection& which, std::uint64_t at_ns) {
-  delay_login(which, at_ns, {});
-}
-
-void network_actor::delay_login(connection& of, std::uint64_t until_ns, std::string_view refusal) {
-  of.expect_wait(until_ns - std::min(until_ns, now_ns_));
-  delayed_logins_.push_back({of.address(0), until_ns, refusal});
-  if (login_timer_.deadline_ns == 0 || until_ns < login_timer_.deadline_ns)
-    home_lane().arm(login_timer_, until_ns);
-}
-
-void network_actor::end_login_delays(std::uint64_t now_ns) {
-  now_ns_ = now_ns;
-  for (const auto& each : std::exchange(delayed_logins_, {})) {
-    auto* const waiting = find(each.from);
-    if (waiting == nullptr)
-      continue;
-    if (each.until_ns > now_ns)
-      delay_login(*waiting, each.until_ns, each.refusal);
-    else if (each.refusal.empty())
-      activate(*waiting);
-    else
-      answer_login(*waiting, false, each.refusal);
-  }
-}
-
-void network_actor::authenticate(connection& from, byte_view token) {
-  namespace texts = wire::authenticate_text;
-  std::string_view told;
-  const auto decoded = wire::decode_authenticate(token);
-  if (!decoded) {
-    told = token.empty()                           ? texts::no_token
-           : token.size() <= wire::token_bytes_max ? texts::not_utf8
-                                                   : texts::unknown_token;
-  } else if (options_.access == nullptr || !book().enabled) {
-    // Whoever shows a token believes that tokens count here.
-    told = "Authentication is disabled on this server";
-  } else {
-    std::string name;
-    const auto now_s = home_lane().time().wall_ns() / s_in_ns;
-    const auto judged = book().tokens.judge(token, now_s, name);
-    if (judged == cluster::token_verdict::unknown && !book().complete)
-      return from.refuse(errc::forward_failed, "the cluster's tokens are being loaded; try again");
-    const auto refusal = log_in(from, name, judged);
-    if (!refusal)
-      return answer_login(from, true, texts::accepted);
-    return delay_login(from, now_ns_ + failed_login_delay_ns, *refusal);
-  }
-  note_failed_login(from, {}, told);
-  answer_login(from, false, told);
-}
-
-void network_actor::answer_login(connection& from, bool good, std::string_view told) {
-  from.answer(wire::command::authenticate_response,
-              wire::encode(wire::authenticate_reply{good, told}));
-  if (from.client.failed_logins >= failed_logins_max)
-    from.drain();
-}
-
-std::optional<std::string_view> network_actor::log_in(connection& which,
-                                                      const std::string& token_name,
-                                                      cluster::token_verdict shown) {
-  std::string_view why;
-  switch (shown) {
-  case cluster::token_verdict::unknown:
-    metrics_.add(counter::auth_unknown_token);
-    why = wire::authenticate_text::unknown_token;
-    break;
-  case cluster::token_verdict::expired:
-    metrics_.add(counter::auth_expired_token);
-    why = expired_token_text;
-    break;
-  case cluster::token_verdict::known: {
-    const auto before = which.client.who;
-    auto who = caller_of(which);
-    std::erase_if(who.identities, [](const auto& each) { return each.starts_with("token:"); });
-    who.identities.push_back("token:" + token_name);
-    which.client.who = std::make_shared<const caller>(std::move(who));
-    which.client.last_access = {};
-    which.client.payload_limit = payload_limit_of(which);
-    if (count_connection(which)) {
-      which.client.login_edition = book_->edition;
-      return std::nullopt;
-    }
-    why = too_many_connections_text;
-    which.client.who = before;
-    which.client.payload_limit = payload_limit_of(which);
-    break;
-  }
-  }
-  note_failed_login(which, token_name, why);
-  return why;
-}
-
-result<cluster::token_row> network_actor::token(std::string_view name) {
-  if (options_.access == nullptr || !book().enabled)
-    return fail(errc::unsupported);
-  const auto* known = book().tokens.find(name);
-  if (known == nullptr)
-    return fail(book().complete ? errc::unknown_member : errc::forward_failed);
-  if (known->expired(home_lane().time().wall_ns() / s_in_ns))
-    return fail(errc::not_authenticated);
-  return *known;
+std::uint64_t network_actor::wall_ms() {
+  return home_lane().time().wall_ns() / ms_in_ns;
 }
 
 connection& network_actor::connection_of(const secure_stream& stream) {
   const auto found = std::ranges::find(secure_, &stream, &std::unique_ptr<secure_stream>::get);
   return *connections_[static_cast<std::size_t>(found - secure_.begin())];
-}
-
-// A certificate that was checked says who somebody is.
-void network_actor::identify(secure_stream& by) {
-  const auto names = by.tls().peer_identities();
-  if (names.empty())
-    return;
-  caller who;
-  for (const auto& each : names)
-    who.identities.push_back("cert:" + each);
-  auto& on = connection_of(by);
-  who.address = on.client.stranger.address;
-  on.client.who = std::make_shared<const caller>(std::move(who));
-  on.client.payload_limit = payload_limit_of(on);
-  if (!count_connection(on)) {
-    report_failed_login(on, on.client.who->name(), too_many_connections_text);
-    on.close();
-  }
 }
 
 } // namespace lance::actors

@@ -341,7 +341,7 @@ void network_actor::serve_node(const inner_connection& what) {
   fresh.client.payload_limit = options_.max_frame_bytes;
   fresh.client.inner = true; // no client: it takes none of their places
   if (what.on_behalf_of != nullptr)
-    act_for(fresh, *what.on_behalf_of);
+    logins_.act_for(fresh, *what.on_behalf_of);
   free_.pop_back();
   ++inner_count_;
 }
@@ -361,7 +361,7 @@ bool network_actor::begin(connection& fresh, int socket, bool by_second) {
     fresh.client.stranger.address = peer_end(socket).host;
     fresh.client.by_second = by_second;
     fresh.client.encrypted = options_.tls != nullptr;
-    fresh.client.payload_limit = payload_limit_of(fresh);
+    fresh.client.payload_limit = logins_.payload_limit_of(fresh);
     return true;
   }
   ::close(socket);
@@ -379,7 +379,7 @@ void network_actor::ended(connection& which) {
   for (const auto fetch : std::exchange(which.client.part_fetches, {}))
     fetches_.drop(fetch);
   report_end(which);
-  uncount_connection(which);
+  logins_.uncount(which);
   count_memory(which);
   if (!which.client.inner)
     options_.places->give_back(1);
@@ -406,17 +406,8 @@ void network_actor::expired(std::uint64_t now_ns) {
     if ((each->shaking_hands() && now_ns - each->began_ns() > handshake_limit_ns) ||
         (each->parting() && now_ns - each->began_ns() > farewell_ns))
       each->time_out();
-  if (options_.access != nullptr && book().enabled)
-    forget_who_counts_no_more();
+  logins_.sweep(now_ns);
   judge_kept();
-  if (options_.access != nullptr && book().enabled && !book().write_only && !book().anonymous)
-    for (auto& each : connections_)
-      if (each->open() && each->client.who == nullptr &&
-          now_ns - each->client.begun_ns > stranger_limit_ns) {
-        each->close();
-        metrics_.add(counter::errors_auth);
-        metrics_.add(counter::auth_too_late);
-      }
   for (auto& each : connections_)
     if (each->sweep(now_ns, options_.idle_timeout_ns, wanted))
       metrics_.add(counter::errors_timeout);
@@ -504,7 +495,7 @@ void network_actor::secured(secure_stream& which, std::uint64_t ns) {
   if (which.tls().resumed())
     metrics_.add(counter::tls_resumptions);
   metrics_.observe(histogram::tls_handshake, ns);
-  identify(which);
+  logins_.identify(connection_of(which), which.tls());
 }
 
 void network_actor::insecure(secure_stream& which, runtime::tls_fault why) {
@@ -607,7 +598,7 @@ void network_actor::protocol_fault(wire::verdict why) {
 
 std::string network_actor::too_large(connection& which, std::uint32_t payload_bytes) {
   metrics_.add(counter::errors_protocol);
-  const auto limit = payload_limit_of(which);
+  const auto limit = logins_.payload_limit_of(which);
   const bool stranger = limit < options_.max_frame_bytes;
   if (const auto told = too_large_lines_.take(now_ns_))
     runtime::log(
@@ -704,7 +695,7 @@ bool network_actor::request(connection& from, const client_frame& frame) {
     break;
   }
   if (code == wire::command::authenticate)
-    authenticate(from, payload);
+    logins_.authenticate(from, payload);
   else
     register_producer(from, payload);
   return true;

@@ -21,6 +21,7 @@
 #include "actors/messages/messages.hpp"
 #include "actors/messages/stall_report.hpp"
 #include "actors/net/batch_post.hpp"
+#include "actors/net/client_logins.hpp"
 #include "actors/net/connection.hpp"
 #include "actors/net/inner_line.hpp"
 #include "actors/net/lwp_protocol.hpp"
@@ -82,6 +83,7 @@ class network_actor final : public runtime::resident_actor<>,
                             private protocol_host,
                             private secure_host,
                             private fetch_host,
+                            private login_host,
                             private runtime::lane_timer {
  public:
   network_actor(caf::actor_config& config, const network_options& options, network_memory& memory,
@@ -129,16 +131,18 @@ class network_actor final : public runtime::resident_actor<>,
   [[nodiscard]] node_view view() const override {
     return {options_.node, topics_, nodes_, leaders_, group_logs_, topics_.lease().status(now_ns_)};
   }
-  [[nodiscard]] bool knows(connection& which) override;
+  [[nodiscard]] bool knows(connection& which) override { return logins_.knows(which); }
   [[nodiscard]] authorizer rights_of(connection& which) override;
   void note_refusal(connection& from, std::string_view command, const cluster::needed_right* right,
                     std::string_view name, permission why) override;
-  void note_failed_login(connection& from, std::string_view user, std::string_view why) override;
-  [[nodiscard]] login_throttle* logins() override;
-  void wake_at(connection& which, std::uint64_t at_ns) override;
-  [[nodiscard]] result<cluster::token_row> token(std::string_view name) override;
-  [[nodiscard]] std::optional<std::string_view>
-  log_in(connection& which, const std::string& token_name, cluster::token_verdict shown) override;
+  void note_failed_login(connection& from, std::string_view user, std::string_view why) override {
+    logins_.note_failure(from, user, why);
+  }
+  void wake_at(connection& which, std::uint64_t at_ns) override { logins_.wake_at(which, at_ns); }
+  [[nodiscard]] sasl_step take_sasl_step(connection& from, sasl_mechanism& mechanism,
+                                         byte_view message) override {
+    return logins_.take_sasl_step(from, mechanism, message);
+  }
   [[nodiscard]] wire::kafka::judged<record_batch_judge::judged_batch>
   judge_records(std::span<const byte_view> payload, bool count_compressed) override;
   void protocol_fault(wire::verdict why) override;
@@ -159,6 +163,11 @@ class network_actor final : public runtime::resident_actor<>,
   void end_wait(const end_forwarded_fetch& what) override;
   void fetched(const reply_address& client, fetched_partitions what) override;
   void wake_fetches(std::uint64_t at_ns) override;
+
+  // -- login_host
+  connection* find(const reply_address& to) noexcept override;
+  void wake_logins(std::uint64_t at_ns) override;
+  [[nodiscard]] std::uint64_t wall_ms() override;
 
   // -- runtime::lane_timer
   void expired(std::uint64_t now_ns) override;
@@ -183,7 +192,6 @@ class network_actor final : public runtime::resident_actor<>,
   [[nodiscard]] std::size_t shard_of(log_id log) const noexcept {
     return log.value % routes_.storage.size();
   }
-  connection* find(const reply_address& to) noexcept;
   void begin_drain();
   void say_drained();
   /// One of the listening sockets.
@@ -244,33 +252,21 @@ class network_actor final : public runtime::resident_actor<>,
                       std::string_view user = {});
   void report_node_full(int socket);
   void report_unknown_protocol(const connection& of, std::byte first);
-  void report_failed_login(const connection& of, std::string_view user, std::string_view why);
   void report_denial(connection& of, std::string_view request, const cluster::needed_right* right,
                      std::string_view name, permission why);
   static void note_hello(connection& from, byte_view payload);
   void ask_for_reports(connection& from, byte_view payload);
 
   // network_access.cpp
-  static constexpr std::string_view expired_token_text = "Token expired";
-  static constexpr std::string_view too_many_connections_text =
-      "THROTTLED: this identity has reached its maximum number of connections";
-  void act_for(connection& inner, const delegated_caller& delegated);
   [[nodiscard]] connection& connection_of(const secure_stream& stream);
   [[nodiscard]] std::optional<errc> judge_ingest(connection& from, std::uint32_t topic);
-  void authenticate(connection& from, byte_view token);
-  static void answer_login(connection& from, bool good, std::string_view told);
-  void delay_login(connection& of, std::uint64_t until_ns, std::string_view refusal);
-  void end_login_delays(std::uint64_t now_ns);
   /// Checks the right to read a partition, or only to look up its offsets.
   [[nodiscard]] permission judge_fetch(connection& from, log_id log, bool reads);
   [[nodiscard]] bool admit(connection& from, const client_frame& frame, byte_view payload);
   [[nodiscard]] bool keep_unjudged(connection& from, const client_frame& frame, byte_view payload);
   void judge_kept();
   [[nodiscard]] bool not_heard_of(std::uint32_t topic) const;
-  void identify(secure_stream& by);
-  [[nodiscard]] const access_book& book();
-  void forget_who_counts_no_more();
-  [[nodiscard]] std::uint32_t payload_limit_of(const connection& which);
+  [[nodiscard]] const access_book& book() { return logins_.book(); }
   [[nodiscard]] const std::string& quota_name(connection& of);
   /// What this one sends and takes counts against quotas.
   [[nodiscard]] bool counts(const connection& which) const noexcept {
@@ -281,8 +277,6 @@ class network_actor final : public runtime::resident_actor<>,
     return std::uint64_t{options_.number + 1U} << 48U | std::uint64_t{which.number()} << 24U |
            (which.generation() & 0xff'ffffU);
   }
-  bool count_connection(connection& of);
-  void uncount_connection(connection& of);
   [[nodiscard]] bool has_room_to_hold(const connection& which);
   void hold(connection& which, std::uint64_t wait_ns);
   void note_over_quota(connection& which, std::uint64_t wait_ns, bool held);
@@ -297,13 +291,11 @@ class network_actor final : public runtime::resident_actor<>,
 
   struct login_timer final : runtime::lane_timer {
     explicit login_timer(network_actor& of) : owner(of) {}
-    void expired(std::uint64_t now_ns) override { owner.end_login_delays(now_ns); }
+    void expired(std::uint64_t now_ns) override {
+      owner.now_ns_ = now_ns;
+      owner.logins_.end_delays(now_ns);
+    }
     network_actor& owner;
-  };
-  struct delayed_login {
-    reply_address from;
-    std::uint64_t until_ns = 0;
-    std::string_view refusal; ///< If it is empty, the protocol answers itself.
   };
 
   /// Ends waits of fetches of many partitions.
@@ -341,7 +333,6 @@ class network_actor final : public runtime::resident_actor<>,
   lane_turn turn_;
   std::vector<std::unique_ptr<connection>> connections_;
   std::vector<std::unique_ptr<secure_stream>> secure_; // by connection; with TLS only
-  std::shared_ptr<const access_book> book_;
   /// Waits until the cluster's access rules are known.
   struct unjudged_request {
     reply_address from;
@@ -361,7 +352,8 @@ class network_actor final : public runtime::resident_actor<>,
   event_limit tls_lines_;
   audit_log audit_;
   login_timer login_timer_{*this};
-  std::vector<delayed_login> delayed_logins_;
+  client_logins logins_{{*this, connections_, metrics_, audit_, options_.access, options_.quotas,
+                         options_.clients, options_.max_frame_bytes}};
   std::vector<secure_stream*> resuming_;
   std::vector<secure_stream*> resumed_; // memory for the turn
   std::vector<secure_stream*> thirsty_; // wait for a buffer

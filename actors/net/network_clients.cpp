@@ -84,30 +84,13 @@ void network_actor::report_unknown_protocol(const connection& of, std::byte firs
     report_refusal(of, "unknown_protocol", "the client speaks neither Kafka's protocol nor LWP");
 }
 
-// The client hears the same for an unknown user and a wrong password. The operator is told which.
-void network_actor::report_failed_login(const connection& of, std::string_view user,
-                                        std::string_view why) {
-  if (why == expired_token_text)
-    report_refusal(of, "expired_token", "the token has expired", user);
-  else if (why == too_many_connections_text)
-    report_refusal(of, "too_many_connections", "the quota of connections is used up", user);
-  else if (why != wire::authenticate_text::unknown_token)
-    report_refusal(of, "login_failed", why, user);
-  else if (user.empty())
-    report_refusal(of, "unknown_token", "the token is unknown, or was revoked");
-  else if (options_.access == nullptr || book().tokens.find(user) == nullptr)
-    report_refusal(of, "unknown_user", "no user or token has this name", user);
-  else
-    report_refusal(of, "wrong_password", "the password or token is not that of the user", user);
-}
-
 void network_actor::report_denial(connection& of, std::string_view request,
                                   const cluster::needed_right* right, std::string_view name,
                                   permission why) {
   using wire::acl_resource;
   // knows() is not asked, because it may replace the book to which the caller's authorizer refers.
-  if (why == permission::not_authenticated && of.client.failed_logins == 0 && book_ != nullptr &&
-      !book_->anonymous)
+  if (why == permission::not_authenticated && of.client.failed_logins == 0 &&
+      !logins_.last_book().anonymous)
     report_refusal(of, "no_login", "the client has sent a request without a valid login");
   if (right == nullptr)
     return;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "actors/auth/authorizer.hpp"
+#include "actors/auth/sasl_mechanism.hpp"
 #include "actors/messages/control_request.hpp"
 #include "actors/messages/group_messages.hpp"
 #include "actors/messages/ingest_messages.hpp"
@@ -21,7 +22,6 @@
 #include "actors/net/partition_fetches.hpp"
 #include "actors/net/payload_gatherer.hpp"
 #include "actors/net/record_batch_judge.hpp"
-#include "cluster/security/credentials.hpp"
 #include "wire/frame.hpp"
 
 namespace lance::actors {
@@ -102,19 +102,13 @@ class protocol_host {
   virtual void note_refusal(connection& from, std::string_view command,
                             const cluster::needed_right* right, std::string_view name,
                             permission why) = 0;
-  /// Writes a login that has failed to the audit log. log_in() does so itself.
+  /// Writes a login that has failed to the audit log. take_sasl_step() does so itself.
   virtual void note_failed_login(connection& from, std::string_view user, std::string_view why) = 0;
-  /// It is null while authentication is disabled.
-  [[nodiscard]] virtual login_throttle* logins() = 0;
   /// Makes the connection work again at this time.
   virtual void wake_at(connection& which, std::uint64_t at_ns) = 0;
-  /// For a client that proves that it knows a token without showing it (SCRAM): the one with this
-  /// name. Errors: unknown_member, not_authenticated (it has expired), forward_failed (the
-  /// cluster's tokens are not known yet), unsupported (authentication is disabled).
-  [[nodiscard]] virtual result<cluster::token_row> token(std::string_view name) = 0;
-  /// What such a client has shown. Nothing: it is authenticated by this token; else why not.
-  [[nodiscard]] virtual std::optional<std::string_view>
-  log_in(connection& which, const std::string& token_name, cluster::token_verdict shown) = 0;
+  /// Gives the mechanism a message of the client. The client is logged in if it is accepted.
+  [[nodiscard]] virtual sasl_step take_sasl_step(connection& from, sasl_mechanism& mechanism,
+                                                 byte_view message) = 0;
   /// Of a record batch that a client sent.
   [[nodiscard]] virtual wire::kafka::judged<record_batch_judge::judged_batch>
   judge_records(std::span<const byte_view> payload, bool count_compressed) = 0;

@@ -90,7 +90,8 @@ live_settings::judgement live_settings::judge(const http_request& request, http_
     why = "unknown token";
     return {401, counter::auth_unknown_token};
   }
-  const caller bearer{{"token:" + name}, false, std::string{request.address}};
+  const auto bearer =
+      book->with_login({{}, false, std::string{request.address}}, client_login{.user = name});
   who = bearer.name();
   if (verdict == cluster::token_verdict::expired) {
     why = "the token has expired";

@@ -185,24 +185,23 @@ class connection_bench final : public connection_host, public protocol_host {
   void note_failed_login(connection&, std::string_view name, std::string_view) override {
     audited.push_back("login " + std::string{name});
   }
-  login_throttle* logins() override { return &throttle; }
   /// The clock jumps, so that a story need not wait.
   void wake_at(connection&, std::uint64_t at_ns) override { now = at_ns; }
   access_book book;
   caller user{{"token:bench"}};
   std::vector<std::string> audited;
   login_throttle throttle;
-  result<cluster::token_row> token(std::string_view name) override {
-    const auto* row = tokens.find(name);
-    if (row == nullptr)
-      return fail(errc::unknown_member);
-    return *row;
-  }
-  std::optional<std::string_view> log_in(connection&, const std::string& token_name,
-                                         cluster::token_verdict shown) override {
-    known = shown == cluster::token_verdict::known;
-    logged_in_as = known ? token_name : "";
-    return known ? std::nullopt : std::optional<std::string_view>{"unknown token"};
+  sasl_step take_sasl_step(connection&, sasl_mechanism& mechanism, byte_view message) override {
+    access_book users;
+    users.enabled = true;
+    users.tokens = tokens;
+    auto step = mechanism.step(message,
+                               {.book = users, .throttle = throttle, .address = {}, .now_ns = now});
+    if (step.outcome == sasl_outcome::accepted) {
+      known = true;
+      logged_in_as = step.login.user;
+    }
+    return step;
   }
   cluster::credentials tokens;
   std::string logged_in_as;

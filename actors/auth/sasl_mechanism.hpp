@@ -1,0 +1,74 @@
+// A SASL mechanism reads the messages of one login, and decides what follows each of them. It knows
+// neither the connection nor its protocol: net/client_logins.hpp carries its decisions out.
+//
+// One thread uses a mechanism, and no step blocks. The time comes in.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/auth/access_book.hpp"
+#include "runtime/bytes.hpp"
+#include "runtime/result.hpp"
+
+namespace lance::actors {
+
+/// These reasons of failed logins have their own counters and entries among the refused clients.
+namespace login_failure {
+inline constexpr std::string_view wrong_credentials = "Invalid token";
+inline constexpr std::string_view expired = "Token expired";
+inline constexpr std::string_view too_many_connections =
+    "THROTTLED: this identity has reached its maximum number of connections";
+} // namespace login_failure
+
+enum class sasl_outcome : std::uint8_t {
+  challenge, ///< The client gets `text`, and sends another message.
+  accepted,  ///< The client gets `text`, and has `login` from now on.
+  refused,   ///< The client gets `text` as an error, not before `until_ns`.
+  wait,      ///< The mechanism wants the same message again at `until_ns`.
+  retry,     ///< The node cannot decide yet, so the client has to try again later.
+};
+
+struct sasl_step {
+  sasl_outcome outcome = sasl_outcome::refused;
+  std::string text{};
+  client_login login{}; ///< A refusal has only the user that the client has claimed.
+  std::string reason{}; ///< The operator reads this reason of a refusal.
+  std::uint64_t until_ns = 0;
+
+  /// Returns a refusal that tells the client and the operator the same.
+  [[nodiscard]] static sasl_step refusal(std::string_view user, std::string_view why) {
+    return {
+        .text = std::string{why}, .login = {.user = std::string{user}}, .reason = std::string{why}};
+  }
+};
+
+/// The context is valid for one step.
+struct sasl_context {
+  const access_book& book;
+  login_throttle& throttle;
+  std::string_view address;
+  std::uint64_t now_ns = 0;
+  std::uint64_t wall_ms = 0;
+};
+
+class sasl_mechanism {
+ public:
+  virtual ~sasl_mechanism() = default;
+
+  /// The login is over after each outcome but `challenge` and `wait`.
+  [[nodiscard]] virtual sasl_step step(byte_view message, const sasl_context& with) = 0;
+};
+
+inline constexpr std::string_view plain_mechanism_name = "PLAIN";
+
+/// Returns the mechanisms that a connection is offered. Those that show a secret need TLS.
+[[nodiscard]] std::vector<std::string_view> sasl_mechanism_names(bool encrypted);
+/// Errors: unsupported (the connection is not offered the name), io_failed (no random numbers).
+[[nodiscard]] result<std::unique_ptr<sasl_mechanism>> make_sasl_mechanism(std::string_view name,
+                                                                          bool encrypted);
+
+} // namespace lance::actors

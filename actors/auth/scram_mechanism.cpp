@@ -1,0 +1,48 @@
+#include "actors/auth/scram_mechanism.hpp"
+
+namespace lance::actors {
+
+sasl_step scram_mechanism::step(byte_view message, const sasl_context& with) {
+  return password_ ? check_proof(as_text(message), with) : challenge(as_text(message), with);
+}
+
+sasl_step scram_mechanism::challenge(std::string_view message, const sasl_context& with) {
+  const auto user = exchange_.begin(message);
+  if (!user || user->empty())
+    return sasl_step::refusal({}, "the message is not the first one of SCRAM");
+  user_ = *user;
+  if (!with.book.enabled)
+    return sasl_step::refusal(user_, "authentication is disabled on this server");
+  const auto* row = with.book.tokens.find(user_);
+  if (row == nullptr && !with.book.complete)
+    return {.outcome = sasl_outcome::retry};
+  if (row == nullptr)
+    return sasl_step::refusal(user_, login_failure::wrong_credentials);
+  if (row->expired(with.wall_ms / 1000))
+    return sasl_step::refusal(user_, login_failure::expired);
+  password_ = row->password(exchange_.hash());
+  if (!password_ && !row->passwords.empty())
+    return sasl_step::refusal(user_, login_failure::wrong_credentials);
+  if (!password_)
+    return sasl_step::refusal(user_,
+                              "this token is older than SCRAM in LANCE: revoke it and create it "
+                              "again (lnc token), or use PLAIN over TLS");
+  return {.outcome = sasl_outcome::challenge, .text = exchange_.challenge(*password_)};
+}
+
+sasl_step scram_mechanism::check_proof(std::string_view message, const sasl_context& with) {
+  // Another connection may fail while this one waits, and so prolong the wait.
+  if (const auto turn_ns = with.throttle.next_attempt_ns(user_, with.address);
+      turn_ns > with.now_ns)
+    return {.outcome = sasl_outcome::wait, .until_ns = turn_ns};
+  auto proof = exchange_.finish(message);
+  const auto* row = with.book.tokens.find(user_); // The user may have been revoked or changed.
+  if (proof && row != nullptr && !row->expired(with.wall_ms / 1000) &&
+      row->password(exchange_.hash()) == password_)
+    return {.outcome = sasl_outcome::accepted, .text = *std::move(proof), .login = {.user = user_}};
+  auto refusal = sasl_step::refusal(user_, login_failure::wrong_credentials);
+  refusal.until_ns = with.throttle.record_failure(user_, with.address, with.now_ns);
+  return refusal;
+}
+
+} // namespace lance::actors

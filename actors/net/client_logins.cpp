@@ -1,0 +1,262 @@
+#include "actors/net/client_logins.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/auth/quota_book.hpp"
+#include "actors/clients/client_table.hpp"
+#include "actors/messages/limits.hpp"
+#include "actors/net/inner_line.hpp"
+#include "runtime/log.hpp"
+#include "wire/group_commands.hpp"
+
+namespace lance::actors {
+
+using runtime::counter;
+
+namespace {
+
+static_assert(login_failure::wrong_credentials == wire::authenticate_text::unknown_token);
+
+void answer_login(connection& from, bool good, std::string_view text) {
+  from.answer(wire::command::authenticate_response,
+              wire::encode(wire::authenticate_reply{good, text}));
+  if (from.client.failed_logins >= failed_logins_max)
+    from.drain();
+}
+
+} // namespace
+
+// -- the book --------------------------------------------------------------------------------
+
+const access_book& client_logins::book() {
+  if (with_.access != nullptr && book_->edition != with_.access->edition()) {
+    book_ = with_.access->current();
+    drop_revoked_logins();
+    for (const auto& each : with_.connections) // Clients that need no token may send long frames.
+      if (each->open())
+        each->client.payload_limit = payload_limit_of(*each);
+  }
+  return *book_;
+}
+
+bool client_logins::knows(const connection& which) {
+  return which.client.who != nullptr || book().anonymous || book_->write_only || !book_->enabled;
+}
+
+std::uint32_t client_logins::payload_limit_of(const connection& which) {
+  const bool stranger = book().enabled && !book_->anonymous && which.client.who == nullptr;
+  return stranger ? std::min(stranger_frame_bytes, with_.max_frame_bytes) : with_.max_frame_bytes;
+}
+
+void client_logins::drop_revoked_logins() {
+  const auto now_s = with_.host.wall_ms() / 1000;
+  for (const auto& each : with_.connections)
+    if (each->open() && each->client.who != nullptr &&
+        book_->has_revoked(*each->client.who, now_s, each->client.login_edition))
+      drop_login(*each);
+}
+
+void client_logins::drop_login(connection& of) {
+  set_caller(of, book_->with_login(of.client.current_caller(), std::nullopt));
+  if (of.client.who == nullptr)
+    uncount(of);
+  of.client.begun_ns = of.now_ns(); // The client has as much time for a login as a new one.
+}
+
+void client_logins::sweep(std::uint64_t now_ns) {
+  if (!book().enabled)
+    return;
+  drop_revoked_logins();
+  if (book_->write_only || book_->anonymous)
+    return;
+  for (const auto& each : with_.connections)
+    if (each->open() && each->client.who == nullptr &&
+        now_ns - each->client.begun_ns > stranger_limit_ns) {
+      each->close();
+      with_.metrics.add(counter::errors_auth);
+      with_.metrics.add(counter::auth_too_late);
+    }
+}
+
+// -- callers ---------------------------------------------------------------------------------
+
+void client_logins::set_caller(connection& of, caller who) {
+  of.client.who = who.known() ? std::make_shared<const caller>(std::move(who)) : nullptr;
+  of.client.last_access = {};
+  of.client.payload_limit = payload_limit_of(of);
+}
+
+bool client_logins::count(connection& of, const caller& who) {
+  auto name = who.name();
+  if (with_.quotas == nullptr || name == of.client.counted_as)
+    return true;
+  if (!with_.quotas->join(name)) {
+    with_.metrics.add(counter::quota_connections);
+    if (const auto told = quota_lines_.take(of.now_ns()))
+      runtime::log(runtime::log_level::warning, "too_many_connections",
+                   {{"identity", name}, {"suppressed", told->held_back}});
+    return false;
+  }
+  uncount(of);
+  of.client.counted_as = std::move(name);
+  return true;
+}
+
+void client_logins::uncount(connection& of) const {
+  if (!of.client.counted_as.empty())
+    with_.quotas->leave(of.client.counted_as);
+  of.client.counted_as.clear();
+}
+
+std::optional<std::string_view> client_logins::log_in(connection& which, client_login login) {
+  auto who = book_->with_login(which.client.current_caller(), std::move(login));
+  if (!count(which, who))
+    return login_failure::too_many_connections;
+  which.client.login_edition = book_->edition;
+  set_caller(which, std::move(who));
+  return std::nullopt;
+}
+
+void client_logins::identify(connection& which, const runtime::tls_session& tls) {
+  auto who = which.client.stranger;
+  for (const auto& each : tls.peer_identities())
+    who.identities.push_back(wire::certificate_identity(each));
+  if (!who.known())
+    return;
+  if (count(which, who))
+    return set_caller(which, std::move(who));
+  report_failure(which, who.name(), login_failure::too_many_connections);
+  which.close();
+}
+
+// The caller's token may have ended since the console checked it.
+void client_logins::act_for(connection& inner, const delegated_caller& delegated) {
+  auto who = delegated.who;
+  if (with_.access != nullptr &&
+      book().has_revoked(who, with_.host.wall_ms() / 1000, delegated.login_edition))
+    who = book_->with_login(std::move(who), std::nullopt);
+  inner.client.login_edition = book_->edition;
+  inner.client.id = "console";
+  inner.client.stranger.address = who.address;
+  inner.client.who = who.known() ? std::make_shared<const caller>(std::move(who)) : nullptr;
+}
+
+// -- logins ----------------------------------------------------------------------------------
+
+sasl_step client_logins::take_sasl_step(connection& from, sasl_mechanism& mechanism,
+                                        byte_view message) {
+  static login_throttle unused_throttle; // Without a source of access, every login is refused.
+  auto step = mechanism.step(
+      message, {.book = book(),
+                .throttle = with_.access != nullptr ? with_.access->logins() : unused_throttle,
+                .address = from.client.stranger.address,
+                .now_ns = from.now_ns(),
+                .wall_ms = with_.host.wall_ms()});
+  if (step.outcome == sasl_outcome::accepted)
+    if (const auto why = log_in(from, step.login))
+      step = sasl_step::refusal(step.login.user, *why);
+  if (step.outcome == sasl_outcome::refused)
+    note_failure(from, step.login.user, step.reason);
+  return step;
+}
+
+void client_logins::authenticate(connection& from, byte_view payload) {
+  namespace texts = wire::authenticate_text;
+  const auto refuse_at_once = [&](std::string_view why) {
+    note_failure(from, {}, why);
+    answer_login(from, false, why);
+  };
+  if (!wire::decode_authenticate(payload))
+    return refuse_at_once(payload.empty()                           ? texts::no_token
+                          : payload.size() <= wire::token_bytes_max ? texts::not_utf8
+                                                                    : texts::unknown_token);
+  if (!book().enabled) // A client that shows a token believes that tokens count here.
+    return refuse_at_once("Authentication is disabled on this server");
+  std::string name;
+  const auto verdict = book_->tokens.judge(payload, with_.host.wall_ms() / 1000, name);
+  if (verdict == cluster::token_verdict::unknown && !book_->complete)
+    return from.refuse(errc::forward_failed, "the cluster's tokens are being loaded; try again");
+  std::optional refusal = verdict == cluster::token_verdict::expired
+                              ? login_failure::expired
+                              : login_failure::wrong_credentials;
+  if (verdict == cluster::token_verdict::known)
+    refusal = log_in(from, {.user = name});
+  if (!refusal)
+    return answer_login(from, true, texts::accepted);
+  note_failure(from, name, *refusal);
+  delay(from, {from.address(0), from.now_ns() + failed_login_delay_ns, std::string{*refusal}});
+}
+
+// -- failures --------------------------------------------------------------------------------
+
+void client_logins::note_failure(connection& from, std::string_view user, std::string_view why) {
+  user = user.substr(0, wire::group_name_bytes_max);
+  with_.metrics.add(counter::errors_auth);
+  if (why == login_failure::wrong_credentials)
+    with_.metrics.add(counter::auth_unknown_token);
+  if (why == login_failure::expired)
+    with_.metrics.add(counter::auth_expired_token);
+  ++from.client.failed_logins;
+  report_failure(from, user, why);
+  with_.audit.refused({.identity = user.empty() ? caller{}.name() : wire::user_identity(user),
+                       .client_id = from.client.id,
+                       .address = from.client.stranger.address,
+                       .command = wire::name_of(wire::command::authenticate),
+                       .outcome = "login failed: " + std::string{why}},
+                      from.client.audited, from.now_ns());
+}
+
+// The client hears the same for an unknown user and a wrong password. The operator is told which.
+void client_logins::report_failure(const connection& of, std::string_view user,
+                                   std::string_view why) const {
+  if (with_.clients == nullptr || of.client.inner)
+    return;
+  const auto report = [&](std::string reason, std::string_view message) {
+    with_.clients->refuse({.address = of.client.stranger.address,
+                           .user = std::string{user},
+                           .client_id = of.client.id,
+                           .reason = std::move(reason),
+                           .message = std::string{message}});
+  };
+  if (why == login_failure::expired)
+    report("expired_token", "the token has expired");
+  else if (why == login_failure::too_many_connections)
+    report("too_many_connections", "the quota of connections is used up");
+  else if (why != login_failure::wrong_credentials)
+    report("login_failed", why);
+  else if (user.empty())
+    report("unknown_token", "the token is unknown, or was revoked");
+  else if (book_->tokens.find(user) == nullptr)
+    report("unknown_user", "no user or token has this name");
+  else
+    report("wrong_password", "the password or token is not that of the user");
+}
+
+// -- delays ----------------------------------------------------------------------------------
+
+void client_logins::wake_at(connection& which, std::uint64_t at_ns) {
+  delay(which, {which.address(0), at_ns});
+}
+
+void client_logins::delay(connection& of, delayed_login what) {
+  of.expect_wait(what.until_ns - std::min(what.until_ns, of.now_ns()));
+  with_.host.wake_logins(what.until_ns);
+  delayed_.push_back(std::move(what));
+}
+
+void client_logins::end_delays(std::uint64_t now_ns) {
+  for (auto& each : std::exchange(delayed_, {})) {
+    auto* const waiting = with_.host.find(each.from);
+    if (waiting == nullptr)
+      continue;
+    if (each.until_ns > now_ns)
+      delay(*waiting, std::move(each));
+    else if (each.refusal.empty())
+      waiting->activate();
+    else
+      answer_login(*waiting, false, each.refusal);
+  }
+}
+
+} // namespace lance::actors
