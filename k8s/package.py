@@ -1,7 +1,8 @@
 """The script writes the OCI image and the packed chart, without a container runtime and without Helm.
 
 The image has the programs, the Jobs of the chart, and the tools and libraries that both need. Tools
-and libraries are copied from this Debian. The same files give the same bytes.
+and libraries are copied from this Debian, or from a sysroot for arm64. The same files give the same
+bytes.
 """
 
 import argparse
@@ -15,6 +16,7 @@ import shutil
 import subprocess
 import sys
 import tarfile
+from dataclasses import dataclass
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -30,6 +32,32 @@ Files = dict[str, Path | bytes | str]
 
 def output_of(*words: str | Path) -> str:
     return subprocess.run(words, capture_output=True, text=True, check=False).stdout
+
+
+@dataclass(frozen=True)
+class Debian:
+    """The system that gives the image its files: this machine, or a sysroot for arm64."""
+
+    root: Path = Path("/")
+
+    @property
+    def emulator(self) -> list[str]:
+        return [] if self.root == Path("/") else ["qemu-aarch64", "-L", str(self.root)]
+
+    def architecture(self) -> str:
+        return "arm64" if self.emulator else output_of("dpkg", "--print-architecture").strip()
+
+    def ldd(self, programs: list[Path]) -> str:
+        if not self.emulator:
+            return output_of("ldd", *programs)
+        return "".join(output_of(*self.emulator, "-E", "LD_TRACE_LOADED_OBJECTS=1", program)
+                       for program in programs)
+
+    def query(self, *words: str) -> str:
+        return output_of("dpkg-query", f"--admindir={self.root / 'var/lib/dpkg'}", *words)
+
+
+THIS_MACHINE = Debian()
 
 
 def archive(files: Files, folders: bool = True) -> bytes:
@@ -55,52 +83,57 @@ def archive(files: Files, folders: bool = True) -> bytes:
     return packed.getvalue()
 
 
-def libraries_of(programs: list[Path]) -> Files:
-    linked = output_of("ldd", *programs)
+def libraries_of(programs: list[Path], system: Debian = THIS_MACHINE) -> Files:
+    linked = system.ldd(programs)
     if missing := re.findall(r"(\S+) => not found", linked):
         sys.exit(f"package: these libraries are missing: {' '.join(missing)}")
-    return {"usr/" + path: Path("/usr", path)
+    return {"usr/" + path: system.root / "usr" / path
             for path in re.findall(r"\s/(?:usr/)?(lib\S+) \(0x", linked)}
 
 
-def package_records(files: Files) -> Files:
+def package_records(files: Files, system: Debian) -> Files:
     """The function returns the licences of the Debian packages, and their versions for scanners."""
-    paths = [str(path.resolve()) for path in files.values() if isinstance(path, Path)]
-    owners = output_of("dpkg-query", "--search", *paths, *(p.removeprefix("/usr") for p in paths))
+    paths = [f"/{path.resolve().relative_to(system.root)}" for path in files.values()
+             if isinstance(path, Path)]
+    owners = system.query("--search", *paths, *(p.removeprefix("/usr") for p in paths))
     packages = set(re.findall(r"(?m)^([a-z0-9.+-]+)(?::\w+)?: /", owners)) | {"ca-certificates"}
     records: Files = {"var/lib/dpkg/status":
-                      output_of("dpkg-query", "--status", *sorted(packages)).encode()}
+                      system.query("--status", *sorted(packages)).encode()}
     compiled_in = (HERE.parent / "config/packages/libraries").read_text().split()
-    licences = [Path("/usr/share/doc", name, "copyright") for name in (*packages, *compiled_in)]
-    for path in (*licences, *Path("/usr/share/common-licenses").iterdir()):
-        records[str(path)[1:]] = path
+    for root, names in ((THIS_MACHINE.root, compiled_in), (system.root, sorted(packages))):
+        for name in names:
+            records[f"usr/share/doc/{name}/copyright"] = root / f"usr/share/doc/{name}/copyright"
+    for path in (system.root / "usr/share/common-licenses").iterdir():
+        records[str(path.relative_to(system.root))] = path
     return records
 
 
-def system_files(programs: list[Path]) -> Files:
-    tools = [Path(shutil.which(name, path=SYSTEM_PATH) or sys.exit(f"package: install {name} first"))
+def system_files(programs: list[Path], system: Debian) -> Files:
+    folders = ":".join(str(system.root / folder[1:]) for folder in SYSTEM_PATH.split(":"))
+    tools = [Path(shutil.which(name, path=folders) or sys.exit(f"package: install {name} first"))
              for name in TOOLS]
     files: Files = {f"usr/bin/{tool.name}": tool for tool in tools}
-    files |= libraries_of(tools + programs)
+    files |= libraries_of(tools + programs, system)
     # The machine's own bundle may trust private authorities, so the image gets only Debian's.
-    authorities = sorted(Path("/usr/share/ca-certificates/mozilla").iterdir())
-    return files | package_records(files) | {
+    authorities = sorted((system.root / "usr/share/ca-certificates/mozilla").iterdir())
+    return files | package_records(files, system) | {
         "bin": "usr/bin", "lib": "usr/lib", "lib64": "usr/lib64", "tmp/.keep": b"",
-        "etc/os-release": Path("/etc/os-release"),
-        "etc/debian_version": Path("/etc/debian_version"),
+        "etc/os-release": system.root / "etc/os-release",
+        "etc/debian_version": system.root / "etc/debian_version",
         "etc/passwd": f"root:x:0:0::/:/bin/sh\nlance:x:{USER}:{USER}::/:/bin/sh\n".encode(),
         "etc/group": f"root:x:0:\nlance:x:{USER}:\n".encode(),
         "etc/nsswitch.conf": b"hosts: files dns\n",
         "etc/ssl/certs/ca-certificates.crt": b"\n".join(each.read_bytes() for each in authorities),
         "usr/lib/ssl/cert.pem": "/etc/ssl/certs/ca-certificates.crt",
-        "usr/lib/ssl/openssl.cnf": Path("/etc/ssl/openssl.cnf")}
+        "usr/lib/ssl/openssl.cnf": system.root / "etc/ssl/openssl.cnf"}
 
 
 def digest_of(content: bytes) -> str:
     return "sha256:" + hashlib.sha256(content).hexdigest()
 
 
-def image(name: str, layers: list[Files], config: dict[str, object], level: int = 6) -> bytes:
+def image(name: str, layers: list[Files], config: dict[str, object], level: int = 6,
+          system: Debian = THIS_MACHINE) -> bytes:
     """The function returns an OCI archive, which also has the manifest that `docker load` reads."""
     files: Files = {}
 
@@ -111,7 +144,7 @@ def image(name: str, layers: list[Files], config: dict[str, object], level: int 
     def encoded(value: object) -> bytes:
         return json.dumps(value).encode()
 
-    platform = {"os": "linux", "architecture": output_of("dpkg", "--print-architecture").strip()}
+    platform = {"os": "linux", "architecture": system.architecture()}
     tars = [archive(layer) for layer in layers]
     rootfs = {"type": "layers", "diff_ids": [digest_of(tar) for tar in tars]}
     manifest = {
@@ -129,20 +162,20 @@ def image(name: str, layers: list[Files], config: dict[str, object], level: int 
     return archive(files)
 
 
-def version_of(programs: Path) -> str:
-    return output_of(programs / "lance", "--version").split()[1]
+def version_of(programs: Path, system: Debian = THIS_MACHINE) -> str:
+    return output_of(*system.emulator, programs / "lance", "--version").split()[1]
 
 
-def lance_image(programs: Path, level: int = 6) -> bytes:
-    binaries, version = [programs / "lance", programs / "lnc"], version_of(programs)
+def lance_image(programs: Path, level: int = 6, system: Debian = THIS_MACHINE) -> bytes:
+    binaries, version = [programs / "lance", programs / "lnc"], version_of(programs, system)
     own: Files = {f"usr/bin/{path.name}": path for path in binaries}
     own |= {f"usr/share/lance/jobs/{path.name}": path for path in (HERE / "jobs").iterdir()}
     own |= {"usr/share/doc/lance/LICENSE": HERE.parent / "LICENSE", "var/lib/lance/.keep": b""}
-    return image(f"lance:{version}", [system_files(binaries), own], {
+    return image(f"lance:{version}", [system_files(binaries, system), own], {
         "User": f"{USER}:{USER}", "Entrypoint": ["/usr/bin/lance"], "Env": [f"PATH={SYSTEM_PATH}"],
         "WorkingDir": "/var/lib/lance",
         "Labels": {"org.opencontainers.image.title": "LANCE",
-                   "org.opencontainers.image.version": version}}, level)
+                   "org.opencontainers.image.version": version}}, level, system)
 
 
 def packed_chart() -> bytes:
@@ -157,14 +190,19 @@ def main() -> None:
     parser.add_argument("programs", type=Path, help="directory with lance and lnc")
     parser.add_argument("output", type=Path, help="directory for both files")
     parser.add_argument("--version", help="version in the file names; default: that of lance")
+    parser.add_argument("--arm64", type=Path, metavar="SYSROOT",
+                        help="the programs are cross-compiled: write only the image, from SYSROOT")
     chosen = parser.parse_args()
+    system = Debian(chosen.arm64.resolve()) if chosen.arm64 else THIS_MACHINE
     programs = chosen.programs.resolve()
     if not all((programs / name).is_file() for name in ("lance", "lnc")):
         parser.error(f"{programs} does not have both lance and lnc")
-    name = f"lance-{chosen.version or version_of(programs)}"
+    name = f"lance-{chosen.version or version_of(programs, system)}"
     chosen.output.mkdir(parents=True, exist_ok=True)
-    (chosen.output / f"{name}-{os.uname().machine}.oci.tar").write_bytes(lance_image(programs))
-    (chosen.output / f"{name}.tgz").write_bytes(packed_chart())
+    machine = "aarch64" if chosen.arm64 else os.uname().machine
+    (chosen.output / f"{name}-{machine}.oci.tar").write_bytes(lance_image(programs, system=system))
+    if not chosen.arm64:
+        (chosen.output / f"{name}.tgz").write_bytes(packed_chart())
 
 
 if __name__ == "__main__":

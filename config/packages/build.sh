@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # `./dev package`: leaves the packages, the tarball, the Python wheel, the image and the chart in
 # build/packages. README.md beside this file says what is in them and why they are built like this. With
-# --check it only says whether it can build here.
+# --check it only says whether it can build here. With --cross it builds for arm64, into
+# build/packages/arm64.
 set -euo pipefail
 here=$(dirname "$(readlink -f "$0")")
 cd "$here/../.."
@@ -10,6 +11,15 @@ work=$out/work
 programs=$PWD/build/package-programs # as deep as build/release, whose objects the compiler cache then finds
 client=$PWD/build/package-client
 jobs=${JOBS:-$(nproc)}
+machine=$(uname -m) architecture=$(dpkg --print-architecture 2>/dev/null || true)
+sysroot= toolchain=() isal_options=()
+runnable=$work/shared # The programs in this folder print the completions and the manual pages.
+if [ "${1:-}" = --cross ]; then
+  out+=/arm64 work=$out/work programs+=-arm64 client+=-arm64 runnable=$work/emulated
+  machine=aarch64 architecture=arm64 sysroot=$(readlink -m build/tools/arm64)
+  toolchain=(-DCMAKE_TOOLCHAIN_FILE="$here/arm64/toolchain.cmake")
+  isal_options=(host_cpu=aarch64 arch=aarch64 CC=aarch64-linux-gnu-gcc AR=aarch64-linux-gnu-ar)
+fi
 
 die() { printf 'package: %s\n' "$*" >&2; exit 1; }
 say() { printf '\n== %s\n' "$*"; }
@@ -43,7 +53,7 @@ sources() {
     cd "$work/sources"
     apt-get "${options[@]}" source --tar-only libisal prometheus-cpp
     for archive in *.tar.*; do tar -xf "$archive"; done
-    make -C libisal-* -f Makefile.unx -j "$jobs" units="$isal_units" lib >/dev/null
+    make -C libisal-* -f Makefile.unx -j "$jobs" units="$isal_units" "${isal_options[@]}" lib >/dev/null
     echo "$isal_units" >complete
   )
 }
@@ -51,7 +61,8 @@ sources() {
 configure_programs() { # option...: all that the previous call has set otherwise
   PKG_CONFIG_PATH=$work/archives/lib/pkgconfig cmake -S . -B "$programs" -G Ninja \
     -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_UNITY_BUILD=ON -DLANCE_TESTS=OFF -DCMAKE_BUILD_WITH_INSTALL_RPATH=ON \
-    -DCMAKE_PREFIX_PATH="$work/archives" "$@" >/dev/null
+    -DCMAKE_PREFIX_PATH="$work/archives" "${toolchain[@]}" ${sysroot:+"-DCMAKE_FIND_ROOT_PATH=$work/archives"} \
+    "$@" >/dev/null
 }
 
 build() {
@@ -60,15 +71,16 @@ build() {
   sources
   say "building libraries"
   cmake -S "$here/archives" -B "$work/archives" -G Ninja -DCMAKE_BUILD_TYPE=Release \
-    -DSOURCES="$work/sources" >/dev/null
+    -DSOURCES="$work/sources" "${toolchain[@]}" >/dev/null
   cmake --build "$work/archives" -j "$jobs"
 
   say "building the programs and the client library"
-  lib=$(pkg-config --variable=libdir openssl)
+  lib=$sysroot/usr/lib/$machine-linux-gnu
   configure_programs --fresh -DCMAKE_EXE_LINKER_FLAGS="$linked" -DCMAKE_INSTALL_RPATH= \
     -DOPENSSL_SSL_LIBRARY="$lib/libssl.so" -DOPENSSL_CRYPTO_LIBRARY="$lib/libcrypto.so"
   cmake --build "$programs" -j "$jobs" --target lance lnc
   install -D -t "$work/shared" "$programs/lance" "$programs/lnc"
+  [ -z "$sysroot" ] || "$here/arm64/emulate.sh" "$work/shared" "$runnable"
   # For the tarball: OpenSSL too. Beside CAF, lance must share its C++ library, lnc need not.
   configure_programs -DCMAKE_INSTALL_RPATH="\$ORIGIN/../lib/lance" \
     -DOPENSSL_SSL_LIBRARY="$lib/libssl.a" -DOPENSSL_CRYPTO_LIBRARY="$lib/libcrypto.a"
@@ -80,7 +92,8 @@ build() {
 
   cmake -S . -B "$client" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_UNITY_BUILD=ON \
     -DLANCE_PROGRAMS=OFF -DCMAKE_SHARED_LINKER_FLAGS=-s -DCMAKE_INSTALL_PREFIX=/usr \
-    -DCMAKE_INSTALL_DOCDIR=share/doc/liblance-client-dev >/dev/null
+    -DCMAKE_INSTALL_LIBDIR:PATH="lib/$machine-linux-gnu" \
+    -DCMAKE_INSTALL_DOCDIR=share/doc/liblance-client-dev "${toolchain[@]}" >/dev/null
   cmake --build "$client" -j "$jobs"
 }
 
@@ -103,12 +116,12 @@ TEXT
 shared_files() { # prefix
   install -d "$1"/share/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d} \
     "$1"/share/man/man{1,8} "$1"/share/lance
-  "$work/shared/lnc" completion bash >"$1/share/bash-completion/completions/lnc"
-  "$work/shared/lnc" completion zsh >"$1/share/zsh/vendor-completions/_lnc"
-  "$work/shared/lnc" completion fish >"$1/share/fish/vendor_completions.d/lnc.fish"
-  python3 -B "$here/man_page.py" "$work/shared/lnc" "produce, consume and administer with the log broker LANCE" \
+  "$runnable/lnc" completion bash >"$1/share/bash-completion/completions/lnc"
+  "$runnable/lnc" completion zsh >"$1/share/zsh/vendor-completions/_lnc"
+  "$runnable/lnc" completion fish >"$1/share/fish/vendor_completions.d/lnc.fish"
+  python3 -B "$here/man_page.py" "$runnable/lnc" "produce, consume and administer with the log broker LANCE" \
     >"$1/share/man/man1/lnc.1"
-  python3 -B "$here/man_page.py" "$work/shared/lance" "server of the log broker LANCE" >"$1/share/man/man8/lance.8"
+  python3 -B "$here/man_page.py" "$runnable/lance" "server of the log broker LANCE" >"$1/share/man/man8/lance.8"
   cp -r config/alerts.yml config/grafana config/renamed_events.sed "$1/share/lance/"
 }
 
@@ -136,19 +149,29 @@ debian_packages() { # version of Debian
     "Built from this version's sources; changelog.gz lists the changes." \
     "$(sed -n 's/^Maintainer: //p' "$here/debian/control")" \
     "$(date -u -R -d "@$SOURCE_DATE_EPOCH")" >"$place/debian/changelog"
-  (cd "$place" && dpkg-buildpackage --build=binary --no-sign >"$place.log" 2>&1) ||
+  (cd "$place" && LANCE_SYSROOT=$sysroot dpkg-buildpackage --build=binary --no-sign \
+    --host-arch "$architecture" >"$place.log" 2>&1) ||
     { tail -n 40 "$place.log" >&2; die "dpkg-buildpackage failed"; }
   mv "$work"/*"~deb$1"_*.deb "$out/debian-$1/"
 }
 
+# Prints the shared libraries of a program as ldd does.
+linked_libraries() { # program
+  if [ -z "$sysroot" ]; then
+    ldd "$1"
+  else
+    qemu-aarch64 -L "$sysroot" -E LD_TRACE_LOADED_OBJECTS=1 "$1" | sed "s#=> /#=> $sysroot/#"
+  fi
+}
+
 tarball_and_wheel() {
-  local name=lance-$version-linux-$(uname -m) root
+  local name=lance-$version-linux-$machine root
   root=$work/tarball/$name
   say "tarball"
   rm -rf "$work/tarball" "$out"/*.tar.gz
   install -D -t "$root/bin" "$work/static/lance" "$work/static/lnc"
   # CAF, which distributions other than Debian's do not have in our version.
-  install -D -m 644 -t "$root/lib/lance" $(ldd "$work/static/lance" |
+  install -D -m 644 -t "$root/lib/lance" $(linked_libraries "$work/static/lance" |
     sed -n 's/.* => \(.*\/lib\(caf_.*\|stdc++\|gcc_s\)\.so[.0-9]*\) .*/\1/p')
   shared_files "$root"
   cp "$here/lance.toml" "$root/share/lance/"
@@ -166,7 +189,7 @@ tarball_and_wheel() {
 image_and_chart() {
   say "image and chart"
   rm -f "$out"/*.oci.tar "$out"/*.tgz
-  python3 -B k8s/package.py "$work/shared" "$out" --version "$version"
+  python3 -B k8s/package.py "$work/shared" "$out" --version "$version" ${sysroot:+--arm64 "$sysroot"}
 }
 
 build
@@ -175,5 +198,5 @@ debian_packages 13
 tarball_and_wheel
 image_and_chart
 say "packages"
-find "$out" -maxdepth 2 \( -name '*.deb' -o -name '*.tar.gz' -o -name '*.whl' -o -name '*.oci.tar' \
+find "$out" -maxdepth 2 -path "$out/arm64" -prune -o \( -name '*.deb' -o -name '*.tar.gz' -o -name '*.whl' -o -name '*.oci.tar' \
   -o -name '*.tgz' \) -printf '%P  %s bytes\n' | sort

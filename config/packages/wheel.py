@@ -10,7 +10,6 @@ import base64
 import glob
 import hashlib
 import os
-import platform
 import re
 import subprocess
 import sys
@@ -22,6 +21,7 @@ NAME = "lance_broker"
 PROGRAMS = ("bin/lance", "bin/lnc")
 LICENSES = ("LICENSE", "COPYRIGHT")
 GLIBC = re.compile(r"(libc|libm|libdl|librt|libpthread|ld-linux[\w-]*)\.so\.\d+")
+MACHINES = {"Advanced Micro Devices X86-64": "x86_64", "AArch64": "aarch64"}
 METADATA = """Metadata-Version: 2.4
 Name: lance-broker
 Version: {version}
@@ -62,7 +62,7 @@ def normalized(version: str) -> str:
 
 def platform_tag(tree: str, files: list[str]) -> str:
     """Names the oldest glibc that these files run with. Other libraries must be among them."""
-    told = subprocess.run(["readelf", "--wide", "--dynamic", "--version-info",
+    told = subprocess.run(["readelf", "--wide", "--file-header", "--dynamic", "--version-info",
                            *(os.path.join(tree, each) for each in files)], check=True,
                           capture_output=True, text=True, env=os.environ | {"LC_ALL": "C"}).stdout
     brought = {os.path.basename(each) for each in files}
@@ -71,7 +71,10 @@ def platform_tag(tree: str, files: list[str]) -> str:
     if missing:
         sys.exit(f"wheel: the programs need {' '.join(sorted(missing))}: not in {tree}/lib/lance")
     major, minor = max((int(a), int(b)) for a, b in re.findall(r"Name: GLIBC_(\d+)\.(\d+)", told))
-    return f"manylinux_{major}_{minor}_{platform.machine()}"
+    machines = sorted(set(re.findall(r"(?m)^ +Machine: +(.*)$", told)))
+    if len(machines) != 1 or machines[0] not in MACHINES:
+        sys.exit(f"wheel: the files must be for one of x86-64 and arm64: {', '.join(machines)}")
+    return f"manylinux_{major}_{minor}_{MACHINES[machines[0]]}"
 
 
 def write(version: str, tree: str, directory: str) -> str:

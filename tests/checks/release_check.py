@@ -19,6 +19,7 @@ PARTS = {
     "unit": ["test unit release"],
     "packages": ["package --test"],
     "wheel": ["package --test Wheel"],
+    "arm64": ["arm64", "package --arch arm64 --test"],
     "image": ["image"],
     "kubernetes": ["kubernetes"],
     "console": ["console"],

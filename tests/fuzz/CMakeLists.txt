@@ -74,7 +74,7 @@ add_dependencies(fuzz_targets fuzz_guard)
 foreach(breach slow greedy wrong good)
   file(WRITE "${CMAKE_CURRENT_BINARY_DIR}/guard/${breach}" "${breach}")
   add_test(NAME "fuzz: the guard, ${breach}"
-    COMMAND sh -c "\"$0\" \"$1\" || echo refused" $<TARGET_FILE:fuzz_guard>
+    COMMAND sh -c "\"$@\" || echo refused" sh ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:fuzz_guard>
       "${CMAKE_CURRENT_BINARY_DIR}/guard/${breach}") # ctest takes a signal for a failure
   set_tests_properties("fuzz: the guard, ${breach}" PROPERTIES LABELS "unit;fuzz" TIMEOUT ${LANCE_HANG_SECONDS}
     ENVIRONMENT "${lance_fuzz_environment};LANCE_SEED=7")

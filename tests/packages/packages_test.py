@@ -24,7 +24,7 @@ import manual_test  # noqa: E402
 from machine import NAMESPACES, Machine  # noqa: E402
 
 SKIP = 77
-GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2"}
+GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
 # As the unit starts it, where there is no systemd.
 SERVICE = """
 rm -rf /run/lance && install -d -o lance -g lance /run/lance
