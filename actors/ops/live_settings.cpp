@@ -83,7 +83,7 @@ live_settings::judgement live_settings::judge(const http_request& request, http_
   const auto token = as_bytes(authorization.substr(scheme.size()));
   const auto verdict = book->tokens.judge(token, clock_.wall_ns() / s_in_ns, name);
   if (verdict == cluster::token_verdict::unknown && !book->complete) {
-    why = "the cluster's tokens are being loaded; try again";
+    why = "the cluster's users are being loaded; try again";
     return {503, counter::auth_unknown_token};
   }
   if (verdict == cluster::token_verdict::unknown) {
@@ -100,7 +100,7 @@ live_settings::judgement live_settings::judge(const http_request& request, http_
   if (what == http_deed::see_config && !book->complete)
     return {}; // An operator needs the configuration most when the node finds no cluster.
   if (!book->complete) {
-    why = "the cluster's access rules are being loaded; try again";
+    why = "the cluster's ACLs are being loaded; try again";
     return {503, counter::auth_not_authorized};
   }
   namespace rights = cluster::rights;
@@ -117,7 +117,7 @@ live_settings::judgement live_settings::judge(const http_request& request, http_
                  : client.has(rights::describe_cluster_configs))
     return {};
   why = names      ? "this takes a right on all topics (lnc acl)"
-        : !changes ? "this takes a rule, or the ACL DescribeConfigs on the cluster (lnc acl)"
+        : !changes ? "this takes the ACL DescribeConfigs on the cluster, or a rule (lnc acl)"
                    : "this takes the right of administration on all topics (lnc acl)";
   return {403, counter::auth_not_authorized};
 }
