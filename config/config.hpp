@@ -17,6 +17,7 @@ enum class lane_idle : std::uint8_t { automatic, spin, park };
 enum class log_level : std::uint8_t { debug, info, warning, error, off };
 enum class log_format : std::uint8_t { text, json };
 enum class tls_version : std::uint8_t { tls_1_2, tls_1_3 };
+enum class principal_meaning : std::uint8_t { automatic, kafka, legacy };
 
 struct node_section {
   std::uint64_t id = 0;
@@ -143,6 +144,7 @@ struct tls_section {
   std::string key;
   std::string ca;
   bool require_client_cert = false;
+  std::string principal_rules;
   tls_version min_version = tls_version::tls_1_2;
   std::string ciphers;
   std::string ciphersuites;
@@ -154,6 +156,7 @@ struct auth_section {
   std::string token_file;
   std::string acl;
   bool write_only = false;
+  principal_meaning principals = principal_meaning::automatic;
 };
 
 struct cluster_section {

@@ -127,6 +127,12 @@ class judgement {
     if (tls.allow_plaintext && tls.require_client_cert)
       wrong("tls.allow_plaintext", "admits clients without the certificate that "
                                    "tls.require_client_cert demands: remove one of the two");
+    if (!tls.principal_rules.empty() && tls.ca.empty())
+      wrong("tls.principal_rules", "is set without tls.ca, so no client has a certificate: set "
+                                   "tls.ca, or remove this setting");
+    else if (!tls.principal_rules.empty() && values_.auth.principals == principal_meaning::legacy)
+      wrong("tls.principal_rules",
+            "has no effect with auth.principals = \"legacy\": remove one of the two");
     if (!tls.cert.empty() || !tls.key.empty())
       return;
     const std::string sentence = "is set without tls.cert and tls.key: set these two, or ";

@@ -344,6 +344,10 @@ constexpr key key_table[] = {
     {"tls", "require_client_cert", kind::boolean,
      [](config& c) -> field { return &c.tls.require_client_cert; },
      "Reject clients without a certificate (mutual TLS)."},
+    {"tls", "principal_rules", kind::text,
+     [](config& c) -> field { return &c.tls.principal_rules; },
+     "Rules that map the subject of a client's certificate to a user, as Kafka's "
+     "ssl.principal.mapping.rules; empty: the subject is the user."},
     {"tls", "min_version", kind::choice,
      [](config& c) -> field { return choice(c.tls.min_version); }, "Minimum TLS version.", 0,
      unbounded, "1.2|1.3"},
@@ -364,6 +368,11 @@ constexpr key key_table[] = {
      "File of access rules, see lnc acl; empty: authenticated clients may do everything."},
     {"auth", "write_only", kind::boolean, [](config& c) -> field { return &c.auth.write_only; },
      "Require authentication only for requests that write or change something."},
+    {"auth", "principals", kind::choice,
+     [](config& c) -> field { return choice(c.auth.principals); },
+     "Whether subjects of certificates are users, and groups count in ACLs; auto: in a new "
+     "cluster, or with tls.principal_rules.",
+     0, unbounded, "auto|kafka|legacy"},
 
     with_quotes({"cluster", "id", kind::text, [](config& c) -> field { return &c.cluster.id; },
                  "Name of the cluster; nodes with another name are rejected. Empty: lance."}),

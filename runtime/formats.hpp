@@ -44,6 +44,8 @@
 //                          the setting `keep.for.groups` of topics
 //                          the file `acknowledgements`; authors of changes and Kafka's clients in
 //                          the history
+//                          clusters with a uuid of version 11; Kafka's names of users; rules for
+//                          groups
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -87,6 +89,8 @@ inline constexpr std::uint32_t relay_level = 5;        ///< frames of the kind `
 inline constexpr std::uint32_t idle_fetches_level = 5;
 /// Every node that a producer reaches has to shorten its id in the same way.
 inline constexpr std::uint32_t long_transactional_ids_level = 5;
+/// Users have Kafka's names, subjects of certificates are users, and rules may name groups.
+inline constexpr std::uint32_t principals_level = 5;
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9, 2b7aa40 wrote 10.
 inline constexpr unsigned directory_uuid_version = 11;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
+#include <utility>
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -150,6 +151,30 @@ std::optional<std::string> judge(const scram_password& password, std::string_vie
   if (!hashes_to<Size>(*key, password.stored))
     return std::nullopt;
   return "v=" + base64(keyed_hash(server, about));
+}
+
+// Returns the client's proof, and the message with which the server has to answer it.
+template <std::size_t Size>
+std::pair<std::string, std::string> proofs_of(byte_view password, byte_view salt,
+                                              std::uint32_t iterations, std::string_view about) {
+  const auto salted = salted_password<Size>(password, salt, iterations);
+  auto key = keyed_hash(salted, "Client Key");
+  const auto signature = keyed_hash(hash_of(key), about);
+  for (std::size_t at = 0; at < Size; ++at)
+    key[at] ^= signature[at];
+  return {base64(key), "v=" + base64(keyed_hash(keyed_hash(salted, "Server Key"), about))};
+}
+
+std::optional<std::string> salt_from_base64(std::string_view text) {
+  if (text.empty() || text.size() % 4 != 0 || text.size() > 2 * scram_password::salt_bytes_max)
+    return std::nullopt;
+  std::string salt(text.size() / 4 * 3, '\0');
+  if (EVP_DecodeBlock(reinterpret_cast<unsigned char*>(salt.data()), plain(as_bytes(text).data()),
+                      static_cast<int>(text.size())) != static_cast<int>(salt.size()))
+    return std::nullopt;
+  const std::size_t padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
+  salt.resize(salt.size() - padding);
+  return salt;
 }
 
 void add_hex(std::string& text, byte_view bytes) {
@@ -319,6 +344,33 @@ std::optional<std::string> scram_exchange::finish(std::string_view message) {
     return std::nullopt;
   return hash_ == scram_hash::sha_256 ? judge<32>(password_, proof, about)
                                       : judge<64>(password_, proof, about);
+}
+
+scram_client::scram_client(std::string_view user, std::string nonce)
+    : nonce_(std::move(nonce)), first_("n=") {
+  for (const char each : user)
+    first_ += each == ',' ? "=2C" : each == '=' ? "=3D" : std::string(1, each);
+  first_ += ",r=" + nonce_;
+}
+
+result<std::string> scram_client::answer(scram_hash hash, std::string_view challenge,
+                                         byte_view password) {
+  auto rest = challenge;
+  const auto nonce = take_member(rest, 'r').value_or("");
+  const auto salt = salt_from_base64(take_member(rest, 's').value_or(""));
+  const auto rounds = take_member(rest, 'i').value_or("");
+  std::uint32_t iterations = 0;
+  std::from_chars(rounds.data(), rounds.data() + rounds.size(), iterations);
+  if (!nonce.starts_with(nonce_) || !salt || iterations < scram_iterations ||
+      iterations > scram_password::iterations_max)
+    return fail(errc::bad_format);
+  const auto last = "c=biws,r=" + std::string{nonce};
+  const auto about = first_ + ',' + std::string{challenge} + ',' + last;
+  const auto proofs = hash == scram_hash::sha_256
+                          ? proofs_of<32>(password, as_bytes(*salt), iterations, about)
+                          : proofs_of<64>(password, as_bytes(*salt), iterations, about);
+  server_proof_ = proofs.second;
+  return last + ",p=" + proofs.first;
 }
 
 } // namespace lance::runtime

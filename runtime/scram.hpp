@@ -94,6 +94,8 @@ class scram_exchange {
   /// invalid_request.
   result<std::string> begin(std::string_view message);
   [[nodiscard]] scram_hash hash() const noexcept { return hash_; }
+  /// Changes the hash before challenge().
+  void set_hash(scram_hash hash) noexcept { hash_ = hash; }
   /// The answer to it. `password` is of this exchange's hash.
   [[nodiscard]] std::string challenge(const scram_password& password);
   /// Takes the client's last message. Returns the server's proof; nothing: the client does not know
@@ -106,6 +108,28 @@ class scram_exchange {
   std::string first_; ///< what the proofs are made of: the client's first message, and the answer
   std::string binding_;
   scram_password password_;
+};
+
+/// The client's side of one login.
+class scram_client {
+ public:
+  /// The nonce is as that of scram_exchange.
+  scram_client(std::string_view user, std::string nonce);
+
+  [[nodiscard]] std::string first_message() const { return "n,," + first_; }
+  /// Returns the message that proves the password. The error is bad_format, also for a challenge
+  /// with another nonce, or with rounds that Kafka's clients refuse.
+  [[nodiscard]] result<std::string> answer(scram_hash hash, std::string_view challenge,
+                                           byte_view password);
+  /// Tells whether the server's last message proves that it has the user's keys.
+  [[nodiscard]] bool trusts(std::string_view message) const noexcept {
+    return !server_proof_.empty() && message == server_proof_;
+  }
+
+ private:
+  std::string nonce_;
+  std::string first_;
+  std::string server_proof_;
 };
 
 } // namespace lance::runtime

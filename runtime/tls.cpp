@@ -5,6 +5,8 @@
 #include <cstring>
 #include <map>
 #include <mutex>
+#include <optional>
+#include <utility>
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -798,6 +800,112 @@ std::vector<std::string> tls_session::peer_identities() const {
     }
   ERR_clear_error();
   return found;
+}
+
+namespace {
+
+// Java has keywords for these attributes only. Others, such as emailAddress, go by their numbers.
+constexpr std::array<std::pair<int, std::string_view>, 9> subject_keywords{
+    {{NID_commonName, "CN"},
+     {NID_countryName, "C"},
+     {NID_localityName, "L"},
+     {NID_stateOrProvinceName, "ST"},
+     {NID_organizationName, "O"},
+     {NID_organizationalUnitName, "OU"},
+     {NID_streetAddress, "STREET"},
+     {NID_domainComponent, "DC"},
+     {NID_userId, "UID"}}};
+
+// Takes over the bytes that OpenSSL has allocated. A negative length is its failure.
+std::optional<std::string> adopt_bytes(unsigned char* bytes, int length) {
+  std::optional<std::string> text;
+  if (length >= 0)
+    text.emplace(bytes, bytes + length);
+  OPENSSL_free(bytes);
+  return text;
+}
+
+// Java escapes `=` and `#` everywhere, unlike RFC 2253, and leaves other than ASCII as it is.
+std::string escaped_attribute(std::string_view value) {
+  constexpr std::string_view special = ",=+<>#;\"\\";
+  const auto first = value.find_first_not_of(" \r");
+  const auto last = value.find_last_not_of(" \r");
+  std::string text;
+  for (std::size_t at = 0; at < value.size(); ++at) {
+    if (value[at] == '\0') {
+      text += "\\00";
+      continue;
+    }
+    if (at < first || at > last || special.find(value[at]) != std::string_view::npos)
+      text += '\\';
+    text += value[at];
+  }
+  return text;
+}
+
+std::optional<std::string> spelled_attribute(const X509_NAME_ENTRY* entry) {
+  const auto* type = X509_NAME_ENTRY_get_object(entry);
+  const auto* value = X509_NAME_ENTRY_get_data(entry);
+  const auto* const known = std::ranges::find(subject_keywords, OBJ_obj2nid(type),
+                                              &std::pair<int, std::string_view>::first);
+  std::string text;
+  unsigned char* bytes = nullptr;
+  if (known != subject_keywords.end()) {
+    text = known->second;
+    constexpr std::array text_types{V_ASN1_PRINTABLESTRING, V_ASN1_UTF8STRING, V_ASN1_T61STRING,
+                                    V_ASN1_IA5STRING, V_ASN1_BMPSTRING};
+    if (std::ranges::count(text_types, ASN1_STRING_type(value)) > 0) {
+      const int length = ASN1_STRING_to_UTF8(&bytes, value);
+      const auto plain = adopt_bytes(bytes, length);
+      return plain ? std::optional{text + '=' + escaped_attribute(*plain)} : std::nullopt;
+    }
+  } else {
+    std::array<char, 256> numbers{};
+    const int length = OBJ_obj2txt(numbers.data(), static_cast<int>(numbers.size()), type, 1);
+    if (length <= 0 || static_cast<std::size_t>(length) >= numbers.size())
+      return std::nullopt;
+    text = numbers.data();
+  }
+  const int length = i2d_ASN1_PRINTABLE(value, &bytes);
+  const auto encoded = adopt_bytes(bytes, length);
+  if (!encoded)
+    return std::nullopt;
+  constexpr std::string_view digits = "0123456789abcdef";
+  text += "=#";
+  for (const char each : *encoded)
+    text += {digits[static_cast<unsigned char>(each) >> 4U],
+             digits[static_cast<unsigned char>(each) & 15U]};
+  return text;
+}
+
+} // namespace
+
+// The parts of the name are written from the last to the first, and the attributes of one part in
+// their order.
+std::string tls_session::peer_subject() const {
+  const x509_ptr certificate{SSL_get1_peer_certificate(machine_->ssl.get())};
+  if (certificate == nullptr || SSL_get_verify_result(machine_->ssl.get()) != X509_V_OK)
+    return {};
+  const auto* name = X509_get_subject_name(certificate.get());
+  std::string subject;
+  std::size_t part_end = 0;
+  int previous_part = -1;
+  for (int i = 0; i < X509_NAME_entry_count(name); ++i) {
+    const auto* entry = X509_NAME_get_entry(name, i);
+    const auto attribute = spelled_attribute(entry);
+    if (!attribute) {
+      ERR_clear_error();
+      return {};
+    }
+    if (const int part = X509_NAME_ENTRY_set(entry); std::exchange(previous_part, part) == part) {
+      subject.insert(part_end, '+' + *attribute);
+      part_end += 1 + attribute->size();
+    } else {
+      subject.insert(0, i == 0 ? *attribute : *attribute + ',');
+      part_end = attribute->size();
+    }
+  }
+  return subject;
 }
 
 bool tls_session::peer_bears(const std::string& host) const {

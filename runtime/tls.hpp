@@ -159,6 +159,9 @@ class tls_session {
   /// The identities of the peer's verified certificate: its URI and DNS subjectAltNames, as
   /// written, URIs first. Empty when it showed none.
   [[nodiscard]] std::vector<std::string> peer_identities() const;
+  /// Returns the subject of the peer's verified certificate as Java's X500Principal.getName()
+  /// spells it, which is how Kafka's ACLs name it. The result is empty when the peer showed none.
+  [[nodiscard]] std::string peer_subject() const;
   /// Whether the peer's verified certificate was made for this host, a DNS name or an IP address,
   /// by its subjectAltName. False when it showed none. For servers that expect a certain client.
   [[nodiscard]] bool peer_bears(const std::string& host) const;

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "runtime/formats.hpp"
+
 namespace lance {
 
 namespace {
@@ -53,7 +55,10 @@ uuid combine(std::span<const uuid> parts) {
   uuid made;
   for (std::size_t i = 0; i < made.size(); ++i)
     made[i] = static_cast<std::byte>(halves[i / 8] >> (i % 8 * 8));
-  mark(made, 8);
+  const bool all_new = !parts.empty() && std::ranges::all_of(parts, [](const uuid& each) {
+    return runtime::level_of_directory(version_of(each)) >= runtime::principals_level;
+  });
+  mark(made, all_new ? 11 : 8);
   return made;
 }
 

@@ -20,7 +20,9 @@ std::vector<std::byte> encode(const forward_head& head) {
     return to_bytes(head);
   auto within = head;
   std::erase_if(within.identities, leaves_out);
-  within.identities.resize(std::min(within.identities.size(), forward_identities_max));
+  auto& all = within.identities;
+  if (all.size() > forward_identities_max) // The groups and the user are last, and have to stay.
+    all.erase(all.begin(), all.end() - forward_identities_max);
   return to_bytes(within);
 }
 

@@ -1,6 +1,7 @@
 // An identity is the word by which rules, quotas, the audit log and other nodes know a client:
 // `token:NAME` for a user, `cert:NAME` for a subjectAltName of a certificate, and `group:NAME` for
-// a group of users. The functions are pure.
+// a group of users. An identity is one word of printable ASCII, so the names of users and groups
+// are escaped in it. The functions are pure.
 #pragma once
 
 #include <string>
@@ -12,6 +13,15 @@ inline constexpr std::string_view user_identity_prefix = "token:";
 inline constexpr std::string_view certificate_identity_prefix = "cert:";
 inline constexpr std::string_view group_identity_prefix = "group:";
 
+/// LWP's Authenticate has a message of SCRAM behind this mark, with which no UTF-8 begins.
+inline constexpr std::string_view scram_login_mark = "\xffSCRAM ";
+
+/// Writes `%`, `*`, the characters of `also`, blanks and all bytes but printable ASCII as `%XX`.
+[[nodiscard]] std::string escaped_name(std::string_view name, std::string_view also = {});
+[[nodiscard]] std::string unescaped_name(std::string_view text);
+/// Tells whether a name is UTF-8 without control characters, and not empty.
+[[nodiscard]] bool is_readable_name(std::string_view name) noexcept;
+
 [[nodiscard]] std::string user_identity(std::string_view name);
 [[nodiscard]] std::string group_identity(std::string_view name);
 [[nodiscard]] std::string certificate_identity(std::string_view name);
@@ -22,5 +32,10 @@ inline constexpr std::string_view group_identity_prefix = "group:";
 [[nodiscard]] constexpr bool is_group_identity(std::string_view identity) noexcept {
   return identity.starts_with(group_identity_prefix);
 }
+
+/// Returns the name of a user or group. The result is empty if no readable name has this identity.
+[[nodiscard]] std::string name_in(std::string_view identity);
+/// Returns the principal by which an ACL names the identity, such as `User:shop`.
+[[nodiscard]] std::string principal_of(std::string_view identity);
 
 } // namespace lance::wire

@@ -5,17 +5,43 @@
 
 namespace lance::actors {
 
+bool has_too_many_groups(const caller& who) noexcept {
+  return std::cmp_greater(std::ranges::count_if(who.identities, wire::is_group_identity),
+                          caller_groups_max);
+}
+
 caller access_book::with_login(caller who, std::optional<client_login> login) const {
   std::erase_if(who.identities, [](const auto& each) {
     return wire::is_user_identity(each) || wire::is_group_identity(each);
   });
   if (login) {
+    std::set<std::string> groups;
     for (const auto& each : login->groups)
-      who.identities.push_back(wire::group_identity(each));
+      if (auto group = wire::group_identity(each);
+          kafka_principals && (acls.names(group) || (rules && rules->names(group))))
+        groups.insert(std::move(group));
+    who.identities.insert(who.identities.end(), groups.begin(), groups.end());
     who.identities.push_back(wire::user_identity(login->user));
   }
   who.login = std::move(login);
   return who;
+}
+
+tl::expected<client_login, std::string>
+access_book::login_of_subject(std::string_view subject) const {
+  const auto refuse = [&](const std::string& why) {
+    const auto shown =
+        wire::is_readable_name(subject) ? std::string{subject} : wire::escaped_name(subject);
+    return tl::unexpected{"the certificate of '" + shown + "' names no user: " + why};
+  };
+  if (!kafka_principals)
+    return refuse(wants_kafka_principals.value_or(false)
+                      ? "the upgrade is not finished (lnc cluster upgrade --finish)"
+                      : "subjects are users only with auth.principals = \"kafka\"");
+  auto user = subject_rules.user_of(subject);
+  if (!user)
+    return refuse(user.error());
+  return client_login{.user = *std::move(user), .origin = login_origin::certificate};
 }
 
 bool access_book::has_revoked(const caller& who, std::uint64_t now_s,
@@ -41,6 +67,9 @@ access_book joined(access_book files, const cluster::security& kept) {
   files.acls = kept.acls();
   files.anonymous = files.enabled && files.rules &&
                     (files.rules->know_anonymous() || files.acls.allows_anonymous());
+  files.kafka_principals =
+      files.age >= cluster_age::upgraded &&
+      files.wants_kafka_principals.value_or(files.age == cluster_age::new_cluster);
   files.token_terms.clear();
   for (const auto& row : files.tokens.rows())
     files.token_terms.emplace(wire::user_identity(row.name),
@@ -50,8 +79,27 @@ access_book joined(access_book files, const cluster::security& kept) {
 
 void access_source::replace(access_book files) {
   const std::scoped_lock lock{guard_};
+  files.age = files_.age;
   files_ = std::move(files);
   publish();
+}
+
+void access_source::set_age(cluster_age age) {
+  const std::scoped_lock lock{guard_};
+  if (std::exchange(files_.age, age) != age)
+    publish();
+}
+
+void access_source::note_unused_subject(const std::string& subject) const {
+  constexpr std::size_t subjects_max = 10;
+  const std::scoped_lock lock{guard_};
+  if (unused_subjects_.size() < subjects_max)
+    unused_subjects_.insert(subject);
+}
+
+std::set<std::string> access_source::unused_subjects() const {
+  const std::scoped_lock lock{guard_};
+  return unused_subjects_;
 }
 
 void access_source::keep(std::optional<cluster::security> kept) {

@@ -7,16 +7,32 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 
 #include "actors/auth/login_throttle.hpp"
+#include "actors/auth/principal_rules.hpp"
 #include "actors/messages/caller.hpp"
 #include "cluster/security/access.hpp"
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/security.hpp"
 
 namespace lance::actors {
+
+/// A cluster that a released version made keeps the old meaning of principals by default.
+enum class cluster_age : std::uint8_t {
+  unknown,   ///< The node belongs to no cluster yet.
+  upgrading, ///< Nodes that know only the old meaning may be running.
+  upgraded,
+  new_cluster,
+};
+
+/// Other nodes take 64 identities of a caller. None of its groups may be lost: it might have a
+/// DENY.
+inline constexpr std::size_t caller_groups_max = 60;
+[[nodiscard]] bool has_too_many_groups(const caller& who) noexcept;
 
 /// Unchanging; any thread.
 struct access_book {
@@ -28,6 +44,12 @@ struct access_book {
   cluster::acl_table acls;
   bool anonymous = false;    ///< rules or ACLs admit User:ANONYMOUS
   std::uint64_t edition = 0; ///< another one with each replacement
+  /// The configuration asks for Kafka's principals, or for the old meaning, or leaves it open.
+  std::optional<bool> wants_kafka_principals;
+  cluster_age age = cluster_age::unknown;
+  /// Subjects of certificates are users, and groups count. joined() derives it from the two above.
+  bool kafka_principals = false;
+  principal_rules subject_rules;
   struct token_term {
     std::uint64_t expires_s = 0; ///< 0: never
     /// A token that is created again under its name is another one. These two members tell.
@@ -48,8 +70,12 @@ struct access_book {
            (found->second.expires_s == 0 || now_s < found->second.expires_s);
   }
 
-  /// Returns the caller with the user and the groups of `login` in place of its previous ones.
+  /// Returns the caller with the user and the groups of `login` in place of its previous ones. It
+  /// gets only the groups that an ACL or a rule of this edition names.
   [[nodiscard]] caller with_login(caller who, std::optional<client_login> login) const;
+  /// Returns the login of a certificate's subject, or a sentence that says why it has none.
+  [[nodiscard]] tl::expected<client_login, std::string>
+  login_of_subject(std::string_view subject) const;
   /// Tells whether the caller's login is a stored one that no longer counts().
   [[nodiscard]] bool has_revoked(const caller& who, std::uint64_t now_s,
                                  std::uint64_t shown_in) const;
@@ -76,15 +102,21 @@ class access_source {
   void replace(access_book files);
   /// What the cluster keeps from now on; none: it is to be awaited.
   void keep(std::optional<cluster::security> kept);
+  /// Publishes a new edition if the age has changed.
+  void set_age(cluster_age age);
   /// The book as it would be if the cluster kept this.
   [[nodiscard]] access_book with(const cluster::security& kept) const;
   [[nodiscard]] login_throttle& logins() const noexcept { return logins_; }
+  /// Remembers, for health, the first few subjects that are no users under the old meaning.
+  void note_unused_subject(const std::string& subject) const;
+  [[nodiscard]] std::set<std::string> unused_subjects() const;
 
  private:
   void publish();
 
   mutable login_throttle logins_;
   mutable std::mutex guard_;
+  mutable std::set<std::string> unused_subjects_;
   access_book files_;
   std::optional<cluster::security> kept_ = cluster::security{};
   std::shared_ptr<const access_book> current_;

@@ -48,6 +48,15 @@ access_watch::make(storage::disk& door, const config::config& values, std::strin
   if (const auto sound = judge(values.auth, why); !sound)
     return tl::unexpected{sound.error()};
   std::unique_ptr<access_watch> made{new access_watch(door, values)};
+  auto subject_rules = principal_rules::parse(values.tls.principal_rules);
+  if (!subject_rules) {
+    why = "tls.principal_rules: " + subject_rules.error();
+    return fail(errc::bad_config);
+  }
+  made->subject_rules_ = *std::move(subject_rules);
+  if (values.auth.principals != config::principal_meaning::automatic ||
+      !values.tls.principal_rules.empty())
+    made->wants_kafka_principals_ = values.auth.principals != config::principal_meaning::legacy;
   made->seen_ = made->read_stamps();
   auto first = made->read(why);
   if (!first)
@@ -84,6 +93,8 @@ result<access_book> access_watch::read(std::string& why) {
   access_book book;
   book.enabled = auth_.enabled;
   book.write_only = auth_.write_only;
+  book.wants_kafka_principals = wants_kafka_principals_;
+  book.subject_rules = subject_rules_;
   const auto text_of = [&](const char* key, const std::string& path) -> result<std::string> {
     auto text = storage::read_small_file(door_, path, file_bytes_max);
     if (!text) {

@@ -45,6 +45,8 @@ class access_watch {
 
   storage::disk& door_;
   config::auth_section auth_;
+  principal_rules subject_rules_;
+  std::optional<bool> wants_kafka_principals_;
   std::string tokens_;   ///< where they are
   bool certificates_;    ///< clients may show one
   bool tokens_expected_; ///< named in the configuration, or seen there once: may not be missing

@@ -12,7 +12,7 @@ constexpr std::string_view further_addresses = "*";
 
 // A longer name belongs to no user either, and would only take memory.
 std::string_view throttled_name(std::string_view user) noexcept {
-  return user.substr(0, cluster::token_name_bytes_max + 1);
+  return user.substr(0, cluster::user_name_bytes_max + 1);
 }
 
 } // namespace

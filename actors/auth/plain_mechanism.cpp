@@ -11,25 +11,30 @@ sasl_step plain_mechanism::step(byte_view message, const sasl_context& with) {
   if (second == std::string_view::npos)
     return sasl_step::refusal({}, "the credentials are not those of the PLAIN mechanism");
   const auto user = text.substr(first + 1, second - first - 1);
-  const auto password = as_bytes(text.substr(second + 1));
-  const auto refuse = [&](std::string_view why) {
-    auto refusal = sasl_step::refusal(user, why);
-    refusal.text = "authentication failed: the password is a token of LANCE, the user its name";
-    return refusal;
-  };
+  const auto password = text.substr(second + 1);
   if (!with.book.enabled)
-    return refuse("Authentication is disabled on this server");
-  std::string name;
-  const auto verdict = with.book.tokens.judge(password, with.wall_ms / 1000, name);
-  if (verdict == cluster::token_verdict::unknown)
-    return with.book.complete ? refuse(login_failure::wrong_credentials)
+    return sasl_step::refusal(user, "authentication is disabled on this server");
+  const auto* row = with.book.tokens.find(user);
+  if (row == nullptr)
+    return with.book.complete ? sasl_step::wrong_password(user)
                               : sasl_step{.outcome = sasl_outcome::retry};
-  if (verdict == cluster::token_verdict::expired)
-    return refuse(login_failure::expired);
-  if (name != user)
-    return sasl_step::refusal(user,
-                              "authentication failed: the token has another name than the user");
-  return {.outcome = sasl_outcome::accepted, .login = {.user = name}};
+  if (row->passwords.empty()) { // A token cannot be guessed, so it needs no throttle.
+    if (!runtime::same_secret(runtime::hash_secret(as_bytes(password)), row->hash))
+      return sasl_step::wrong_password(user);
+  } else if (const auto turn_ns = with.throttle.next_attempt_ns(user, with.address);
+             turn_ns > with.now_ns) {
+    return {.outcome = sasl_outcome::wait, .until_ns = turn_ns};
+  } else {
+    const auto verdict = with.passwords.verify(*row, password, with.now_ns);
+    if (verdict == password_check::verdict::later)
+      return {.outcome = sasl_outcome::wait, .until_ns = with.passwords.next_turn_ns()};
+    if (verdict == password_check::verdict::wrong)
+      return sasl_step::wrong_password(
+          user, with.throttle.record_failure(user, with.address, with.now_ns));
+  }
+  if (row->expired(with.wall_ms / 1000))
+    return sasl_step::refusal(user, login_failure::expired);
+  return {.outcome = sasl_outcome::accepted, .login = {.user = row->name}};
 }
 
 } // namespace lance::actors

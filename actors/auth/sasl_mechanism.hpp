@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/auth/access_book.hpp"
+#include "actors/auth/password_check.hpp"
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
 
@@ -44,12 +45,21 @@ struct sasl_step {
     return {
         .text = std::string{why}, .login = {.user = std::string{user}}, .reason = std::string{why}};
   }
+  /// Returns a refusal that does not tell the client whether the user or the password is wrong.
+  [[nodiscard]] static sasl_step wrong_password(std::string_view user,
+                                                std::uint64_t not_before_ns = 0) {
+    auto step = refusal(user, login_failure::wrong_credentials);
+    step.text = "authentication failed: wrong user or password";
+    step.until_ns = not_before_ns;
+    return step;
+  }
 };
 
 /// The context is valid for one step.
 struct sasl_context {
   const access_book& book;
   login_throttle& throttle;
+  password_check& passwords;
   std::string_view address;
   std::uint64_t now_ns = 0;
   std::uint64_t wall_ms = 0;

@@ -17,17 +17,25 @@ sasl_step scram_mechanism::challenge(std::string_view message, const sasl_contex
   if (row == nullptr && !with.book.complete)
     return {.outcome = sasl_outcome::retry};
   if (row == nullptr)
-    return sasl_step::refusal(user_, login_failure::wrong_credentials);
+    return sasl_step::wrong_password(user_);
   if (row->expired(with.wall_ms / 1000))
     return sasl_step::refusal(user_, login_failure::expired);
+  if (chooses_hash_ && !row->passwords.empty())
+    exchange_.set_hash(row->passwords.front().hash);
+  const std::string name{runtime::mechanism_name(exchange_.hash())};
   password_ = row->password(exchange_.hash());
-  if (!password_ && !row->passwords.empty())
-    return sasl_step::refusal(user_, login_failure::wrong_credentials);
+  if (!password_ && !row->passwords.empty()) {
+    auto refusal = sasl_step::wrong_password(user_);
+    refusal.text = "authentication failed: the user has no password for " + name + "; use " +
+                   std::string{runtime::mechanism_name(row->passwords.front().hash)};
+    return refusal;
+  }
   if (!password_)
     return sasl_step::refusal(user_,
                               "this token is older than SCRAM in LANCE: revoke it and create it "
                               "again (lnc token), or use PLAIN over TLS");
-  return {.outcome = sasl_outcome::challenge, .text = exchange_.challenge(*password_)};
+  return {.outcome = sasl_outcome::challenge,
+          .text = (chooses_hash_ ? name + " " : "") + exchange_.challenge(*password_)};
 }
 
 sasl_step scram_mechanism::check_proof(std::string_view message, const sasl_context& with) {
@@ -40,9 +48,8 @@ sasl_step scram_mechanism::check_proof(std::string_view message, const sasl_cont
   if (proof && row != nullptr && !row->expired(with.wall_ms / 1000) &&
       row->password(exchange_.hash()) == password_)
     return {.outcome = sasl_outcome::accepted, .text = *std::move(proof), .login = {.user = user_}};
-  auto refusal = sasl_step::refusal(user_, login_failure::wrong_credentials);
-  refusal.until_ns = with.throttle.record_failure(user_, with.address, with.now_ns);
-  return refusal;
+  return sasl_step::wrong_password(user_,
+                                   with.throttle.record_failure(user_, with.address, with.now_ns));
 }
 
 } // namespace lance::actors

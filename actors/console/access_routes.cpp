@@ -217,15 +217,21 @@ std::optional<caller> caller_to_check(std::string_view text) {
   constexpr std::size_t identities_max = 32;
   caller who;
   while (!text.empty()) {
-    const auto word = text.substr(0, text.find(' '));
+    auto word = text.substr(0, text.find(' '));
+    const bool is_identity = word == cluster::anonymous_identity || wire::is_user_identity(word) ||
+                             wire::is_group_identity(word) ||
+                             word.starts_with(wire::certificate_identity_prefix);
+    const bool is_principal = word.starts_with("User:") || word.starts_with("Group:");
+    if (is_principal || (!is_identity && word.find('=') != std::string_view::npos))
+      word = text.substr(
+          0, std::min(text.find(" User:"), text.find(" Group:"))); // It may have blanks.
     text.remove_prefix(std::min(text.size(), word.size() + 1));
     if (word.empty())
       continue;
     const auto identity =
-        word == cluster::anonymous_identity
+        is_identity
             ? std::string{word}
-            : cluster::identity_of((word.starts_with("User:") ? "" : "User:") + std::string{word})
-                  .value_or("");
+            : cluster::identity_of((is_principal ? "" : "User:") + std::string{word}).value_or("");
     if (identity == "*" || !cluster::valid_identity(identity) ||
         who.identities.size() == identities_max)
       return std::nullopt;
@@ -237,8 +243,14 @@ std::optional<caller> caller_to_check(std::string_view text) {
 
 json login_problem_of(const access_book& book, const caller& who) {
   const auto now_s = runtime::real_clock{}.wall_ns() / s_in_ns;
+  const auto has = [](const std::string& identity, std::string_view letters) {
+    return wire::name_in(identity).find_first_of(letters) != std::string::npos;
+  };
   for (const auto& each : who.identities)
-    if (book.enabled && !book.counts(each, now_s))
+    if (book.enabled && !book.kafka_principals && (wire::is_group_identity(each) || has(each, "=")))
+      return "subjects and groups count only with auth.principals = \"kafka\", after the upgrade";
+  for (const auto& each : who.identities) // The cluster stores no subjects and no outside users.
+    if (book.enabled && !has(each, ":=") && !book.counts(each, now_s))
       return book.token_terms.contains(each)
                  ? each + " has expired, so its login fails"
                  : "this node knows no " + each + ", so its login fails";

@@ -2,6 +2,14 @@
 
 namespace lance::actors::console {
 
+namespace {
+
+bool shows_certificate(const provenance& from) noexcept {
+  return !from.certificate_names.empty() || !from.certificate_subject.empty();
+}
+
+} // namespace
+
 std::optional<std::string> why_no_json(const config::config& values, const provenance& from) {
   if (from.foreign_page)
     return "this request comes from a web page of another origin; a proxy has to pass the Host "
@@ -11,8 +19,7 @@ std::optional<std::string> why_no_json(const config::config& values, const prove
   if (!from.unknown_host.empty())
     return "this node does not know the name '" + from.unknown_host +
            "': open it by its IP address, or add the name to console.hosts";
-  if (values.tls.require_client_cert && from.certificate_names.empty() &&
-      !values.console.allow_remote)
+  if (values.tls.require_client_cert && !shows_certificate(from) && !values.console.allow_remote)
     return "this node admits only clients with a certificate (tls.require_client_cert): open "
            "https:// with one, or set auth.enabled and log in";
   return std::nullopt;
@@ -35,7 +42,7 @@ std::optional<std::string> why_no_login(const config::config& values, const prov
 
 std::optional<std::string> why_no_records(const config::config& values, const provenance& from) {
   if (values.auth.enabled || values.console.allow_remote || from.local ||
-      (values.tls.require_client_cert && !from.certificate_names.empty()))
+      (values.tls.require_client_cert && shows_certificate(from)))
     return std::nullopt;
   return std::string{"without authentication, records and changes are served only to the node's "
                      "own machine"} +

@@ -31,7 +31,7 @@ class failed_logins {
     const std::string reason = reasons.at(static_cast<std::size_t>(why));
     auto message = reason;
     std::ranges::replace(message, '_', ' ');
-    const std::string name{user.substr(0, cluster::token_name_bytes_max)};
+    const std::string name{user.substr(0, cluster::user_name_bytes_max)};
     with_.clients.refuse({.address = std::string{address},
                           .user = name,
                           .client_id = std::string{console_client_id},
@@ -73,10 +73,13 @@ http_answer with_cookie(http_answer answer, const visitor& client, const std::st
   return answer;
 }
 
-caller caller_by_certificate(const provenance& from) {
+caller caller_by_certificate(const visitor& client) {
+  const auto& from = client.from;
   caller who{{}, false, from.address};
   for (const auto& each : from.certificate_names)
     who.identities.push_back(wire::certificate_identity(each));
+  if (auto login = client.book->login_of_subject(from.certificate_subject))
+    return client.book->with_login(std::move(who), *std::move(login));
   return who;
 }
 
@@ -138,7 +141,7 @@ login_result<std::string> login_routes::token_name(const http_message& asked, vi
 }
 
 login_result<void> login_routes::identify(const http_message& asked, visitor& client) {
-  client.who = caller_by_certificate(client.from);
+  client.who = caller_by_certificate(client);
   if (!client.book->enabled)
     return {};
   const auto name = token_name(asked, client);
@@ -182,8 +185,8 @@ login_result<http_answer> login_routes::log_in(const request& asked, visitor cli
             : sessions_->log_in(*client.book, asked.text("user").value_or(""), *password, address);
   if (!cookie)
     return tl::unexpected{cookie.error()};
-  client.who = client.book->with_login(caller_by_certificate(client.from),
-                                       client_login{.user = cookie->name});
+  client.who =
+      client.book->with_login(caller_by_certificate(client), client_login{.user = cookie->name});
   client.session = *cookie;
   audit_session(client, "login");
   return with_cookie(describe(client), client, cookie->text(), with_.values.console.session_s);

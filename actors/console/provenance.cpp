@@ -86,6 +86,7 @@ provenance provenance_rules::judge(const http_message& asked, const http_peer& p
   auto host = asked.host;
   if (!from.proxied) {
     from.certificate_names = peer.certificate_names;
+    from.certificate_subject = peer.certificate_subject;
   } else if (trusts(peer.address)) {
     follow_proxies(asked, from);
     if (auto forwarded = first_forwarded(asked, "X-Forwarded-Host"); !forwarded.empty())

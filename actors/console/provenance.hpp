@@ -21,6 +21,7 @@ struct provenance {
   /// rebinding). The text is empty if all names are known.
   std::string unknown_host = {};
   std::vector<std::string> certificate_names = {}; ///< A proxy's certificate does not count.
+  std::string certificate_subject = {};
 };
 
 class provenance_rules {

@@ -4,6 +4,8 @@
 #include <array>
 #include <charconv>
 
+#include "wire/identity.hpp"
+
 namespace lance::actors::console {
 
 namespace {
@@ -11,8 +13,8 @@ namespace {
 constexpr std::string_view cookie_digits = "0123456789abcdef";
 
 std::string claims_of(const session_cookie& cookie) {
-  return cookie.name + '~' + std::to_string(cookie.expires_s) + '~' + cookie.nonce + '~' +
-         cookie.edition + '~';
+  return wire::escaped_name(cookie.name, "~\",;\\") + '~' + std::to_string(cookie.expires_s) + '~' +
+         cookie.nonce + '~' + cookie.edition + '~';
 }
 
 // Only the salts are hashed, which SCRAM tells every client.
@@ -56,7 +58,7 @@ std::optional<session_cookie> session_cookie::parse(std::string_view text) {
     each = left.substr(0, left.find('~'));
     left.remove_prefix(std::min(each.size() + 1, left.size()));
   }
-  session_cookie cookie{claims[0], 0, claims[2], claims[3]};
+  session_cookie cookie{wire::unescaped_name(claims[0]), 0, claims[2], claims[3]};
   std::from_chars(claims[1].data(), claims[1].data() + claims[1].size(), cookie.expires_s);
   for (; left.size() >= 2; left.remove_prefix(2))
     cookie.proof +=

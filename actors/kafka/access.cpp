@@ -146,10 +146,8 @@ password_changes(request_context& host, const alter_user_scram_credentials_reque
       one = {{}, error_code::duplicate_resource, "change one password of a user in each request"};
     else if (mechanism != with_sha_256 && mechanism != with_sha_512)
       one = {{}, error_code::unsupported_sasl_mechanism, "use SCRAM-SHA-256 or SCRAM-SHA-512"};
-    else if (!cluster::credentials{}.add({.name = std::string{user}}))
-      one = {{},
-             error_code::unacceptable_credential,
-             "the name of a user has 1 to 64 characters of A-Z a-z 0-9 - _ ."};
+    else if (!cluster::valid_user_name(user))
+      one = {{}, error_code::unacceptable_credential, cluster::user_name_rule};
     else
       one.wanted = {std::string{user}, mechanism == with_sha_512};
     return one;

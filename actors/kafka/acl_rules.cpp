@@ -89,7 +89,7 @@ std::optional<access_rule> rule_of(const wire::acl& wanted) {
     return each.resource == wanted.resource && each.operation == wanted.operation;
   });
   if (wanted.permission != wire::acl_permission::allow || wanted.host != wire::acl_wildcard ||
-      !identity || operation == operations.end())
+      !identity || wire::is_group_identity(*identity) || operation == operations.end())
     return std::nullopt;
   const bool of_cluster = wanted.resource == acl_resource::cluster;
   const bool prefixed = wanted.pattern == acl_pattern::prefixed;

@@ -109,10 +109,16 @@ std::string_view session::refusal() {
   const bool introduces = is(api_versions_request::api.key) ||
                           is(sasl_handshake_request::api.key) ||
                           is(sasl_authenticate_request::api.key);
-  if (!introduces && !host_.knows(connection_)) {
+  // A client with only a certificate has no login that could fail, and after a closed connection it
+  // reports that all brokers are down. So the guard answers its first requests with their errors.
+  const bool learns_why = !connection_.client.subject_refusal.empty() &&
+                          (is(metadata_request::api.key) || is(find_coordinator_request::api.key) ||
+                           is(init_producer_id_request::api.key));
+  if (!introduces && !learns_why && !host_.knows(connection_)) {
     host_.note_refusal(connection_, find_request(head_.key)->name, nullptr, {},
                        permission::not_authenticated);
-    return "authentication required";
+    const auto& about_subject = connection_.client.subject_refusal;
+    return about_subject.empty() ? "authentication required" : std::string_view{about_subject};
   }
   if (!introduces && !is(metadata_request::api.key) && !upgraded())
     return host_.view().tables == tables_status::current

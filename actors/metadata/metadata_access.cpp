@@ -30,6 +30,11 @@ std::string why_refused(errc why) {
 
 // Nodes of the previous version cannot read it.
 std::string needs_upgrade(const cluster::security_entry& entry) {
+  if (cluster::level_of(entry) == runtime::principals_level)
+    return "nodes of the previous version cannot read rules for groups, or names of users beyond "
+           "64 "
+           "characters of A-Z a-z 0-9 - _ .: finish the upgrade first (lnc cluster upgrade "
+           "--finish)";
   if (cluster::level_of(entry) == runtime::acl_level)
     return "nodes of the previous version cannot read ACLs: finish the upgrade first (lnc cluster "
            "upgrade --finish)";
@@ -156,9 +161,12 @@ result<cluster::security_entry> metadata_actor::plan_access(const wire::access_c
     }
     return rights.plan_token(row);
   }
-  if (const auto* password = std::get_if<wire::changed_password>(&asked))
+  if (const auto* password = std::get_if<wire::changed_password>(&asked)) {
+    if (!cluster::valid_user_name(password->name))
+      why = cluster::user_name_rule;
     return plan_password(*password, rights, *options_.access->current(),
                          clock_.wall_ns() / s_in_ns);
+  }
   if (const auto* quota = std::get_if<wire::quota_facts>(&asked)) {
     auto planned = rights.plan_quota(quota->identity, {quota->ingest, quota->fetch});
     if (!planned && planned.error().code == errc::invalid_name)

@@ -205,6 +205,7 @@ void metadata_actor::cluster_part::follow_up() {
 // Everything that the entries would have caused, had this node applied them one by one.
 void metadata_actor::cluster_part::complete_tables() {
   actor_.journal_.complete();
+  nodes_.tell_age();
   actor_.tell_rights();
   nodes_.take_table();
   state_.tell_nodes();
@@ -231,6 +232,7 @@ void metadata_actor::cluster_part::applied(const applied_entry& what) {
   if (what.removed_node)
     nodes_.removed(*what.removed_node);
   if (what.nodes || what.formats) {
+    nodes_.tell_age();
     nodes_.take_table();
     state_.tell_nodes();
     replicas_.limit_copies();

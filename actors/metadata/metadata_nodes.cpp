@@ -74,6 +74,7 @@ void metadata_actor::node_part::set_shared(const cluster::cluster_notes& notes) 
 
 void metadata_actor::node_part::join(const cluster::cluster_notes& notes) {
   notes_ = notes;
+  tell_age();
   tell_peers();
   actor_.send(actor_.routes_.ingestion[actor_.shard_of(meta_log)], log_absent{meta_log});
   place_journal();
@@ -159,6 +160,7 @@ void metadata_actor::node_part::tick() {
   elections_.tick(actor_.clock_.steady_ns());
   connected_.say(own_condition());
   search_.tick();
+  tell_age();
   if (notes_ && journal_.complete())
     actor_.options_.tell_tables(actor_.cluster_->replica_count(), is_new_cluster());
 }
@@ -323,8 +325,17 @@ std::uint32_t metadata_actor::node_part::founding_formats() const {
 // A cluster that began as one node has the uuid of that node's directory. Old data that gets a new
 // uuid, as by `lance new-cluster`, gets one of the oldest version.
 bool metadata_actor::node_part::is_new_cluster() const {
-  return std::max(runtime::level_of_directory(version_of(notes_->cluster)), founding_formats()) >=
-         runtime::group_expiry_level;
+  return runtime::level_of_directory(version_of(notes_->cluster)) >= runtime::group_expiry_level;
+}
+
+void metadata_actor::node_part::tell_age() const {
+  if (!notes_ || actor_.options_.access == nullptr)
+    return;
+  const auto level =
+      std::max(actor_.directory_.formats().level(), actor_.contents_.places.formats());
+  actor_.options_.access->set_age(is_new_cluster()                     ? cluster_age::new_cluster
+                                  : level >= runtime::principals_level ? cluster_age::upgraded
+                                                                       : cluster_age::upgrading);
 }
 
 std::map<node_id, std::uint64_t> metadata_actor::node_part::partitions_max() const {

@@ -36,6 +36,8 @@ class metadata_actor::node_part {
   void join(const cluster::cluster_notes& notes);
 
   void tick();
+  /// Tells the access book how old the cluster is, which decides the meaning of principals.
+  void tell_age() const;
   void changed(const compaction_condition& what);
   /// The other nodes and all shards hear at once when the node's verdict changes.
   void changed(const shard_verdict& what);

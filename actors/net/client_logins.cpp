@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "actors/auth/quota_book.hpp"
+#include "actors/auth/scram_mechanism.hpp"
 #include "actors/clients/client_table.hpp"
 #include "actors/messages/limits.hpp"
 #include "actors/net/inner_line.hpp"
 #include "runtime/log.hpp"
+#include "runtime/secret.hpp"
 #include "wire/group_commands.hpp"
 
 namespace lance::actors {
@@ -17,6 +19,9 @@ using runtime::counter;
 namespace {
 
 static_assert(login_failure::wrong_credentials == wire::authenticate_text::unknown_token);
+
+constexpr std::string_view too_many_groups_text =
+    "ACLs and rules name more than 60 groups of this user";
 
 void answer_login(connection& from, bool good, std::string_view text) {
   from.answer(wire::command::authenticate_response,
@@ -33,9 +38,9 @@ const access_book& client_logins::book() {
   if (with_.access != nullptr && book_->edition != with_.access->edition()) {
     book_ = with_.access->current();
     drop_revoked_logins();
-    for (const auto& each : with_.connections) // Clients that need no token may send long frames.
+    for (const auto& each : with_.connections)
       if (each->open())
-        each->client.payload_limit = payload_limit_of(*each);
+        renew(*each);
   }
   return *book_;
 }
@@ -47,6 +52,23 @@ bool client_logins::knows(const connection& which) {
 std::uint32_t client_logins::payload_limit_of(const connection& which) {
   const bool stranger = book().enabled && !book_->anonymous && which.client.who == nullptr;
   return stranger ? std::min(stranger_frame_bytes, with_.max_frame_bytes) : with_.max_frame_bytes;
+}
+
+void client_logins::renew(connection& of) {
+  const auto& current = of.client.current_caller();
+  if (!of.client.subject.empty()) {
+    log_in_subject(of, current);
+  } else if (current.login && !current.login->groups.empty()) {
+    auto who = book_->with_login(current, current.login);
+    if (has_too_many_groups(who)) {
+      note_failure(of, who.login->user, too_many_groups_text);
+      drop_login(of);
+    } else if (who.identities != current.identities) {
+      set_caller(of, std::move(who));
+    }
+  }
+  of.client.payload_limit =
+      payload_limit_of(of); // Clients that need no login may send long frames.
 }
 
 void client_logins::drop_revoked_logins() {
@@ -111,8 +133,12 @@ void client_logins::uncount(connection& of) const {
 
 std::optional<std::string_view> client_logins::log_in(connection& which, client_login login) {
   auto who = book_->with_login(which.client.current_caller(), std::move(login));
+  if (has_too_many_groups(who))
+    return too_many_groups_text;
   if (!count(which, who))
     return login_failure::too_many_connections;
+  which.client.subject.clear(); // The subject's user does not return when this login ends.
+  which.client.subject_refusal.clear();
   which.client.login_edition = book_->edition;
   set_caller(which, std::move(who));
   return std::nullopt;
@@ -122,7 +148,25 @@ void client_logins::identify(connection& which, const runtime::tls_session& tls)
   auto who = which.client.stranger;
   for (const auto& each : tls.peer_identities())
     who.identities.push_back(wire::certificate_identity(each));
-  if (!who.known())
+  (void)book();
+  which.client.subject = tls.peer_subject();
+  if (book_->enabled && book_->age != cluster_age::unknown && !book_->kafka_principals &&
+      !who.known() && !which.client.subject.empty())
+    with_.access->note_unused_subject(which.client.subject);
+  log_in_subject(which, std::move(who));
+}
+
+void client_logins::log_in_subject(connection& which, caller who) {
+  auto& client = which.client;
+  if (!client.subject.empty() && book_->age != cluster_age::unknown) {
+    auto login = book_->login_of_subject(client.subject);
+    client.subject_refusal = login ? std::string{} : login.error();
+    if (login) {
+      who = book_->with_login(std::move(who), *std::move(login));
+      client.subject.clear();
+    }
+  }
+  if (who.identities == client.current_caller().identities)
     return;
   if (count(which, who))
     return set_caller(which, std::move(who));
@@ -150,6 +194,7 @@ sasl_step client_logins::take_sasl_step(connection& from, sasl_mechanism& mechan
   auto step = mechanism.step(
       message, {.book = book(),
                 .throttle = with_.access != nullptr ? with_.access->logins() : unused_throttle,
+                .passwords = passwords_,
                 .address = from.client.stranger.address,
                 .now_ns = from.now_ns(),
                 .wall_ms = with_.host.wall_ms()});
@@ -167,6 +212,17 @@ void client_logins::authenticate(connection& from, byte_view payload) {
     note_failure(from, {}, why);
     answer_login(from, false, why);
   };
+  if (const auto text = as_text(payload); text.starts_with(wire::scram_login_mark)) {
+    if (from.client.sasl == nullptr) {
+      auto nonce = runtime::make_secret();
+      if (!nonce)
+        return from.refuse(errc::internal, "the system gives no random numbers");
+      from.client.sasl = std::make_shared<scram_mechanism>(std::nullopt, *std::move(nonce));
+    }
+    return continue_sasl(
+        from, std::string{text.substr(wire::scram_login_mark.size(), wire::token_bytes_max)});
+  }
+  from.client.sasl.reset();
   if (!wire::decode_authenticate(payload))
     return refuse_at_once(payload.empty()                           ? texts::no_token
                           : payload.size() <= wire::token_bytes_max ? texts::not_utf8
@@ -186,6 +242,21 @@ void client_logins::authenticate(connection& from, byte_view payload) {
     return answer_login(from, true, texts::accepted);
   note_failure(from, name, *refusal);
   delay(from, {from.address(0), from.now_ns() + failed_login_delay_ns, std::string{*refusal}});
+}
+
+void client_logins::continue_sasl(connection& from, std::string message) {
+  auto step = take_sasl_step(from, *from.client.sasl, as_bytes(message));
+  if (step.outcome == sasl_outcome::wait)
+    return delay(from, {from.address(0), step.until_ns, {}, std::move(message)});
+  if (step.outcome != sasl_outcome::challenge)
+    from.client.sasl.reset();
+  if (step.outcome == sasl_outcome::retry)
+    from.refuse(errc::forward_failed, "the cluster's users are being loaded; try again");
+  else if (step.outcome == sasl_outcome::refused)
+    delay(from, {from.address(0), std::max(step.until_ns, from.now_ns() + failed_login_delay_ns),
+                 std::move(step.text)});
+  else
+    answer_login(from, true, step.text);
 }
 
 // -- failures --------------------------------------------------------------------------------
@@ -252,6 +323,8 @@ void client_logins::end_delays(std::uint64_t now_ns) {
       continue;
     if (each.until_ns > now_ns)
       delay(*waiting, std::move(each));
+    else if (each.message && waiting->client.sasl != nullptr)
+      continue_sasl(*waiting, *std::move(each.message));
     else if (each.refusal.empty())
       waiting->activate();
     else

@@ -86,7 +86,8 @@ class client_logins {
   struct delayed_login {
     reply_address from;
     std::uint64_t until_ns = 0;
-    std::string refusal{}; ///< If the refusal is empty, the protocol answers itself.
+    std::string refusal{};                ///< If the refusal is empty, the protocol answers itself.
+    std::optional<std::string> message{}; ///< The connection's mechanism gets the message again.
   };
 
   /// Returns why the client is refused after all.
@@ -96,12 +97,18 @@ class client_logins {
   [[nodiscard]] bool count(connection& of, const caller& who);
   void drop_login(connection& of);
   void drop_revoked_logins();
+  /// Gives the connection the groups and the subject's user that it has under the current book.
+  void renew(connection& of);
+  void log_in_subject(connection& which, caller who);
+  /// Gives a message of LWP's Authenticate to the connection's mechanism, and answers it.
+  void continue_sasl(connection& from, std::string message);
   void delay(connection& of, delayed_login what);
   void report_failure(const connection& of, std::string_view user, std::string_view why) const;
 
   const login_surroundings with_;
   std::shared_ptr<const access_book> book_ = std::make_shared<const access_book>();
   std::vector<delayed_login> delayed_;
+  password_check passwords_;
   event_limit quota_lines_;
 };
 

@@ -26,6 +26,7 @@ namespace lance::actors {
 
 class client_protocol;
 class connection;
+class sasl_mechanism;
 
 /// What the network actor does for its connections. Its thread.
 class connection_host {
@@ -64,6 +65,11 @@ struct client_notes {
   std::shared_ptr<const caller> anonymous; ///< Other actors get this in place of a stranger.
   std::uint64_t login_edition = 0;         ///< The token was shown under this edition of the book.
   std::string id; ///< The client names itself in Kafka's headers, or in Hello.
+  /// The subject of the client's certificate waits here while it is no user and no login replaces
+  /// it.
+  std::string subject;
+  std::string subject_refusal;          ///< The sentence says why that subject is no user.
+  std::shared_ptr<sasl_mechanism> sasl; ///< A login of LWP with several messages is under way.
   audit_budget audited;
   /// Kafka's guard has checked the request in hand, so the gate passes the commands of its handler.
   bool authorized = false;

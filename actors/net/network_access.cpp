@@ -314,7 +314,10 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
     }
   note_refusal(from, wire::name_of(code), right, checked.name, judged);
   if (judged == permission::not_authenticated)
-    from.refuse(errc::not_authenticated, "Authentication required");
+    from.refuse(errc::not_authenticated,
+                from.client.subject_refusal.empty()
+                    ? "Authentication required"
+                    : "Authentication required: " + from.client.subject_refusal);
   else
     from.refuse(errc::not_authorized, "permission denied: no access rule allows this request");
   return false;

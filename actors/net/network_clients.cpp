@@ -90,8 +90,13 @@ void network_actor::report_denial(connection& of, std::string_view request,
   using wire::acl_resource;
   // knows() is not asked, because it may replace the book to which the caller's authorizer refers.
   if (why == permission::not_authenticated && of.client.failed_logins == 0 &&
-      !logins_.last_book().anonymous)
-    report_refusal(of, "no_login", "the client has sent a request without a valid login");
+      !logins_.last_book().anonymous) {
+    const auto& about_subject = of.client.subject_refusal;
+    if (about_subject.empty())
+      report_refusal(of, "no_login", "the client has sent a request without a valid login");
+    else
+      report_refusal(of, "certificate_without_user", about_subject);
+  }
   if (right == nullptr)
     return;
   auto code = wire_code(why == permission::not_authenticated ? errc::not_authenticated

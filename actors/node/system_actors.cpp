@@ -11,6 +11,7 @@
 #include "actors/clients/report_routes.hpp"
 #include "actors/groups/group_actor.hpp"
 #include "actors/health/hold_warnings.hpp"
+#include "actors/health/principal_warnings.hpp"
 #include "actors/kafka/protocols.hpp"
 #include "actors/metadata/metadata_actor.hpp"
 #include "actors/net/network_actor.hpp"
@@ -243,6 +244,10 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
 }
 
 void node_actors::provide_health(const config::config& values) {
+  symptoms_->add_source([this](const report_call& call, std::vector<wire::warning>& to) {
+    if (call.rights.has(cluster::rights::describe_cluster))
+      add_principal_warnings(with_.access, to);
+  });
   if (history_ != nullptr) {
     // With kafka.alone, Kafka's clients may be given either of two addresses.
     history_judge_.emplace(history_->kept(), history_->tables(), clients_,

@@ -322,8 +322,10 @@ void http_loop::route(connection& from) {
   auto asked = from.reader.take();
   from.keeps = asked.keeps;
   from.wants_body = asked.method != "HEAD";
-  if (!std::exchange(from.asked_before, true) && from.socket.tls())
+  if (!std::exchange(from.asked_before, true) && from.socket.tls()) {
     from.peer.certificate_names = from.socket.tls()->peer_identities();
+    from.peer.certificate_subject = from.socket.tls()->peer_subject();
+  }
   if (of_site)
     return options_.site->serve(std::move(asked), from.peer, await_answer(from));
   if (pace != http_pace::slow)

@@ -18,6 +18,7 @@ struct http_peer {
   bool on_this_machine = false;
   bool encrypted = false;
   std::vector<std::string> certificate_names = {}; ///< TLS has verified the names.
+  std::string certificate_subject = {};
 };
 
 /// Sends an answer, but not before the steady clock shows `not_before_ns`. Any thread may call the

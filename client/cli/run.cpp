@@ -56,6 +56,11 @@ void add_globals(CLI::App& app, context& shared) {
       ->type_name("NAME");
   file("--token-file", shared.token_file, "LANCE_TOKEN_FILE",
        "authenticate with the token in this file");
+  app.add_option("--user", shared.user, "log in as this user, with its password")
+      ->envname("LANCE_USER")
+      ->type_name("NAME");
+  file("--password-file", shared.password_file, "LANCE_PASSWORD_FILE",
+       "file with the password of --user; default: LANCE_PASSWORD, or ask at the terminal");
   app.add_option("--timeout", shared.timeout, "how long to wait for an answer")
       ->type_name("TIME")
       ->check(CLI::Validator{[](std::string& text) { return check_timeout(text); }, ""})

@@ -8,6 +8,7 @@
 #include "runtime/shell_word.hpp"
 #include "wire/acl.hpp"
 #include "wire/control_json.hpp"
+#include "wire/identity.hpp"
 
 namespace lance::client {
 
@@ -30,7 +31,7 @@ struct refusal_wording {
   std::string_view remedy;
 };
 
-constexpr std::array<refusal_wording, 13> refusal_wordings{{
+constexpr std::array<refusal_wording, 14> refusal_wordings{{
     {"wrong_password", "logs in with a wrong password",
      "Give the client the user's current password or token (sasl.password, sasl.jaas.config)."},
     {"unknown_user", "logs in as an unknown user",
@@ -40,6 +41,9 @@ constexpr std::array<refusal_wording, 13> refusal_wordings{{
      "Revoke the token, create it again, and give it to the client."},
     {"no_login", "does not log in",
      "Give the client a token, or set its security.protocol to SASL_SSL or SASL_PLAINTEXT."},
+    {"certificate_without_user", "has a certificate that names no user",
+     "Let tls.principal_rules map the subject, set auth.principals = \"kafka\" in an upgraded "
+     "cluster, or give the client a password."},
     {"login_failed", "cannot log in",
      "Correct security.protocol and sasl.mechanism of the client."},
     {"too_many_connections", "has too many connections",
@@ -60,7 +64,7 @@ constexpr std::array<refusal_wording, 13> refusal_wordings{{
 }};
 
 void add_login_command(problem& to, const wire::client_refusal& refusal) {
-  // No command sets a password. Any stranger can fail a login, and a new password would lock out
+  // No new password is proposed. Any stranger can fail a login, and a new password would lock out
   // the clients that have the right one.
   if (refusal.reason.ends_with("_token") || refusal.reason == "unknown_user") {
     to.commands.push_back({"List the users and tokens", "lnc token list --cluster"});
@@ -97,7 +101,7 @@ std::optional<problem> refusal_problem(const wire::client_refusal& refusal, std:
 
 // A client with a token and a certificate has several identities, and each can be given a right.
 std::string first_identity(const wire::client_key& client) {
-  return client.identity.substr(0, client.identity.find_first_of(" ,"));
+  return client.identity.substr(0, client.identity.find(' '));
 }
 
 // Returns whether the client has done since what it was denied.
@@ -230,9 +234,12 @@ void word_denial(problem& to, const wire::client_info& client) {
   to.remedy = "If the client should have the right, grant it, or delete the ACL that denies it.";
   to.commands = {{"Show the ACLs and rules", "lnc acl list --cluster"}};
   // The client chooses the name, and `*` in an ACL would grant the right on all names.
-  if (error.operation.empty() || error.name.empty() || error.name == "*" || identity == "anonymous")
+  if (error.operation.empty() || error.name.empty() || error.name == "*" ||
+      identity == "anonymous" ||
+      identity.size() >=
+          wire::client_text_bytes_max) // The list of clients has cut a longer identity.
     return;
-  const auto principal = "User:" + identity.substr(identity.starts_with("token:") ? 6 : 0);
+  const auto principal = wire::principal_of(identity);
   for (const auto& [label, operation] : grants_for(client)) {
     auto words = runtime::shell_word(operation) + " " + runtime::shell_word(error.resource);
     std::ranges::replace(words, '_', '-');

@@ -246,19 +246,25 @@ bool connector::stands_still(const channel& silent) {
 }
 
 outcome<> connector::authenticate(channel& line, deadline until) const {
-  if (options_.token.empty())
-    return {};
-  const auto reply =
-      line.call(wire::control_header(wire::command::authenticate), as_bytes(options_.token), until);
-  if (!reply)
-    return tl::unexpected{reply.error()};
-  if (!reply->is(wire::command::authenticate_response))
-    return tl::unexpected{failure_of_reply(reply->payload, line.node())};
-  const auto answer = wire::decode_authenticate_reply(reply->payload);
-  if (!answer || !answer->accepted)
-    return refuse(errc::not_authenticated,
-                  answer ? std::string{answer->message} : "cannot decode the response",
-                  line.node());
+  const auto exchange = [&](std::string_view payload) -> outcome<std::string> {
+    const auto reply =
+        line.call(wire::control_header(wire::command::authenticate), as_bytes(payload), until);
+    if (!reply)
+      return tl::unexpected{reply.error()};
+    if (!reply->is(wire::command::authenticate_response))
+      return tl::unexpected{failure_of_reply(reply->payload, line.node())};
+    const auto answer = wire::decode_authenticate_reply(reply->payload);
+    if (!answer || !answer->accepted)
+      return refuse(errc::not_authenticated,
+                    answer ? std::string{answer->message} : "cannot decode the response",
+                    line.node());
+    return std::string{answer->message};
+  };
+  if (options_.log_in)
+    return options_.log_in(exchange);
+  if (!options_.token.empty())
+    if (const auto accepted = exchange(options_.token); !accepted)
+      return tl::unexpected{accepted.error()};
   return {};
 }
 

@@ -39,6 +39,11 @@ inline constexpr std::string_view record_batches_feature = "record_batches";
 using dialer =
     std::function<outcome<std::unique_ptr<transport>>(const endpoint& where, deadline until)>;
 
+/// Sends a payload of Authenticate, and returns the text of the reply if the server accepts it.
+using login_exchange = std::function<outcome<std::string>(std::string_view payload)>;
+/// Carries out a login of several messages. Several threads may call it at once.
+using login_procedure = std::function<outcome<>(const login_exchange& exchange)>;
+
 struct connection_options {
   std::vector<endpoint> servers{{"127.0.0.1", default_port}};
   /// Per server tried.
@@ -69,6 +74,8 @@ struct connection_options {
   /// Servers show this name in their list of clients, cut to 80 bytes. If it is empty, they show
   /// the name of the program.
   std::string client_id = {};
+  /// If it is set, it logs each connection in instead of `token`.
+  login_procedure log_in = nullptr;
 };
 
 /// The options with a cluster to stay with, where they name none.

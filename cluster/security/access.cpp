@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "cluster/entries/words.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/saved_text.hpp"
+#include "wire/identity.hpp"
 
 namespace lance::cluster {
 
@@ -64,6 +66,8 @@ bool valid_pattern(std::string_view pattern) noexcept {
 } // namespace
 
 bool valid_identity(std::string_view identity) noexcept {
+  if (wire::is_group_identity(identity))
+    return identity.size() <= word_bytes_max && !wire::name_in(identity).empty();
   const auto rest = [&](std::string_view kind) {
     return identity.starts_with(kind) && identity.size() > kind.size();
   };
@@ -126,6 +130,8 @@ std::vector<std::string> split_patterns(std::string_view list) {
 }
 
 std::uint32_t level_of(const access_rule& rule) noexcept {
+  if (wire::is_group_identity(rule.identity))
+    return runtime::principals_level;
   if ((rule.rights & ~all_rights) != 0)
     return 3;
   const bool plain = rule.identity != anonymous_identity &&
@@ -194,8 +200,8 @@ std::string access_rules::text() const {
 
 result<> access_rules::add(access_rule rule, std::string& why) {
   if (!valid_identity(rule.identity)) {
-    why = "an identity is token:<name>, cert:<subjectAltName>, anonymous, or * for all "
-          "authenticated clients; without quotes";
+    why = "an identity is token:<name>, group:<name>, cert:<subjectAltName>, anonymous, or * for "
+          "all authenticated clients; without quotes, and with %20 for a blank";
     return fail(errc::bad_format);
   }
   if (rule.rights == 0 || (rule.rights & ~known_rights) != 0) {

@@ -9,11 +9,12 @@
 //   *               consume           public-*
 //   anonymous       consume           public-news   # a comment
 //
-// Identities: `token:<name>`, `cert:<subjectAltName>`, `*` for all that have been authenticated, or
-// `anonymous` for clients that have not, which only rules of its own name let in. They match as a
-// whole and letter by letter. Names are those of topics and groups. `*` in them stands for any run
-// of characters; a backslash before `*`, `,`, a quote or another backslash means just that letter.
-// Rights: produce, consume, group, create, describe, admin, all.
+// Identities (wire/identity.hpp): `token:<name>`, `group:<name>`, `cert:<subjectAltName>`, `*` for
+// all that have been authenticated, or `anonymous` for clients that have not, which only rules of
+// its own name let in. They match as a whole and letter by letter. Names are those of topics and
+// groups. `*` in them stands for any run of characters; a backslash before `*`, `,`, a quote or
+// another backslash means just that letter. Rights: produce, consume, group, create, describe,
+// admin, all.
 //
 // Unchanging after parse(); any thread.
 #pragma once
@@ -85,6 +86,9 @@ class access_rules {
 
   /// Tells whether there is any rule for one of these identities.
   [[nodiscard]] bool apply_to(std::span<const std::string> identities) const noexcept;
+
+  /// Tells whether a rule names exactly this identity.
+  [[nodiscard]] bool names(const std::string& identity) const { return places_.contains(identity); }
 
   /// Whether a rule names anonymous clients.
   [[nodiscard]] bool know_anonymous() const noexcept;

@@ -20,11 +20,10 @@ using wire::acl_wildcard;
 namespace {
 
 constexpr std::string_view user_principal = "User:";
-constexpr std::string_view token_identity = "token:";
-constexpr std::string_view certificate_identity = "cert:";
+constexpr std::string_view group_principal = "Group:";
 constexpr std::string_view anonymous_user = "ANONYMOUS";
 
-/// Principals of other types than `User` share a key that is no identity.
+/// Principals of other types than `User` and `Group` share a key that is no identity.
 std::string list_key(const acl& entry) {
   return identity_of(entry.principal).value_or(std::string{});
 }
@@ -83,25 +82,17 @@ void each_prefix_of(const acl_list& list, acl_resource resource, std::string_vie
 } // namespace
 
 result<std::string> identity_of(std::string_view principal) {
+  if (principal.starts_with(group_principal))
+    return wire::group_identity(principal.substr(group_principal.size()));
   if (!principal.starts_with(user_principal))
     return fail(errc::unsupported);
   const auto name = principal.substr(user_principal.size());
   if (name == anonymous_user)
     return std::string{anonymous_identity};
-  if (name == acl_wildcard || name.starts_with(token_identity) ||
-      name.starts_with(certificate_identity))
+  if (name == acl_wildcard || wire::is_user_identity(name) ||
+      name.starts_with(wire::certificate_identity_prefix))
     return std::string{name};
-  return std::string{token_identity}.append(name);
-}
-
-std::string principal_of(std::string_view identity) {
-  std::string principal{user_principal};
-  if (identity == anonymous_identity)
-    return principal.append(anonymous_user);
-  if (identity.starts_with(token_identity) &&
-      identity.substr(token_identity.size()) != anonymous_user)
-    identity.remove_prefix(token_identity.size());
-  return principal.append(identity);
+  return wire::user_identity(name);
 }
 
 // --- changes -----------------------------------------------------------------------------------
@@ -237,6 +228,14 @@ bool acl_table::denies_some(const acl_client& client, acl_operation operation,
               return entry.resource == resource && is_denial(entry) && applies(entry, operation);
             });
   });
+  return found;
+}
+
+std::vector<std::string> acl_table::identities(bool (*is_wanted)(std::string_view)) const {
+  std::vector<std::string> found;
+  for (const auto& [identity, list] : lists_)
+    if (is_wanted(identity))
+      found.push_back(identity);
   return found;
 }
 

@@ -19,6 +19,7 @@
 #include "cluster/security/acl_list.hpp"
 #include "runtime/result.hpp"
 #include "wire/acl.hpp"
+#include "wire/identity.hpp"
 
 namespace lance::cluster {
 
@@ -27,9 +28,9 @@ inline constexpr std::size_t acls_max = 100'000;
 inline constexpr std::size_t acls_bytes_max = 8 * 1024 * 1024;
 
 /// Returns the identity that a principal names: `User:shop` is `token:shop`, `User:cert:NAME` is
-/// `cert:NAME`. The error for other types than `User` is unsupported.
+/// `cert:NAME`, and `Group:ops` is `group:ops`. The error for other types is unsupported.
 [[nodiscard]] result<std::string> identity_of(std::string_view principal);
-[[nodiscard]] std::string principal_of(std::string_view identity);
+using wire::principal_of;
 
 struct acl_client {
   std::span<const std::string> identities;
@@ -64,6 +65,13 @@ class acl_table {
   [[nodiscard]] std::vector<wire::acl> find(const wire::acl_filter& filter,
                                             const std::optional<wire::acl>& after = {},
                                             std::size_t count = acls_max) const;
+
+  /// Tells whether the principal of an ACL names exactly this identity.
+  [[nodiscard]] bool names(std::string_view identity) const noexcept {
+    return lists_.contains(identity);
+  }
+  /// Returns those of the identities in the ACLs that are wanted, in ascending order.
+  [[nodiscard]] std::vector<std::string> identities(bool (*is_wanted)(std::string_view)) const;
 
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
   [[nodiscard]] bool empty() const noexcept { return size_ == 0; }

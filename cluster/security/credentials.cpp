@@ -7,6 +7,7 @@
 
 #include "cluster/entries/words.hpp"
 #include "runtime/saved_text.hpp"
+#include "wire/identity.hpp"
 
 namespace lance::cluster {
 
@@ -15,14 +16,6 @@ namespace {
 constexpr std::string_view tokens_first_line = "# lance tokens 1";
 constexpr std::string_view tokens_of_any_version = "# lance tokens ";
 constexpr std::string_view scram_mark = "#scram:";
-
-bool valid_name(std::string_view name) noexcept {
-  return !name.empty() && name.size() <= token_name_bytes_max &&
-         std::all_of(name.begin(), name.end(), [](char c) {
-           return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
-                  c == '-' || c == '_' || c == '.';
-         });
-}
 
 bool to_number(std::string_view text, std::uint64_t& number) noexcept {
   const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -50,6 +43,19 @@ result<std::map<runtime::secret_hash, runtime::scram_keys>> read_keys(std::strin
 }
 
 } // namespace
+
+bool valid_token_name(std::string_view name) noexcept {
+  return !name.empty() && name.size() <= token_name_bytes_max &&
+         std::all_of(name.begin(), name.end(), [](char c) {
+           return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
+                  c == '-' || c == '_' || c == '.';
+         });
+}
+
+bool valid_user_name(std::string_view name) noexcept {
+  return name.size() <= user_name_bytes_max && wire::is_readable_name(name) &&
+         name.find_first_of(":=") == std::string_view::npos;
+}
 
 std::optional<runtime::scram_password> token_row::password(runtime::scram_hash with) const {
   if (scram)
@@ -102,7 +108,7 @@ std::string credentials::text() const {
 }
 
 result<> credentials::add(token_row row) {
-  if (!valid_name(row.name))
+  if (row.passwords.empty() ? !valid_token_name(row.name) : !valid_user_name(row.name))
     return fail(errc::invalid_name);
   if (places_.contains(row.name))
     return fail(errc::topic_exists);

@@ -1,8 +1,7 @@
 #include "cluster/security/quota.hpp"
 
-#include <charconv>
-
 #include "cluster/security/access.hpp"
+#include "wire/identity.hpp"
 
 namespace lance::cluster {
 
@@ -12,37 +11,23 @@ constexpr std::string_view client_prefix = "client:";
 
 // Nothing: client_word() does not write this.
 std::optional<std::string> client_id_of(std::string_view word) {
-  std::string id;
-  for (auto left = word.substr(client_prefix.size()); !left.empty();) {
-    const auto digits = left.front() == '%' ? left.substr(1, 2) : std::string_view{};
-    auto code = static_cast<unsigned char>(left.front());
-    (void)std::from_chars(digits.data(), digits.data() + digits.size(), code, 16);
-    id += static_cast<char>(code);
-    left.remove_prefix(1 + digits.size());
-  }
+  const auto id = wire::unescaped_name(word.substr(client_prefix.size()));
   const bool fits = !id.empty() && id.size() <= client_id_bytes_max;
   return fits && client_word(id) == word ? std::optional{id} : std::nullopt;
 }
 
 bool can_have_quota(std::string_view identity) noexcept {
   return valid_identity(identity) && identity != anonymous_identity &&
+         !wire::is_group_identity(identity) &&
          !(identity.starts_with("token:") && identity.find('*') != std::string_view::npos);
 }
 
 } // namespace
 
 std::string client_word(std::string_view client_id) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string word{client_prefix};
   // A longer id keeps one byte too many: so it matches no quota of a shorter one.
-  for (const char each : client_id.substr(0, client_id_bytes_max + 1)) {
-    const auto code = static_cast<unsigned char>(each);
-    if (code > ' ' && code <= '~' && each != '%' && each != '*')
-      word += each;
-    else
-      word += {'%', digits[code >> 4U], digits[code & 15U]};
-  }
-  return word;
+  return std::string{client_prefix} +
+         wire::escaped_name(client_id.substr(0, client_id_bytes_max + 1));
 }
 
 std::string quota_subject::text() const {

@@ -48,7 +48,7 @@ bool consistent(const token_kept& entry) {
          std::ranges::all_of(passwords, &runtime::scram_password::valid);
 }
 bool consistent(const token_removed& entry) {
-  return credentials{}.add({.name = entry.name}).has_value();
+  return valid_user_name(entry.name);
 }
 bool consistent(const access_text& entry) {
   return can_have_rules(entry.identity);
@@ -107,8 +107,13 @@ std::uint32_t level_of(const security_entry& entry) noexcept {
     return runtime::acl_level;
   if (std::holds_alternative<quota_kept>(entry))
     return 3;
-  if (const auto* token = std::get_if<token_kept>(&entry))
+  if (const auto* token = std::get_if<token_kept>(&entry)) {
+    if (!valid_token_name(token->row.name))
+      return runtime::principals_level;
     return token->form() == token_form::hash ? 1 : 3;
+  }
+  if (const auto* removed = std::get_if<token_removed>(&entry))
+    return valid_token_name(removed->name) ? 1 : runtime::principals_level;
   if (std::holds_alternative<access_closed>(entry))
     return 2;
   std::uint32_t level = 1;

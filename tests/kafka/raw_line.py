@@ -69,12 +69,16 @@ def after(answer, layout):
 
 
 class Line:
-    def __init__(self, address, source="127.0.0.1", client="raw-line", authority=None):
-        """With the file of an authority the connection speaks TLS."""
+    def __init__(self, address, source="127.0.0.1", client="raw-line", authority=None,
+                 certificate=None):
+        """With the file of an authority the connection speaks TLS. `certificate` has the files of
+        the client's certificate and key."""
         self.socket = socket.create_connection(address, raw.SECONDS, (source, 0))
         if authority:
-            self.socket = ssl.create_default_context(cafile=authority).wrap_socket(
-                self.socket, server_hostname=address[0])
+            context = ssl.create_default_context(cafile=authority)
+            if certificate:
+                context.load_cert_chain(*certificate)
+            self.socket = context.wrap_socket(self.socket, server_hostname=address[0])
         self.file, self.client = self.socket.makefile("rb"), client
 
     def close(self):
@@ -91,7 +95,7 @@ class Line:
         return raw.Answer(self.file.read(*struct.unpack(">i", length))[4 + len(tags):])
 
     def _sasl(self, message):
-        answer = self.ask(36, 0, pack("i", len(message)) + message.encode())
+        answer = self.ask(36, 0, pack("i", len(message.encode())) + message.encode())
         (error,), _ = answer.take("h"), answer.text()
         return None if error else answer.read(*answer.take("i")).decode()
 

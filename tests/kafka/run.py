@@ -35,7 +35,7 @@ import keyed_topic
 import speed
 import suites
 import tools
-from differ import compare, login_scenes, side
+from differ import certificate_scene, compare, login_scenes, side
 
 SKIP = 77
 
@@ -189,6 +189,9 @@ def run_differences(given):
         print("with authentication:")
         with login_scenes.both_brokers(jars) as passwords:
             agree.append(compare.compare(*passwords, scenes, side.LOGIN_SCENES, passwords))
+    if compare.chosen([certificate_scene.NAME], scenes):
+        print("with certificates:")
+        agree.append(certificate_scene.compare(jars))
     if compare.chosen(side.CLUSTER_SCENES, scenes):
         print("three nodes, beside a broker with the settings of such a cluster:")
         with brokers.Lance(3, patient=True) as ours, \

@@ -20,6 +20,12 @@ TEST_CASE("a uuid is text and back") {
     CHECK_FALSE(uuid_of(wrong));
 }
 
+TEST_CASE("uuids make one of version 11 only if no released version made any of them") {
+  const auto of_version = [](unsigned version) { return make_uuid(uuid{}, version); };
+  CHECK(version_of(combine(std::array{of_version(11), of_version(11)})) == 11);
+  CHECK(version_of(combine(std::array{of_version(11), of_version(10)})) == 8);
+}
+
 TEST_CASE("what several uuids make together depends on all of them and on no order") {
   const uuid a{std::byte{1}};
   const uuid b{std::byte{2}};

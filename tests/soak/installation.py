@@ -37,6 +37,8 @@ class Installation:
         hosts = machinery.hosts if machinery else ["127.0.0.1"] * 3
         made = brokers.node_certificate(names=",".join(f"IP:{host}" for host in sorted(set(hosts))))
         self.ca = made.path("ca.crt")
+        for user in plan.CERTIFICATE_USERS:
+            made.make(user, "ca", names=None, subject=plan.SUBJECT.format(user))
         access = auth_test.Access(made.directory)
         self.tokens = {name: access.token(name) for name in ("root", "deaf")}
         with open(made.path("token"), "w", encoding="ascii") as file:
@@ -45,6 +47,7 @@ class Installation:
         session_ms = 1000 * plan.SESSION_SECONDS
         config = access.config(with_rules=False, segments="[disk]\nballast_bytes = 0\n", extra=(
             f'[tls]\ncert = "{made.path("node.crt")}"\nkey = "{made.path("node.key")}"\n'
+            f'ca = "{self.ca}"\nprincipal_rules = "{plan.PRINCIPAL_RULES}"\n'
             f"[groups]\nsession_timeout_ms = {session_ms}\nheartbeat_ms = {session_ms // 5}\n" +
             keyed_topic.NO_GRACE))
         env = {"LANCE_NODE_MEMORY_BYTES": str(MEMORY_BYTES)}

@@ -15,6 +15,10 @@ RECORDS_PER_SECOND = 500
 PYTHON_RECORDS_PER_SECOND = 10
 PARTITIONS = ((2, 18), (10, 10), (4, 16), (8, 12))  # The two topics of an application have 20.
 PASSWORD = "the password of {}"
+# The clients of these users that use librdkafka log in with a certificate, which has only a subject.
+CERTIFICATE_USERS = ("app0", "app6")
+SUBJECT = "/O=Soak Test/CN={}"
+PRINCIPAL_RULES = "RULE:^CN=(.*),O=Soak Test$/$1/"
 RECORD_BYTES = 300
 START_SECONDS = 0.1  # A worker waits so long between the starts of two clients.
 SESSION_SECONDS = 10

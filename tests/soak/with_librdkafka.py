@@ -1,5 +1,6 @@
 """The soak's clients that use librdkafka, through confluent-kafka."""
 
+import os
 import time
 
 import plan
@@ -14,8 +15,14 @@ def settings(servers, ca, user, password):
 
 
 def settings_of(reporter, client):
-    return settings(reporter.servers, reporter.ca, client.user,
-                    client.password) | {"client.id": client.name}
+    chosen = settings(reporter.servers, reporter.ca, client.user,
+                      client.password) | {"client.id": client.name}
+    if client.user not in plan.CERTIFICATE_USERS:
+        return chosen
+    files = os.path.join(os.path.dirname(reporter.ca), client.user)
+    return {key: value for key, value in chosen.items() if not key.startswith("sasl.")} | {
+        "security.protocol": "SSL", "ssl.certificate.location": files + ".crt",
+        "ssl.key.location": files + ".key"}
 
 
 def produce(reporter, client):

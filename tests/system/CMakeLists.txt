@@ -137,6 +137,7 @@ lance_system_test("Kafka's clients, three nodes" SCRIPT kafka_clients_test.py AR
 lance_system_test("Kafka's clients with authentication" SCRIPT kafka_access_test.py)
 lance_system_test("Kafka's requests by right" SCRIPT kafka_rights_test.py)
 lance_system_test("ACLs, logins and the audit log" SCRIPT acl_test.py)
+lance_system_test("subjects of certificates, and passwords" SCRIPT principals_test.py)
 lance_system_test("Kafka's topics and their settings" SCRIPT kafka_topics_test.py)
 lance_system_test("Kafka's leader epochs" SCRIPT kafka_epochs_test.py QUICK)
 lance_system_test("the state that Kafka's clients see" SCRIPT kafka_state_test.py)

@@ -33,15 +33,18 @@ class Certificates:
         return name
 
     def make(self, name, issuer, names="DNS:localhost,IP:127.0.0.1", begin=None, end=None,
-             into=None):
+             into=None, subject=None):
         """A certificate of `issuer` (None: of itself). begin, end: 'YYYYMMDDHHMMSSZ'. `into`: the
-        name of the files, when they are to take another's place."""
+        name of the files, when they are to take another's place. `subject`: as for openssl's -subj.
+        Without `names` the certificate has no subjectAltName."""
         key, request = self.path(name + ".key"), self.path(name + ".csr")
         self._run("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                  "-keyout", key, "-out", request, "-subj", "/CN=" + name)
+                  "-keyout", key, "-out", request, "-utf8", "-multivalue-rdn", "-subj",
+                  subject or "/CN=" + name)
         extensions = self.path(name + ".ext")
         with open(extensions, "w", encoding="ascii") as file:
-            file.write("[ext]\nbasicConstraints=CA:FALSE\nsubjectAltName=" + names + "\n")
+            file.write("[ext]\nbasicConstraints=CA:FALSE\n" +
+                       (f"subjectAltName={names}\n" if names else ""))
         self._serial += 1
         signer = issuer or name
         if begin or end:

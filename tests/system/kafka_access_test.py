@@ -131,7 +131,7 @@ class Access(harness.Test):
         self.assertTrue(signs_in("two", of_512, PATIENT_MS))
 
         for changes, why in (([password("x", of_256, "root")], "a token with this name"),
-                             ([password("x", of_256, "a b")], "1 to 64"),
+                             ([password("x", of_256, "a=b")], "1 to 255"),
                              ([password("x", of_256, iterations=100)], "4096 to"),
                              ([password("x", of_256), password("x", of_512)], "each request"),
                              ([kinds.UserScramCredentialDeletion("bob", of_256)], "no such")):

@@ -28,6 +28,7 @@ import keep_for_in_upgrade
 import level_4_features
 import long_ids_in_upgrade
 import offsets_in_upgrade
+import principals_test
 import producer_test
 import streams_in_upgrade
 import throttles_in_upgrade
@@ -266,6 +267,47 @@ class Upgrade(clusters.Test):
         with self.assertRaises(harness.StartFailed) as caught:
             last.start()
         self.assertIn(f"format version {newest}", caught.exception.log)
+
+
+@unittest.skipUnless(RELEASED, "LANCE_RELEASED names no directory with the released programs")
+class Principals(principals_test.Secured):
+    def restart(self, auth=""):
+        self.broker.stop()
+        with open(self.broker.config_path, "w", encoding="utf-8") as file:
+            file.write(self.config(auth=auth))
+        self.broker.binary = harness.program("lance")
+        self.broker.start()
+
+    def subject_counts(self):
+        """The file of rules gives CN=root all rights."""
+        done = self.with_certificate("root", "topic", "list")
+        self.assertIn(done.code, (0, principals_test.REFUSED), done)
+        return done.code == 0
+
+    def warns_of(self, subject):
+        done = self.lnc("--token-file", self.files.path("token"), "cluster", "health")
+        return f"principals are off for {subject}" in done.text + done.errors
+
+    def test_subjects_stay_strangers_until_the_upgrade_is_finished_and_the_setting_says_so(self):
+        set_user = ("--token-file", self.files.path("token"), "user", "set", "ann@example.com",
+                    "--from", "-")
+        self.start(binary=released("lance"))
+        self.assertFalse(self.subject_counts())
+
+        self.restart('principals = "kafka"\n')
+        self.assertFalse(self.subject_counts())
+        self.assertIn("lnc cluster upgrade --finish", self.lnc(*set_user, stdin=b"x\n").errors)
+
+        self.restart()
+        self.as_root("cluster", "upgrade", "--finish")
+        self.assertTrue(harness.wait_until(lambda: self.lnc(*set_user, stdin=b"x\n").code == 0, 60))
+        self.assertFalse(self.subject_counts())
+        self.assertTrue(harness.wait_until(
+            lambda: self.warns_of("ACLs") and self.warns_of("CN=root"), 60, 0.5))
+
+        self.restart('principals = "kafka"\n')
+        self.assertTrue(self.subject_counts())
+        self.assertFalse(self.warns_of("ACLs"))
 
 
 @unittest.skipUnless(RELEASED, "LANCE_RELEASED names no directory with the released programs")

@@ -10,6 +10,7 @@
 #include "client/cli/output/setting_notice.hpp"
 #include "cluster/security/acl_flaws.hpp"
 #include "cluster/security/acl_table.hpp"
+#include "wire/identity.hpp"
 #include "wire/known_settings.hpp"
 
 namespace lance::client::cli {
@@ -93,7 +94,7 @@ void warn_of_unknown_users(std::vector<std::string>& to, const manifest& wanted,
         identity.find_first_of("=:", token.size()) == std::string::npos &&
         known.insert(identity).second)
       to.push_back(wanted.place(line) + "the cluster has no user or token '" +
-                   identity.substr(token.size()) +
+                   wire::unescaped_name(identity.substr(token.size())) +
                    "': check the name, unless it is a token in the files of the nodes");
   };
   for (const auto& [acl, line] : wanted.acls)
@@ -124,14 +125,14 @@ std::vector<std::string> warnings_of_run(const manifest& wanted, const manifest&
   std::set<std::string> identities{caller};
   for (const auto* from : {&wanted, &current})
     for (const auto& [name, user] : from->users)
-      identities.insert("token:" + name);
+      identities.insert(wire::user_identity(name));
   std::map<std::string, wire::topic_policy> topic_changes;
   bool prunes_acls = false;
   for (const auto& each : changes)
     if (each.kind == apply_kind::topic)
       topic_changes[each.name] = each.policy;
     else if (each.kind == apply_kind::user && each.action == apply_action::remove)
-      identities.erase("token:" + each.name);
+      identities.erase(wire::user_identity(each.name));
     else if (each.kind == apply_kind::acl && each.action == apply_action::remove)
       prunes_acls = true;
 

@@ -1,27 +1,14 @@
 // Reads the passwords of a manifest's users. No message contains a part of a password.
-#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 
 #include "client/cli/apply/manifest.hpp"
+#include "client/cli/input/password_text.hpp"
 #include "runtime/saved_text.hpp"
 
 namespace lance::client::cli {
 
 namespace {
-
-// Editors and `echo` add blank lines. Quotes and inner blanks may be a part of the password.
-runtime::text_or_cause password_in(std::string text, const std::string& source) {
-  const auto last_line_end = text.find_first_of("\r\n", text.find_last_not_of(" \t\r\n") + 1);
-  text.resize(std::min(text.size(), last_line_end));
-  if (text.empty())
-    return tl::unexpected{source + " is empty"};
-  if (text.find('\n') != std::string::npos)
-    return tl::unexpected{source + " has more than one line"};
-  if (runtime::trimmed(text) != text)
-    return tl::unexpected{source + " begins or ends with a blank: remove it"};
-  return text;
-}
 
 runtime::text_or_cause read_password(const manifest_user& user, const std::string& directory) {
   if (user.password_file.empty()) {

@@ -259,8 +259,8 @@ void read_user_entry(entry_reader& entry, manifest& into) {
   const auto name = entry.text("name");
   if (!name)
     return;
-  if (!cluster::credentials{}.add({.name = *name}))
-    entry.reject("name", "the name of a user has 1 to 64 characters of A-Z a-z 0-9 - _ .");
+  if (!cluster::valid_user_name(*name))
+    entry.reject("name", std::string{cluster::user_name_rule});
   entry.add_once(into.users, *name,
                  {.password_file = file.value_or(""),
                   .password_env = variable.value_or(""),

@@ -46,6 +46,7 @@ connection_options context::connection() const {
   options.request_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(patience());
   options.connect_timeout = std::min(options.connect_timeout, options.request_timeout);
   options.token = token;
+  options.log_in = log_in;
   options.cluster = cluster;
   if (encrypted())
     options.dial = secure_dialer(security, options.dial);
@@ -118,6 +119,8 @@ exit_code context::give_up(const failure& what) const {
     if (const auto meant = topic_like(what.topic); !meant.empty())
       notice("did you mean topic '" + meant + "'?");
   const auto end = exit_code_of(what);
+  if (what.code == errc::not_authenticated && !user.empty())
+    notice("lnc logged in as the user '" + user + "'");
   if (what.code == errc::not_authenticated && !token_file.empty())
     notice("lnc used the token in " + token_file);
   if (end == exit_code::unavailable && !saved_as.empty())

@@ -26,6 +26,9 @@ struct context {
   tls_options security = {};
   std::string token_file = {};
   std::string token = {}; ///< what that file holds
+  std::string user = {};
+  std::string password_file = {};
+  login_procedure log_in = nullptr; ///< With a user, it takes the place of the token.
   bool json = false;
   bool quiet = false;
   /// Of `lnc context`, whose servers are used; empty: none. Before `action` runs: --context.

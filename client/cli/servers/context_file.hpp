@@ -21,8 +21,9 @@
 
 namespace lance::client::cli {
 
-inline constexpr std::array<std::string_view, 8> context_keys{
-    "server", "tls", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "token-file", "timeout"};
+inline constexpr std::array<std::string_view, 10> context_keys{
+    "server",          "tls",        "tls-ca", "tls-cert",      "tls-key",
+    "tls-server-name", "token-file", "user",   "password-file", "timeout"};
 
 struct context_option {
   std::string key;

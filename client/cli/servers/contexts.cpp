@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "client/cli/servers/client_token.hpp"
+#include "client/cli/servers/password_login.hpp"
 #include "client/cli/servers/saved_contexts.hpp"
 #include "runtime/saved_text.hpp"
 
@@ -136,8 +137,24 @@ void warn_of_variables(CLI::App& app, const context& shared, const context_table
 }
 
 tried<> choose_servers(CLI::App& app, context& shared) {
+  // A flag comes before a variable, and a variable before the context.
+  const auto rank_of = [&app](std::string_view key) {
+    return is_given(app, key) ? 2 : option_of(app, key)->count() > 0 ? 1 : 0;
+  };
+  const int user_rank = rank_of("user");
+  const int token_rank = rank_of("token-file");
   if (auto used = use_context(app, shared); !used)
     return used;
+  if (!shared.user.empty() && !shared.token_file.empty()) {
+    if (user_rank == token_rank)
+      return gives_up(exit_code::usage,
+                      "use either --user (LANCE_USER) or --token-file (LANCE_TOKEN_FILE)");
+    (user_rank > token_rank ? shared.token_file : shared.user).clear();
+  }
+  if (!shared.user.empty())
+    return use_password(shared);
+  if (is_given(app, "password-file"))
+    return gives_up(exit_code::usage, "--password-file needs --user");
   if (shared.token_file.empty())
     return {};
   auto token = read_token(shared.token_file);

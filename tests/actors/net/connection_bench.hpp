@@ -191,12 +191,16 @@ class connection_bench final : public connection_host, public protocol_host {
   caller user{{"token:bench"}};
   std::vector<std::string> audited;
   login_throttle throttle;
+  password_check passwords;
   sasl_step take_sasl_step(connection&, sasl_mechanism& mechanism, byte_view message) override {
     access_book users;
     users.enabled = true;
     users.tokens = tokens;
-    auto step = mechanism.step(message,
-                               {.book = users, .throttle = throttle, .address = {}, .now_ns = now});
+    auto step = mechanism.step(message, {.book = users,
+                                         .throttle = throttle,
+                                         .passwords = passwords,
+                                         .address = {},
+                                         .now_ns = now});
     if (step.outcome == sasl_outcome::accepted) {
       known = true;
       logged_in_as = step.login.user;

@@ -1,0 +1,64 @@
+#include "actors/health/principal_warnings.hpp"
+
+#include <set>
+#include <string>
+
+namespace lance::actors {
+
+namespace {
+
+bool is_subject_or_group(std::string_view identity) {
+  return wire::is_group_identity(identity) ||
+         (wire::is_user_identity(identity) && identity.find('=') != std::string_view::npos);
+}
+
+std::string some_principals(const std::set<std::string>& identities) {
+  constexpr std::size_t shown_max = 10;
+  std::string text;
+  std::size_t shown = 0;
+  for (const auto& each : identities) {
+    if (shown++ == shown_max)
+      return text + " and " + std::to_string(identities.size() - shown_max) + " more";
+    text += (text.empty() ? "'" : ", '") + wire::principal_of(each) + "'";
+  }
+  return text;
+}
+
+} // namespace
+
+void add_principal_warnings(const access_source& access, std::vector<wire::warning>& to) {
+  const auto book = access.current();
+  if (!book->enabled || !book->complete || book->kafka_principals ||
+      book->age == cluster_age::unknown || !book->wants_kafka_principals.value_or(true))
+    return;
+  const std::string remedy =
+      book->wants_kafka_principals
+          ? "The setting takes effect when the upgrade is finished."
+          : "Check the ACLs, finish the upgrade, and set auth.principals = \"kafka\" on all nodes. "
+            "With \"legacy\" the old meaning stays, without this warning.";
+  const auto warn = [&](std::string subject, std::string cause) {
+    to.push_back({.kind = "principals_off",
+                  .subject = std::move(subject),
+                  .cause = std::move(cause),
+                  .remedy = remedy});
+  };
+  const auto of_acls = book->acls.identities(is_subject_or_group);
+  std::set<std::string> named{of_acls.begin(), of_acls.end()};
+  if (book->rules)
+    for (const auto& each : book->rules->rules())
+      if (is_subject_or_group(each.identity))
+        named.insert(each.identity);
+  if (!named.empty())
+    warn("ACLs", "The ACLs and rules for " + some_principals(named) +
+                     " match no client. With Kafka's principals they would allow and deny.");
+  const std::string rights =
+      book->rules ? "its own ACLs, and those for User:*" : "every right, since there is no ACL yet";
+  for (const auto& subject : access.unused_subjects())
+    if (const auto user = book->subject_rules.user_of(subject))
+      warn(subject, "A client has shown this certificate, which is no login. With Kafka's "
+                    "principals it would be '" +
+                        wire::principal_of(wire::user_identity(*user)) +
+                        "' without a password, and have " + rights + ".");
+}
+
+} // namespace lance::actors
