@@ -1,6 +1,7 @@
 lance_library(actors BY_ROOM
   PUBLIC lance::runtime lance::wire lance::storage lance::cluster lance::config lance_client caf::core caf::io
-  PRIVATE lance::schemas nlohmann_json::nlohmann_json prometheus-cpp::core PkgConfig::RE2)
+  PRIVATE lance::schemas nlohmann_json::nlohmann_json prometheus-cpp::core PkgConfig::RE2
+    OpenSSL::Crypto)
 
 target_compile_definitions(lance_actors PRIVATE LANCE_VERSION="${PROJECT_VERSION}")
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "config/issuer.hpp"
 #include "runtime/types.hpp"
 
 namespace lance::config {
@@ -156,6 +157,7 @@ struct auth_section {
   std::string token_file;
   std::string acl;
   bool write_only = false;
+  std::vector<issuer_section> issuers;
   principal_meaning principals = principal_meaning::automatic;
 };
 

@@ -10,6 +10,7 @@
 
 #include <toml++/toml.h>
 
+#include "config/issuer_tables.hpp"
 #include "config/judge.hpp"
 #include "config/keys.hpp"
 #include "config/peers.hpp"
@@ -143,6 +144,8 @@ class loader {
     for (const auto& one : all)
       if (one.value == nullptr)
         unknown_section(one.section, name, one.line);
+      else if (one.section == "auth" && one.name == "issuer")
+        read_issuers(*one.value, name, answer_);
       else
         file_key(one.section, one.name, *one.value, {source::file, one.line, name});
   }

@@ -1,5 +1,5 @@
 // From file, environment and flags to config: everything that is wrong is said at once, with its
-// place and what to do about it. load.cpp is the only file that knows toml++.
+// place and what to do about it. Only load.cpp and issuer_tables know toml++.
 #pragma once
 
 #include <string>

@@ -66,6 +66,8 @@ std::string print_config(const loaded& loaded) {
         text += std::string{key.name} + " = " + to_toml(key, loaded.values) + "  # " +
                 (unit.empty() ? "" : unit + ", ") + loaded.origins[index].place() + '\n';
       });
+  for (const auto& each : loaded.values.auth.issuers)
+    text += '\n' + issuer_toml(each);
   return text;
 }
 

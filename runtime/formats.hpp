@@ -46,6 +46,7 @@
 //                          the history
 //                          clusters with a uuid of version 11; Kafka's names of users; rules for
 //                          groups
+//                          logins with the tokens of issuers, and the files `issuer-HASH.json`
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -83,6 +84,7 @@ inline constexpr std::uint32_t acknowledgements_level = 5; ///< Problems can be 
 inline constexpr std::uint32_t change_authors_level = 5;
 inline constexpr std::uint32_t kept_groups_level = 5; ///< Retention waits for named groups.
 inline constexpr std::uint32_t group_gaps_level = 5;
+inline constexpr std::uint32_t issuer_logins_level = 5;
 inline constexpr std::uint32_t group_expiry_level = 5; ///< Idle consumer groups expire.
 inline constexpr std::uint32_t relay_level = 5;        ///< frames of the kind `relay`
 /// Clients may set the flag `only_waits` of FetchPartitions, which a node forwards.

@@ -21,6 +21,8 @@
 
 namespace lance::actors {
 
+class trusted_issuers;
+
 /// A cluster that a released version made keeps the old meaning of principals by default.
 enum class cluster_age : std::uint8_t {
   unknown,   ///< The node belongs to no cluster yet.
@@ -42,6 +44,8 @@ struct access_book {
   cluster::credentials tokens;
   std::optional<cluster::access_rules> rules; ///< none: whoever is known may do everything
   cluster::acl_table acls;
+  /// All editions share the issuers, whose keys change. The pointer is null if there are none.
+  std::shared_ptr<trusted_issuers> issuers;
   bool anonymous = false;    ///< rules or ACLs admit User:ANONYMOUS
   std::uint64_t edition = 0; ///< another one with each replacement
   /// The configuration asks for Kafka's principals, or for the old meaning, or leaves it open.

@@ -1,5 +1,6 @@
 #include "actors/auth/access_watch.hpp"
 
+#include "actors/auth/trusted_issuers.hpp"
 #include "runtime/log.hpp"
 #include "runtime/shell_word.hpp"
 #include "runtime/types.hpp"
@@ -27,7 +28,8 @@ result<> judge(const config::auth_section& auth, std::string& why) {
     return {};
   for (const auto& [key, set] :
        {std::pair{"auth.token_file", !auth.token_file.empty()},
-        std::pair{"auth.acl", !auth.acl.empty()}, std::pair{"auth.write_only", auth.write_only}})
+        std::pair{"auth.acl", !auth.acl.empty()}, std::pair{"auth.write_only", auth.write_only},
+        std::pair{"auth.issuer", !auth.issuers.empty()}})
     if (set)
       return refuse(
           why, std::string{key} +
@@ -57,6 +59,8 @@ access_watch::make(storage::disk& door, const config::config& values, std::strin
   if (values.auth.principals != config::principal_meaning::automatic ||
       !values.tls.principal_rules.empty())
     made->wants_kafka_principals_ = values.auth.principals != config::principal_meaning::legacy;
+  if (!values.auth.issuers.empty())
+    made->issuers_ = std::make_shared<trusted_issuers>(values.auth.issuers);
   made->seen_ = made->read_stamps();
   auto first = made->read(why);
   if (!first)
@@ -77,7 +81,8 @@ result<> access_watch::lets_somebody_in(const cluster::security& kept, std::stri
 }
 
 result<> access_watch::lets_somebody_in(const access_book& book, std::string& why) const {
-  if (!auth_.enabled || certificates_ || book.anonymous || !book.tokens.rows().empty())
+  if (!auth_.enabled || certificates_ || book.anonymous || !book.tokens.rows().empty() ||
+      (book.issuers != nullptr && book.rules))
     return {};
   return refuse(why, "auth.enabled = true, but there is no token, so no client can authenticate: "
                      "create one with lnc token create NAME --file " +
@@ -93,6 +98,7 @@ result<access_book> access_watch::read(std::string& why) {
   access_book book;
   book.enabled = auth_.enabled;
   book.write_only = auth_.write_only;
+  book.issuers = issuers_;
   book.wants_kafka_principals = wants_kafka_principals_;
   book.subject_rules = subject_rules_;
   const auto text_of = [&](const char* key, const std::string& path) -> result<std::string> {

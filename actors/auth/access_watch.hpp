@@ -50,6 +50,7 @@ class access_watch {
   std::string tokens_;   ///< where they are
   bool certificates_;    ///< clients may show one
   bool tokens_expected_; ///< named in the configuration, or seen there once: may not be missing
+  std::shared_ptr<trusted_issuers> issuers_;
   access_source source_;
   stamps seen_;
   bool told_empty_ = false;

@@ -20,6 +20,19 @@ std::span<const std::string> identities_of(const caller& who) noexcept {
   return who.known() ? std::span<const std::string>{who.identities} : anonymous;
 }
 
+/// The user of an issuer has no right without an ACL or rule. Other nodes than its own know it by
+/// the colon of its prefix, which no local name has; a subject has an equals sign.
+bool comes_from_issuer(const caller& who) noexcept {
+  if (who.login)
+    return who.login->origin == login_origin::issuer;
+  if (!who.known() || !wire::is_user_identity(who.identities.back()))
+    return false;
+  const auto name =
+      std::string_view{who.identities.back()}.substr(wire::user_identity_prefix.size());
+  const auto mark = name.find_first_of(":=");
+  return mark != std::string_view::npos && name[mark] == ':';
+}
+
 /// These are the operations that Kafka reports for topics, groups and the cluster.
 constexpr std::array reported_rights{
     rights::read_topic,
@@ -58,7 +71,7 @@ bool authorizer::rules_grant(by_rule rule, std::string_view name) const noexcept
   case by_rule::never:
     break;
   case by_rule::any_name:
-    return book_.acls.empty() || rules.apply_to(client_.identities);
+    return (book_.acls.empty() && !comes_from_issuer(who_)) || rules.apply_to(client_.identities);
   case by_rule::describe:
     return rules.allow_any(client_.identities, name);
   case by_rule::produce:
@@ -88,9 +101,10 @@ permission authorizer::decide(const needed_right& right, std::string_view acl_na
     return permission::allowed;
   if (!is_admitted())
     return permission::not_authenticated;
-  return !book_.rules || verdict == acl_verdict::allowed || rules_grant(right.rule, rule_name)
-             ? permission::allowed
-             : refusal();
+  if (!book_.rules)
+    return comes_from_issuer(who_) ? refusal() : permission::allowed;
+  return verdict == acl_verdict::allowed || rules_grant(right.rule, rule_name) ? permission::allowed
+                                                                               : refusal();
 }
 
 permission authorizer::check(const needed_right& right, std::string_view name) const noexcept {

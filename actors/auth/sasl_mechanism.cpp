@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/auth/bearer_mechanism.hpp"
 #include "actors/auth/plain_mechanism.hpp"
 #include "actors/auth/scram_mechanism.hpp"
 #include "runtime/secret.hpp"
@@ -13,7 +14,7 @@ std::vector<std::string_view> sasl_mechanism_names(bool encrypted) {
   std::vector names{runtime::mechanism_name(runtime::scram_hash::sha_256),
                     runtime::mechanism_name(runtime::scram_hash::sha_512)};
   if (encrypted)
-    names.push_back(plain_mechanism_name);
+    names.insert(names.end(), {plain_mechanism_name, bearer_mechanism_name});
   return names;
 }
 
@@ -22,6 +23,8 @@ result<std::unique_ptr<sasl_mechanism>> make_sasl_mechanism(std::string_view nam
     return fail(errc::unsupported);
   if (name == plain_mechanism_name)
     return std::make_unique<plain_mechanism>();
+  if (name == bearer_mechanism_name)
+    return std::make_unique<bearer_mechanism>(bearer_mechanism::framing::sasl);
   auto nonce = runtime::make_secret();
   if (!nonce)
     return tl::unexpected{nonce.error()};

@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "actors/auth/audit_log.hpp"
+#include "actors/auth/trusted_issuers.hpp"
 #include "actors/clients/client_table.hpp"
 #include "actors/clients/report_service.hpp"
 #include "actors/console/admission.hpp"
@@ -19,42 +20,6 @@ constexpr std::string_view console_client_id = "console";
 /// session's expiry, as 8 bytes in little endian, and the SHA-256 of its cookie.
 constexpr std::string_view logout_report = "logout";
 using logout_query = std::array<std::byte, 8 + sizeof(runtime::secret_hash)>;
-
-/// Shows failed logins in the metrics, the audit log and the list of refused clients.
-class failed_logins {
- public:
-  explicit failed_logins(const surroundings& with) : with_(with) {}
-
-  void note(login_fault why, std::string_view user, std::string_view address) {
-    constexpr std::array reasons{"unknown_token", "expired_token", "unknown_user",
-                                 "wrong_password"};
-    const std::string reason = reasons.at(static_cast<std::size_t>(why));
-    auto message = reason;
-    std::ranges::replace(message, '_', ' ');
-    const std::string name{user.substr(0, cluster::user_name_bytes_max)};
-    with_.clients.refuse({.address = std::string{address},
-                          .user = name,
-                          .client_id = std::string{console_client_id},
-                          .reason = reason,
-                          .message = message});
-    const std::scoped_lock lock{guard_};
-    with_.metrics.add(runtime::counter::errors_auth);
-    with_.metrics.add(why == login_fault::expired_token ? runtime::counter::auth_expired_token
-                                                        : runtime::counter::auth_unknown_token);
-    audit_.refused({.identity = name.empty() ? caller{}.name() : wire::user_identity(name),
-                    .client_id = console_client_id,
-                    .address = address,
-                    .command = "login",
-                    .outcome = "login failed: " + message},
-                   budget_, with_.time.steady_ns());
-  }
-
- private:
-  const surroundings& with_;
-  std::mutex guard_;
-  audit_log audit_;
-  audit_budget budget_;
-};
 
 void audit_session(const visitor& client, std::string_view command) {
   audit_log::allowed({.identity = client.who.name(),
@@ -100,11 +65,54 @@ json sentence_or_null(const std::optional<std::string>& sentence) {
 
 } // namespace
 
+/// Shows failed logins in the metrics, the audit log and the list of refused clients.
+class failed_logins {
+ public:
+  explicit failed_logins(const surroundings& with) : with_(with) {}
+
+  void note(login_fault why, std::string_view user, std::string_view address) {
+    constexpr std::array reasons{"unknown_token", "expired_token", "unknown_user",
+                                 "wrong_password"};
+    const std::string reason = reasons.at(static_cast<std::size_t>(why));
+    auto message = reason;
+    std::ranges::replace(message, '_', ' ');
+    record(reason, message,
+           why == login_fault::expired_token ? runtime::counter::auth_expired_token
+                                             : runtime::counter::auth_unknown_token,
+           user, address);
+  }
+
+  void record(const std::string& reason, const std::string& message, runtime::counter counted,
+              std::string_view user, std::string_view address) {
+    const std::string name{user.substr(0, cluster::user_name_bytes_max)};
+    with_.clients.refuse({.address = std::string{address},
+                          .user = name,
+                          .client_id = std::string{console_client_id},
+                          .reason = reason,
+                          .message = message});
+    const std::scoped_lock lock{guard_};
+    with_.metrics.add(runtime::counter::errors_auth);
+    with_.metrics.add(counted);
+    audit_.refused({.identity = name.empty() ? caller{}.name() : wire::user_identity(name),
+                    .client_id = console_client_id,
+                    .address = address,
+                    .command = "login",
+                    .outcome = "login failed: " + message},
+                   budget_, with_.time.steady_ns());
+  }
+
+ private:
+  const surroundings& with_;
+  std::mutex guard_;
+  audit_log audit_;
+  audit_budget budget_;
+};
+
 login_routes::login_routes(const surroundings& with)
-    : with_(with),
-      sessions_(std::make_shared<sessions>(
-          with.time, with.access.logins(), with.values.console.session_s,
-          std::bind_front(&failed_logins::note, std::make_shared<failed_logins>(with)))) {
+    : with_(with), failures_(std::make_shared<failed_logins>(with)),
+      sessions_(std::make_shared<sessions>(with.time, with.access.logins(),
+                                           with.values.console.session_s,
+                                           std::bind_front(&failed_logins::note, failures_))) {
   with.reports.provide(std::string{logout_report},
                        [all = sessions_](const report_call& call) -> result<std::string> {
                          if (!call.who.node)
@@ -140,9 +148,42 @@ login_result<std::string> login_routes::token_name(const http_message& asked, vi
   return tl::unexpected{refusal};
 }
 
+login_result<bool> login_routes::identify_by_issuer(const http_message& asked, visitor& client) {
+  constexpr std::string_view scheme = "bearer ";
+  const auto& book = *client.book;
+  const std::string_view header = asked.authorization;
+  if (book.issuers == nullptr || http_lower_case(header.substr(0, scheme.size())) != scheme)
+    return false;
+  const auto token = header.substr(scheme.size());
+  if (std::string name; !looks_like_jwt(token) || book.tokens.judge(as_bytes(token), 0, name) !=
+                                                      cluster::token_verdict::unknown)
+    return false;
+  if (const auto why = why_no_login(with_.values, client.from))
+    return tl::unexpected{login_refusal{403, *why}};
+  const auto now_ns = with_.time.steady_ns();
+  auto verdict = book.issuers->judge(token, book, {with_.time.wall_ns() / ms_in_ns, now_ns});
+  if (verdict.outcome == bearer_outcome::accepted) {
+    client.who = book.with_login(std::move(client.who), std::move(verdict.login));
+    return true;
+  }
+  if (verdict.outcome != bearer_outcome::refused)
+    return tl::unexpected{login_refusal{503, std::move(verdict.reason)}};
+  failures_->record(verdict.expired ? "expired_token" : "login_failed", verdict.reason,
+                    verdict.expired ? runtime::counter::auth_expired_token
+                                    : runtime::counter::auth_issuer_token,
+                    verdict.login.user, client.from.address);
+  return tl::unexpected{
+      login_refusal{401, std::move(verdict.reason), now_ns + failed_login_delay_ns}};
+}
+
 login_result<void> login_routes::identify(const http_message& asked, visitor& client) {
   client.who = caller_by_certificate(client);
   if (!client.book->enabled)
+    return {};
+  const auto by_issuer = identify_by_issuer(asked, client);
+  if (!by_issuer)
+    return tl::unexpected{by_issuer.error()};
+  if (*by_issuer)
     return {};
   const auto name = token_name(asked, client);
   if (name)
@@ -160,6 +201,8 @@ http_answer login_routes::describe(const visitor& client) const {
             {"expires_ms", client.session ? json(client.session->expires_s * 1000) : json()},
             {"login_refusal",
              authentication ? sentence_or_null(why_no_login(values, client.from)) : json()}};
+  if (const auto& login = client.who.login; login && login->end_ms != 0)
+    body["expires_ms"] = login->end_ms;
   if (!authentication || client.who.known())
     body.update({{"records_refusal", sentence_or_null(why_no_records(values, client.from))},
                  {"changes_refusal", sentence_or_null(why_no_changes(values, client.from))},

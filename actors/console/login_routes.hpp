@@ -22,6 +22,8 @@ struct visitor {
   std::optional<session_cookie> session = {};
 };
 
+class failed_logins;
+
 class login_routes {
  public:
   explicit login_routes(const surroundings& with);
@@ -36,8 +38,11 @@ class login_routes {
 
  private:
   [[nodiscard]] login_result<std::string> token_name(const http_message& asked, visitor& client);
+  /// Returns false if the request has no token of an issuer.
+  [[nodiscard]] login_result<bool> identify_by_issuer(const http_message& asked, visitor& client);
 
   const surroundings& with_;
+  const std::shared_ptr<failed_logins> failures_;
   const std::shared_ptr<sessions> sessions_; ///< The report service keeps the sessions, too.
 };
 

@@ -93,9 +93,13 @@ std::string cache_key(const route& to, const http_message& asked, const request&
   const auto& book = *client.book;
   auto key = std::string{to.path} + '\n' + asked.query + '\n' + made.lnc_options + '\n' +
              (made.serves_records ? "records\n" : "\n");
-  if (book.enabled) // Only ACLs can depend on the address.
-    key += std::to_string(book.edition) + '\n' + (book.acls.empty() ? "" : client.from.address) +
-           '\n' + client.who.name();
+  if (!book.enabled)
+    return key;
+  // Only ACLs can depend on the address. Two tokens of one user may have different groups.
+  key +=
+      std::to_string(book.edition) + '\n' + (book.acls.empty() ? "" : client.from.address) + '\n';
+  for (const auto& each : client.who.identities)
+    key += std::to_string(each.size()) + ' ' + each;
   return key;
 }
 

@@ -18,6 +18,23 @@ task<> session::wait_until(std::uint64_t at_ns) {
   waits_for_time_ = false;
 }
 
+std::uint32_t session::login_bytes_max() const noexcept {
+  return mechanism_ != nullptr ? std::max(stranger_frame_bytes, connection_.client.payload_limit)
+                               : stranger_frame_bytes;
+}
+
+// Clients without KIP-368 end each login so, and connect again. The node first answers their
+// earlier requests, and does not list them as refused.
+task<> session::end_unless_login() {
+  if (head_.key == sasl_handshake_request::api.key ||
+      head_.key == sasl_authenticate_request::api.key)
+    co_return;
+  while (!connection_.replies().empty())
+    co_await input_.again();
+  connection_.close();
+  co_await input_.event(); // A closed connection has no further event.
+}
+
 // After a handshake of version 0 the client sends what the mechanism wants, and nothing around it.
 task<> session::authenticate_raw() {
   const auto bytes = input_.left();
@@ -49,8 +66,11 @@ task<sasl_step> session::log_in(byte_view message) {
   }
   if (step.outcome != sasl_outcome::challenge)
     mechanism_.reset();
-  if (step.outcome == sasl_outcome::retry)
-    co_await end("the cluster's tokens are being loaded; the client connects again");
+  if (step.outcome == sasl_outcome::retry) {
+    if (step.text.empty())
+      step.text = "the cluster's tokens are being loaded; the client connects again";
+    co_await end(step.text);
+  }
   if (step.outcome == sasl_outcome::refused) {
     const auto until_ns = std::max(step.until_ns, connection_.request_ns() + failed_login_delay_ns);
     co_await wait_until(until_ns);
@@ -68,8 +88,9 @@ task<sasl_handshake_response> session::choose_mechanism(const sasl_handshake_req
     mechanism_ = std::move(*made);
   } else if (made.error().code == errc::unsupported) {
     answer.error_code = number_of(error_code::unsupported_sasl_mechanism);
-    host_.note_failed_login(connection_, {},
-                            "the mechanism is not SCRAM-SHA-256, SCRAM-SHA-512, or PLAIN over TLS");
+    host_.note_failed_login(
+        connection_, {},
+        "the mechanism is not SCRAM-SHA-256, SCRAM-SHA-512, or PLAIN or OAUTHBEARER over TLS");
   } else {
     answer.error_code = number_of(error_code::unknown_server_error);
   }
@@ -96,6 +117,11 @@ task<sasl_authenticate_response> session::authenticate(const sasl_authenticate_r
     parting_ = true;
   } else {
     answer.auth_bytes = as_bytes(text);
+    const auto ends_ns = connection_.client.login_ends_ns;
+    if (step.outcome == sasl_outcome::accepted && ends_ns != client_notes::never_ends_ns)
+      answer.session_lifetime_ms = std::max<std::int64_t>(
+          static_cast<std::int64_t>((ends_ns - std::min(ends_ns, connection_.now_ns())) / ms_in_ns),
+          1);
   }
   co_return answer;
 }

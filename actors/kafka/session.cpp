@@ -153,13 +153,15 @@ task<> session::run() {
         wire::kafka::load_be<std::uint32_t>((co_await input_.bytes(length_bytes)).data());
     in_request_ = true;
     head_ = {};
-    if (length > (host_.knows(connection_) ? known_bytes_max : stranger_frame_bytes))
+    if (length > (host_.knows(connection_) ? known_bytes_max : login_bytes_max()))
       co_await end("the request is too long, or the client has to authenticate first");
     input_.begin_request(length);
     if (std::exchange(raw_authentication_, false)) {
       co_await authenticate_raw();
     } else {
       co_await read_head();
+      if (connection_.now_ns() >= connection_.client.login_ends_ns)
+        co_await end_unless_login();
       if (const auto why = refusal(); !why.empty())
         co_await end(why);
       if (api_ != nullptr && head_.key == wire::kafka::produce_request::api.key)

@@ -121,6 +121,10 @@ class session final : public client_protocol, private request_context, private c
   task<> serve();
   task<> wait_for_tables();
   task<> authenticate_raw();
+  /// The client's login has ended. The connection ends too, unless the request belongs to a new
+  /// one.
+  task<> end_unless_login();
+  [[nodiscard]] std::uint32_t login_bytes_max() const noexcept;
   void answer_part(std::size_t part, const control_reply& reply);
   /// The request cannot be read, or is none that a client may send now: the connection closes.
   [[nodiscard]] input::pause end(std::string_view why);

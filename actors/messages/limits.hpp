@@ -76,6 +76,8 @@ inline constexpr std::uint32_t cipher_buffers = 64;
 
 /// Until it has shown who it is, a connection sends frames up to this: the longest token.
 inline constexpr std::uint32_t stranger_frame_bytes = 8 * KiB;
+/// The token of an issuer is longer, so this limit applies on a node that has issuers.
+inline constexpr std::uint32_t issuer_frame_bytes = 64 * KiB;
 /// And it has so long to do so; where strangers may read, it is not asked to.
 inline constexpr std::uint64_t stranger_limit_ns = 10 * s_in_ns;
 /// Wrong tokens on one connection before it is closed. Tokens are too long to be guessed; who tries

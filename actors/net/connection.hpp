@@ -60,10 +60,16 @@ class connection_host {
 
 /// What the network actor knows of the client at the other end; it alone changes this.
 struct client_notes {
+  static constexpr std::uint64_t never_ends_ns = ~std::uint64_t{0};
+
   std::shared_ptr<const caller> who; ///< null: unknown
   caller stranger; ///< This is the client before it has authenticated: it has only its address.
   std::shared_ptr<const caller> anonymous; ///< Other actors get this in place of a stranger.
   std::uint64_t login_edition = 0;         ///< The token was shown under this edition of the book.
+  /// A request that begins at this time or later is not served, unless it is a new login. The
+  /// client keeps its rights for the requests that have begun, because it would not retry a refused
+  /// one.
+  std::uint64_t login_ends_ns = never_ends_ns;
   std::string id; ///< The client names itself in Kafka's headers, or in Hello.
   /// The subject of the client's certificate waits here while it is no user and no login replaces
   /// it.

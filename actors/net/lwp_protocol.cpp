@@ -30,6 +30,13 @@ std::optional<std::string_view> error_in(byte_view frame, wire::checksum_kind ki
   return as_text(frame.subspan(frame_header_bytes));
 }
 
+/// A client whose login has ended may keep its connection, and log in again.
+bool renews_login(const wire::frame_header& header) noexcept {
+  const auto kind = wire::classify(header);
+  return kind == frame_kind::keepalive ||
+         (kind == frame_kind::control && wire::command_of(header) == wire::command::authenticate);
+}
+
 } // namespace
 
 std::unique_ptr<client_protocol> begin_lwp(std::byte first, connection& on, protocol_host& host,
@@ -126,6 +133,13 @@ bool lwp_protocol::refuse_too_large() {
 }
 
 bool lwp_protocol::dispatch(received_bytes& from) {
+  // A client retries after a closed connection, and gives up after a refusal.
+  if (line_.request_ns() >= line_.client.login_ends_ns && !renews_login(assembler_.header())) {
+    if (!line_.replies().empty())
+      return false;
+    line_.close();
+    return true;
+  }
   if (assembler_.passed_over())
     return refuse_too_large();
   switch (const auto kind = wire::classify(assembler_.header())) {

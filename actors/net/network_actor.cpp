@@ -756,6 +756,9 @@ void network_actor::read_for(connection& from, wire::command code, byte_view pay
   if (wanted.log.value > client_log_max)
     return from.refuse(errc::topic_not_found,
                        refusal_sentence(errc::topic_not_found, wanted.log.value));
+  const auto login_ns = from.client.login_ends_ns - std::min(from.client.login_ends_ns, now_ns_);
+  wanted.max_wait_ms =
+      static_cast<std::uint32_t>(std::min<std::uint64_t>(wanted.max_wait_ms, login_ns / ms_in_ns));
   from.expect_wait(wanted.max_wait_ms * ms_in_ns);
   wanted.waits_for_buffers = !from.body().lends();
   const auto fetch = fetches_.open(from.body_address(), wanted, routes_.storage.size());

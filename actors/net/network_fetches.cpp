@@ -52,6 +52,7 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                       .only_waits = request->only_waits};
   if (request->goes_on)
     limits = fetches_.limits_after(from.client.fetch, limits);
+  limits.until_ns = std::min(limits.until_ns, from.client.login_ends_ns);
   std::vector<asked_partition> wanted;
   if (!request->goes_on) {
     wanted.reserve(request->partitions.size());

@@ -13,6 +13,7 @@
 
 #include "actors/auth/access_watch.hpp"
 #include "actors/auth/certificate_watch.hpp"
+#include "actors/auth/issuer_watch.hpp"
 #include "actors/auth/quota_book.hpp"
 #include "actors/console/site.hpp"
 #include "actors/net/listener.hpp"
@@ -101,6 +102,7 @@ struct server::parts {
   node_disk disk;
   std::unique_ptr<certificate_watch> certificates; ///< null: no encryption
   std::unique_ptr<access_watch> access;
+  std::unique_ptr<issuer_watch> issuers; ///< The pointer is null if the node has no issuers.
   quota_book quotas;
   std::unique_ptr<live_settings> settings;
   std::unique_ptr<cluster_parts> cluster;
@@ -216,6 +218,15 @@ result<> server::parts::open_disk(const config::loaded& from, std::string& expla
 // HTTP first: the startup probe shows recovery while it runs.
 result<> server::parts::open_ports(const config::loaded& from, std::string& explanation) {
   const auto& values = from.values;
+  if (const auto trusted = access->source().current()->issuers) {
+    auto watch = issuer_watch::start(
+        {*trusted, *disk.files, values.node.data_dir, disk.directory->formats(), metrics});
+    if (!watch) {
+      explanation = watch.error();
+      return fail(errc::bad_config);
+    }
+    issuers = std::move(*watch);
+  }
   memory.emplace(values, chosen);
   actors.emplace(actor_surroundings{addresses, state, metrics, kafka_requests, chosen, storage,
                                     disk, *memory, *cluster, access->source(), quotas,

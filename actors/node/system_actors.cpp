@@ -11,6 +11,7 @@
 #include "actors/clients/report_routes.hpp"
 #include "actors/groups/group_actor.hpp"
 #include "actors/health/hold_warnings.hpp"
+#include "actors/health/issuer_warnings.hpp"
 #include "actors/health/principal_warnings.hpp"
 #include "actors/kafka/protocols.hpp"
 #include "actors/metadata/metadata_actor.hpp"
@@ -244,6 +245,11 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
 }
 
 void node_actors::provide_health(const config::config& values) {
+  symptoms_->add_source([this](const report_call& call, std::vector<wire::warning>& to) {
+    add_issuer_warnings(*with_.access.current(), with_.disk.directory->identity().id,
+                        call.rights.has(cluster::rights::describe_access),
+                        runtime::real_clock{}.steady_ns(), to);
+  });
   symptoms_->add_source([this](const report_call& call, std::vector<wire::warning>& to) {
     if (call.rights.has(cluster::rights::describe_cluster))
       add_principal_warnings(with_.access, to);

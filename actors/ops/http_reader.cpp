@@ -93,6 +93,15 @@ std::optional<std::string> percent_decoded(std::string_view text) {
   return bytes;
 }
 
+/// The token of an issuer may be longer than all other headers together.
+std::size_t head_bytes_max_of(std::string_view head) noexcept {
+  constexpr std::size_t token_bytes_max = std::size_t{60} * 1024;
+  const bool has_token =
+      head.size() > http_head_bytes_max &&
+      head.substr(0, http_head_bytes_max).find("earer ey") != std::string_view::npos;
+  return http_head_bytes_max + (has_token ? token_bytes_max : 0);
+}
+
 } // namespace
 
 std::string http_lower_case(std::string_view text) {
@@ -151,14 +160,15 @@ http_reader::progress http_reader::look() {
     if (looked_ == 0 && bytes_.starts_with("\r\n"))
       bytes_.erase(0, 2);
     const auto end = end_of_head(bytes_, looked_);
-    if (end == 0 && bytes_.size() <= http_head_bytes_max) {
+    const auto head_bytes_max = head_bytes_max_of(bytes_);
+    if (end == 0 && bytes_.size() <= head_bytes_max) {
       looked_ = bytes_.size() < 2 ? 0 : bytes_.size() - 2; // the end may lie across two pieces
       return progress::more;
     }
     message_ = {};
     body_bytes_ = 0;
     length_said_ = waits_for_word_ = false;
-    if (end == 0 || end > http_head_bytes_max) {
+    if (end == 0 || end > head_bytes_max) {
       refuse(431);
       return progress::refused;
     }

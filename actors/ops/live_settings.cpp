@@ -1,6 +1,7 @@
 #include "actors/ops/live_settings.hpp"
 
 #include "actors/auth/gate.hpp"
+#include "actors/auth/trusted_issuers.hpp"
 #include "actors/messages/caller.hpp"
 #include "actors/ops/http_origin.hpp"
 #include "config/keys.hpp"
@@ -81,7 +82,22 @@ live_settings::judgement live_settings::judge(const http_request& request, http_
   }
   std::string name;
   const auto token = as_bytes(authorization.substr(scheme.size()));
-  const auto verdict = book->tokens.judge(token, clock_.wall_ns() / s_in_ns, name);
+  auto verdict = book->tokens.judge(token, clock_.wall_ns() / s_in_ns, name);
+  client_login login{.user = name};
+  if (verdict == cluster::token_verdict::unknown && book->issuers != nullptr &&
+      looks_like_jwt(as_text(token))) {
+    auto judged = book->issuers->judge(as_text(token), *book,
+                                       {clock_.wall_ns() / ms_in_ns, clock_.steady_ns()});
+    login = std::move(judged.login);
+    if (judged.outcome != bearer_outcome::accepted) {
+      if (!login.user.empty())
+        who = wire::user_identity(login.user);
+      why = std::move(judged.reason);
+      return {judged.outcome == bearer_outcome::refused ? 401 : 503,
+              judged.expired ? counter::auth_expired_token : counter::auth_issuer_token};
+    }
+    verdict = cluster::token_verdict::known;
+  }
   if (verdict == cluster::token_verdict::unknown && !book->complete) {
     why = "the cluster's users are being loaded; try again";
     return {503, counter::auth_unknown_token};
@@ -90,8 +106,7 @@ live_settings::judgement live_settings::judge(const http_request& request, http_
     why = "unknown token";
     return {401, counter::auth_unknown_token};
   }
-  const auto bearer =
-      book->with_login({{}, false, std::string{request.address}}, client_login{.user = name});
+  const auto bearer = book->with_login({{}, false, std::string{request.address}}, login);
   who = bearer.name();
   if (verdict == cluster::token_verdict::expired) {
     why = "the token has expired";

@@ -1,0 +1,230 @@
+#include "actors/auth/token_claims.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "actors/auth/jwt.hpp"
+
+namespace lance::actors {
+
+namespace {
+
+/// The issuer's clock may be ahead. The expiry gets no leeway: a client would log in, be closed at
+/// its first request, and log in again.
+constexpr double not_before_leeway_ms = 60'000;
+/// Escaping may triple a name, and an identity that is forwarded has at most 1024 bytes.
+constexpr std::size_t outside_name_bytes_max = 320;
+
+/// A name is that of a claim, or a path with dots. The names on a path may hold dots themselves,
+/// as in `kubernetes.io.namespace`.
+const nlohmann::json* find_claim(const nlohmann::json& claims, const std::string& name) {
+  const nlohmann::json* within = &claims;
+  std::size_t begin = 0;
+  for (auto dot = name.find('.');; dot = name.find('.', dot + 1)) {
+    if (const auto whole = within->find(name.substr(begin)); whole != within->end())
+      return &*whole;
+    if (dot == std::string::npos)
+      return nullptr;
+    const auto part = within->find(name.substr(begin, dot - begin));
+    if (part != within->end() && part->is_object()) {
+      within = &*part;
+      begin = dot + 1;
+    }
+  }
+}
+
+/// Returns the values of a claim as texts. A missing claim has none. The result is empty if a value
+/// is no text, number or truth value.
+std::optional<std::vector<std::string>> values_of_claim(const nlohmann::json& claims,
+                                                        const std::string& name) {
+  std::vector<std::string> values;
+  const auto* claim = find_claim(claims, name);
+  if (claim == nullptr)
+    return values;
+  if (claim->is_object())
+    return std::nullopt;
+  for (const auto& each : *claim) { // A single value is a range of one, and null is an empty one.
+    if (each.is_structured() || each.is_null())
+      return std::nullopt;
+    values.push_back(each.is_string() ? each.get<std::string>() : each.dump());
+  }
+  return values;
+}
+
+std::vector<std::string> values_or_none(const nlohmann::json& claims, const std::string& name) {
+  return values_of_claim(claims, name).value_or(std::vector<std::string>{});
+}
+
+std::string shown_values(const std::vector<std::string>& values) {
+  constexpr std::size_t shown_max = 3;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(values.size(), shown_max); ++i)
+    text += (i == 0 ? "" : ", ") + quoted_claim(values[i]);
+  return values.empty() ? "missing" : values.size() > shown_max ? text + " and more" : text;
+}
+
+std::string whole_seconds(double ms) {
+  return std::to_string(static_cast<std::uint64_t>(std::min(ms / 1000, 1e15))) + " s";
+}
+
+class claims_check {
+ public:
+  claims_check(const nlohmann::json& claims, const config::issuer_section& issuer,
+               std::span<const config::issuer_section> all, std::uint64_t wall_ms)
+      : claims_(claims), issuer_(issuer), all_(all), wall_ms_(wall_ms) {}
+
+  claims_verdict run() {
+    verdict_.login.origin = login_origin::issuer;
+    // The user comes first, so that the audit log names it whatever else is wrong.
+    for (const auto step :
+         {&claims_check::read_user, &claims_check::check_audience, &claims_check::check_times,
+          &claims_check::check_required, &claims_check::read_groups}) {
+      verdict_.refusal = (this->*step)();
+      if (!verdict_.refusal.empty())
+        break;
+    }
+    return std::move(verdict_);
+  }
+
+ private:
+  // Each step returns the reason of a refusal, or the empty text.
+
+  std::string read_user() {
+    const auto& claim = issuer_.user_claim;
+    const auto names = values_or_none(claims_, claim);
+    if (names.size() != 1 || names.front().empty())
+      return "the token names no user: its claim " + quoted_claim(claim) +
+             " (auth.issuer.user_claim) is missing, or is not one text";
+    const auto& name = names.front();
+    if (name.size() > outside_name_bytes_max)
+      return "the name of the token's user is longer than 320 bytes";
+    if (issuer_.prefix.empty() && (name == "*" || name == "ANONYMOUS" ||
+                                   name.find('=') != std::string::npos || has_foreign_prefix(name)))
+      return "the token's user " + quoted_claim(name) +
+             " has a reserved name: give the issuer a prefix (auth.issuer.prefix)";
+    verdict_.login.user = issuer_.prefix + name;
+    if (claim == "email" &&
+        std::ranges::count(values_or_none(claims_, "email_verified"), "false") > 0)
+      return "the token's e-mail address is not verified";
+    return {};
+  }
+
+  std::string check_audience() {
+    const auto audiences = values_or_none(claims_, issuer_.audience_claim);
+    if (std::ranges::count(audiences, issuer_.audience) > 0)
+      return {};
+    return "the token's audience is " + shown_values(audiences) + ", not " +
+           quoted_claim(issuer_.audience);
+  }
+
+  std::string check_times() {
+    const auto now_ms = static_cast<double>(wall_ms_);
+    const auto expiry = claims_.find("exp");
+    if (expiry == claims_.end() || !expiry->is_number())
+      return "the token has no expiry (exp)";
+    const auto left_ms = expiry->get<double>() * 1000 - now_ms;
+    verdict_.expired = left_ms < 1;
+    if (verdict_.expired)
+      return "the token expired " + whole_seconds(std::max(-left_ms, 0.0)) + " ago";
+    if (const auto begin = claims_.find("nbf"); begin != claims_.end()) {
+      if (!begin->is_number())
+        return "the token's claim nbf is no time";
+      if (const auto early_ms = begin->get<double>() * 1000 - now_ms;
+          early_ms > not_before_leeway_ms)
+        return "the token becomes valid in " + whole_seconds(early_ms) +
+               ": compare the clocks of the issuer and the node";
+    }
+    const auto lifetime_ms = std::min(left_ms, static_cast<double>(issuer_login_max_ms));
+    verdict_.login.end_ms = wall_ms_ + static_cast<std::uint64_t>(lifetime_ms);
+    return {};
+  }
+
+  // The reason leaves the patterns out, because they say who else is admitted.
+  std::string check_required() {
+    for (const auto& [claim, patterns] : issuer_.require) {
+      const auto values = values_or_none(claims_, claim);
+      bool matched = false;
+      for (const auto& pattern : patterns)
+        for (const auto& value : values)
+          matched = matched || matches_pattern(pattern, value);
+      if (!matched)
+        return "the token's claim " + quoted_claim(claim) + " is " + shown_values(values) +
+               ", which auth.issuer.require does not admit";
+    }
+    return {};
+  }
+
+  // A group that is left out might have a DENY, so every doubt refuses the token.
+  std::string read_groups() {
+    const auto& claim = issuer_.groups_claim;
+    if (claim.empty())
+      return {};
+    const auto* elsewhere = find_claim(claims_, "_claim_names");
+    if ((elsewhere != nullptr && elsewhere->contains(claim)) ||
+        (claims_.contains("hasgroups") && find_claim(claims_, claim) == nullptr))
+      return "the token only refers to its groups, because the user has too many: let the issuer "
+             "send only the groups of this application";
+    const auto names = values_of_claim(claims_, claim);
+    if (!names)
+      return "the token's claim " + quoted_claim(claim) +
+             " (auth.issuer.groups_claim) is no list of names";
+    auto& groups = verdict_.login.groups;
+    for (const auto& name : *names) {
+      if (name.size() > outside_name_bytes_max)
+        return "the name of the token's group " + quoted_claim(name) + " is longer than 320 bytes";
+      if (issuer_.prefix.empty() && has_foreign_prefix(name))
+        return "the token's group " + quoted_claim(name) +
+               " has a reserved name: give the issuer a prefix (auth.issuer.prefix)";
+      if (!name.empty())
+        groups.push_back(issuer_.prefix + name);
+    }
+    std::ranges::sort(groups);
+    groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
+    return {};
+  }
+
+  [[nodiscard]] bool has_foreign_prefix(std::string_view name) const {
+    return name.starts_with(wire::user_identity_prefix) ||
+           name.starts_with(wire::certificate_identity_prefix) ||
+           name.starts_with(wire::group_identity_prefix) ||
+           std::ranges::any_of(all_, [&](const auto& each) {
+             return !each.prefix.empty() && name.starts_with(each.prefix);
+           });
+  }
+
+  const nlohmann::json& claims_;
+  const config::issuer_section& issuer_;
+  std::span<const config::issuer_section> all_;
+  std::uint64_t wall_ms_;
+  claims_verdict verdict_;
+};
+
+} // namespace
+
+claims_verdict judge_claims(const nlohmann::json& claims, const config::issuer_section& issuer,
+                            std::span<const config::issuer_section> all, std::uint64_t wall_ms) {
+  return claims_check{claims, issuer, all, wall_ms}.run();
+}
+
+bool matches_pattern(std::string_view pattern, std::string_view text) noexcept {
+  auto star = pattern.find('*');
+  if (star == std::string_view::npos)
+    return pattern == text;
+  if (!text.starts_with(pattern.substr(0, star)))
+    return false;
+  text.remove_prefix(star);
+  for (;;) {
+    pattern.remove_prefix(star + 1);
+    star = pattern.find('*');
+    if (star == std::string_view::npos)
+      return text.ends_with(pattern);
+    const auto at = text.find(pattern.substr(0, star));
+    if (at == std::string_view::npos)
+      return false;
+    text.remove_prefix(at + star);
+  }
+}
+
+} // namespace lance::actors

@@ -1,0 +1,40 @@
+// An issuer is an identity provider whose tokens the node accepts. Each table [[auth.issuer]] of
+// the file names one. docs/oauth.md explains the keys.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace lance::config {
+
+struct issuer_section {
+  std::string url{};
+  std::string audience{};
+  std::string prefix{}; ///< The prefix stands before the names of users and groups.
+  /// Each of these claims must match one of its patterns.
+  std::map<std::string, std::vector<std::string>> require{};
+  std::string audience_claim = "aud";
+  std::string user_claim = "sub";
+  std::string groups_claim{};
+
+  std::string jwks_url{};
+  std::string jwks_file{};
+  std::string jwks_token_file{};
+  std::string ca{};
+  std::uint64_t refresh_s = 3600;
+
+  // The console and lnc use these members for single sign-on.
+  std::string client_id{};
+  std::string title{};
+  std::string scopes = "openid";
+  std::map<std::string, std::string> parameters{};
+
+  friend bool operator==(const issuer_section&, const issuer_section&) = default;
+};
+
+/// Returns the issuer as a table of TOML. No key of an issuer holds a secret.
+[[nodiscard]] std::string issuer_toml(const issuer_section& issuer);
+
+} // namespace lance::config
