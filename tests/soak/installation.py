@@ -1,6 +1,7 @@
 """The soak's three nodes with TLS, SCRAM and ACLs, and what their operator does with Kafka's tools."""
 
 import contextlib
+import json
 import os
 import re
 import time
@@ -10,9 +11,11 @@ import brokers
 import clusters
 import harness
 import keyed_topic
+import mock_issuer
 
 import plan
 import with_librdkafka
+import with_tokens
 from confluent_kafka import (Consumer, ConsumerGroupTopicPartitions, KafkaError, KafkaException,
                              Producer, TopicPartition, admin)
 
@@ -27,7 +30,8 @@ def done(futures):
 
 
 def allow(user, operation, kind, name, pattern=admin.ResourcePatternType.LITERAL):
-    return admin.AclBinding(kind, name, pattern, f"User:{user}", "*", operation,
+    principal = user if user.startswith("Group:") else f"User:{user}"
+    return admin.AclBinding(kind, name, pattern, principal, "*", operation,
                             admin.AclPermissionType.ALLOW)
 
 
@@ -44,8 +48,14 @@ class Installation:
         with open(made.path("token"), "w", encoding="ascii") as file:
             file.write(self.tokens["root"])
         self.for_lnc = {"LANCE_TLS_CA": self.ca, "LANCE_TOKEN_FILE": made.path("token")}
+        issuer = mock_issuer.MockIssuer(made.directory)
+        issuer.stop()
+        self.tokens[with_tokens.KEY_FILE] = issuer.key_file("first")
+        with open(made.path("jwks"), "w", encoding="ascii") as file:
+            json.dump(issuer.jwks(), file)
         session_ms = 1000 * plan.SESSION_SECONDS
         config = access.config(with_rules=False, segments="[disk]\nballast_bytes = 0\n", extra=(
+            issuer.config(with_tokens.PREFIX, url=with_tokens.ISSUER, jwks_file=made.path("jwks")) +
             f'[tls]\ncert = "{made.path("node.crt")}"\nkey = "{made.path("node.key")}"\n'
             f'ca = "{self.ca}"\nprincipal_rules = "{plan.PRINCIPAL_RULES}"\n'
             f"[groups]\nsession_timeout_ms = {session_ms}\nheartbeat_ms = {session_ms // 5}\n" +
@@ -94,9 +104,11 @@ class Installation:
                                     (may.READ, kind.GROUP), (may.WRITE, kind.TRANSACTIONAL_ID)):
             yield allow(plan.COPY_USER, operation, resource, plan.COPY_USER + ".", prefixed)
         for each in self.plan.applications:
-            yield allow(each.user, may.WRITE, kind.TOPIC, each.user + ".", prefixed)
-            yield allow(each.user, may.READ, kind.TOPIC, each.user + ".", prefixed)
-            yield allow(each.user, may.READ, kind.GROUP, each.group)
+            group = f"Group:{with_tokens.PREFIX}{each.user}"
+            for principal in (each.user, group) if each.user in plan.OAUTH_USERS else (each.user,):
+                yield allow(principal, may.WRITE, kind.TOPIC, each.user + ".", prefixed)
+                yield allow(principal, may.READ, kind.TOPIC, each.user + ".", prefixed)
+                yield allow(principal, may.READ, kind.GROUP, each.group)
 
     @staticmethod
     def commit_start(client, application):

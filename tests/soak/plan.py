@@ -38,6 +38,9 @@ CONSUMERS = (("librdkafka", "consumer"), ("aiokafka", "range"), ("librdkafka", "
              ("franz-go", "cooperative-sticky"), ("franz-go", "consumer"))
 PRODUCERS = ("librdkafka", "franz-go", "aiokafka", "librdkafka", "kafka-python")
 CODECS = ("none", "lz4", "zstd", "gzip")
+# The clients in Python of these applications log in with OAUTHBEARER instead of SCRAM. Each of
+# their libraries has a producer and a consumer among them.
+OAUTH_USERS = ("app1", "app2", "app3", "app4")
 # One copy job with transactions runs for each library, at every scale.
 COPY_USER = "copier"
 COPY_JOBS = {library: f"{COPY_USER}.{library}" for library in copy_job.PROGRAMS}

@@ -5,18 +5,30 @@ import functools
 import logging
 
 import plan
+import with_tokens
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+from aiokafka.abc import AbstractTokenProvider
 from aiokafka.errors import KafkaError
 from aiokafka.helpers import create_ssl_context
 
 logging.disable()  # Refused connections are expected.
 
 
+class Tokens(AbstractTokenProvider):
+    def __init__(self, reporter, client):
+        self.tokens, self.client = reporter.tokens, client
+
+    async def token(self):
+        return with_tokens.fresh(self.tokens, self.client)[0]
+
+
 def settings(reporter, client):
+    oauth = {"sasl_mechanism": "OAUTHBEARER", "sasl_oauth_token_provider": Tokens(reporter, client)}
     return {"bootstrap_servers": reporter.servers, "client_id": client.name,
             "security_protocol": "SASL_SSL", "ssl_context": create_ssl_context(cafile=reporter.ca),
             "sasl_mechanism": "SCRAM-SHA-512", "sasl_plain_username": client.user,
-            "sasl_plain_password": client.password}
+            "sasl_plain_password": client.password} | (
+                oauth if client.user in plan.OAUTH_USERS else {})
 
 
 async def send_all(reporter, client):

@@ -5,8 +5,10 @@ import logging
 import time
 
 import plan
+import with_tokens
 from kafka import KafkaConsumer, KafkaProducer
 from kafka.errors import KafkaConnectionError, KafkaError
+from kafka.net.sasl.oauth import AbstractTokenProvider
 from kafka.net.transport import KafkaSSLTransport
 
 logging.disable()  # Refused connections are expected.
@@ -27,12 +29,22 @@ def with_kafka_errors(begin_tls):
 KafkaSSLTransport.__init__ = with_kafka_errors(KafkaSSLTransport.__init__)
 
 
+class Tokens(AbstractTokenProvider):
+    def __init__(self, reporter, client):
+        self.tokens, self.client = reporter.tokens, client
+
+    def token(self):
+        return with_tokens.fresh(self.tokens, self.client)[0]
+
+
 def settings(reporter, client):
+    oauth = {"sasl_mechanism": "OAUTHBEARER", "sasl_oauth_token_provider": Tokens(reporter, client)}
     return {"bootstrap_servers": reporter.servers.split(","), "client_id": client.name,
             "security_protocol": "SASL_SSL", "ssl_cafile": reporter.ca,
             "sasl_mechanism": "SCRAM-SHA-256", "sasl_plain_username": client.user,
             "sasl_plain_password": client.password,
-            "reconnect_backoff_max_ms": 1000, "metrics_enabled": False}
+            "reconnect_backoff_max_ms": 1000, "metrics_enabled": False} | (
+                oauth if client.user in plan.OAUTH_USERS else {})
 
 
 def produce(reporter, client):

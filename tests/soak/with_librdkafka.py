@@ -5,6 +5,7 @@ import time
 
 import plan
 import tools
+import with_tokens
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 
@@ -17,6 +18,10 @@ def settings(servers, ca, user, password):
 def settings_of(reporter, client):
     chosen = settings(reporter.servers, reporter.ca, client.user,
                       client.password) | {"client.id": client.name}
+    if client.user in plan.OAUTH_USERS:
+        del chosen["sasl.username"], chosen["sasl.password"]
+        return chosen | {"sasl.mechanism": "OAUTHBEARER",
+                         "oauth_cb": lambda _: with_tokens.fresh(reporter.tokens, client)}
     if client.user not in plan.CERTIFICATE_USERS:
         return chosen
     files = os.path.join(os.path.dirname(reporter.ca), client.user)

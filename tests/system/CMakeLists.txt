@@ -135,6 +135,7 @@ set_tests_properties("system: tests of the published Rust client" PROPERTIES TIM
 lance_system_test("Kafka's clients" SCRIPT kafka_clients_test.py ARGS OneNode)
 lance_system_test("Kafka's clients, three nodes" SCRIPT kafka_clients_test.py ARGS ThreeNodes)
 lance_system_test("Kafka's clients with authentication" SCRIPT kafka_access_test.py)
+lance_system_test("tokens of issuers" SCRIPT oauth_test.py)
 lance_system_test("Kafka's requests by right" SCRIPT kafka_rights_test.py)
 lance_system_test("ACLs, logins and the audit log" SCRIPT acl_test.py)
 lance_system_test("subjects of certificates, and passwords" SCRIPT principals_test.py)

@@ -24,6 +24,7 @@ import gaps_in_upgrade
 import group_test
 import groups_in_upgrade
 import harness
+import issuers_in_upgrade
 import keep_for_in_upgrade
 import level_4_features
 import long_ids_in_upgrade
@@ -47,7 +48,7 @@ WAL_LEVEL = 4  # From this format level on, nodes have write-ahead logs.
 FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.TransactionsAndCompaction,
             offsets_in_upgrade.OffsetsWithoutPlace, throttles_in_upgrade.Throttles,
             long_ids_in_upgrade.LongTransactionalIds, groups_in_upgrade.GroupsNeverExpire,
-            keep_for_in_upgrade.KeepFor,
+            keep_for_in_upgrade.KeepFor, issuers_in_upgrade.Issuers,
             gaps_in_upgrade.Gaps,
             streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements)
 

@@ -1,0 +1,466 @@
+"""Logins with the tokens of an issuer: SASL OAUTHBEARER, LWP, the console's JSON and /admin.
+
+    oauth_test.py <bindir> [TestClass[.test_name] ...]"""
+
+import glob
+import hmac
+import json
+import os
+import select
+import socket
+import ssl
+import struct
+import sys
+import time
+import unittest
+
+import auth_test
+import certificates
+import harness
+import lwp
+from mock_issuer import MockIssuer, encoded
+
+sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
+import raw  # noqa: E402
+import tools  # noqa: E402
+
+SECONDS = 60.0
+PRODUCE, FETCH, HANDSHAKE, CREATE_ACLS, AUTHENTICATE = 0, 1, 17, 30, 36
+TOPIC_FORBIDDEN, LOGIN_FAILED = 29, 58
+DENY, ALLOW = 2, 3
+
+
+def produce_body(topic):
+    record = b"\x0e\0\0\0\x01\x02x\0"
+    now_ms = int(time.time() * 1000)
+    checked = struct.pack(">hiqqqhii", 0, 0, now_ms, now_ms, -1, -1, -1, 1) + record
+    batch = struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, lwp.crc32c(checked)) + checked
+    return (raw.text(None) + struct.pack(">hi", -1, 30_000) +
+            raw.one_partition(topic, f"i{len(batch)}s", len(batch), batch))
+
+
+class Connection:
+    """A connection of Kafka's protocol over TLS. A closed one raises an OSError."""
+
+    def __init__(self, address, ca):
+        self.socket = ssl.create_default_context(cafile=ca).wrap_socket(
+            socket.create_connection(address, SECONDS), server_hostname="localhost")
+
+    @staticmethod
+    def frame(key, version, body):
+        request = struct.pack(">hhi", key, version, 1) + raw.text("test") + body
+        return struct.pack(">i", len(request)) + request
+
+    def read(self, count):
+        data = b""
+        while len(data) < count:
+            if not (piece := self.socket.recv(count - len(data))):
+                raise ConnectionError("the node has closed the connection")
+            data += piece
+        return data
+
+    def answer(self):
+        return raw.Answer(self.read(*struct.unpack(">i", self.read(4)))[4:])
+
+    def ask(self, key, version, body):
+        self.socket.sendall(self.frame(key, version, body))
+        return self.answer()
+
+    def authenticate(self, mechanism, message):
+        """Returns the error, its message, and the lifetime of the login in milliseconds."""
+        assert self.ask(HANDSHAKE, 1, raw.text(mechanism)).take("h") == (0,)
+        answer = self.ask(AUTHENTICATE, 1, struct.pack(">i", len(message)) + message.encode())
+        return *answer.take("h"), answer.text(), answer.take("iq")[1]
+
+    def log_in(self, token):
+        return self.authenticate("OAUTHBEARER", f"n,,\1auth=Bearer {token}\1traceId=7\1\1")
+
+    def produce(self, topic="orders"):
+        return self.ask(PRODUCE, 3, produce_body(topic)).one_partition("ih")[1]
+
+
+class WithIssuer(harness.Test):
+    """A node has TLS, the administrator `root`, and two issuers that start() may configure."""
+
+    @classmethod
+    def setUpClass(cls):
+        certificates.need_openssl()
+        cls.made = certificates.Certificates(harness.temp_dir())
+        cls.made.authority("ca")
+        cls.made.make("node", "ca")
+
+    def setUp(self):
+        self.root = harness.temp_dir()
+        self.issuer = self.new_issuer()
+
+    def new_issuer(self):
+        issuer = MockIssuer(self.root).start()
+        self.addCleanup(issuer.stop)
+        return issuer
+
+    def start(self, issuers=None, with_rules=True):
+        access = auth_test.Access(self.root)
+        self.secret = access.token("root")
+        access.allow("token:root", "all", "*")
+        self.token_file = os.path.join(self.root, "root.token")
+        with open(self.token_file, "w", encoding="ascii") as file:
+            file.write(self.secret)
+        tls = (f'[tls]\ncert = "{self.made.path("node.crt")}"\n'
+               f'key = "{self.made.path("node.key")}"\nallow_plaintext = true\n')
+        self.broker = harness.Broker(
+            config=access.config(with_rules, (issuers or self.issuer.config()) + tls),
+            root=self.root)
+        self.addCleanup(self.broker.kill)
+        self.broker.start()
+        self.lnc("topic", "create", "orders")
+
+    def lnc(self, *words):
+        done = self.broker.lnc(*words, env={"LANCE_TOKEN_FILE": self.token_file})
+        self.assertEqual(done.code, 0, done)
+        return done.text
+
+    def connect(self):
+        line = Connection(self.broker.address(), self.made.path("ca.crt"))
+        self.addCleanup(line.socket.close)
+        return line
+
+    def attempt(self, token):
+        """Returns a connection and the answer to its login. Like a client, the method connects
+        again when the node closes the connection."""
+        deadline = time.monotonic() + SECONDS
+        while True:
+            try:
+                line = self.connect()
+                return line, line.log_in(token)
+            except OSError:
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(0.1)
+
+    def logged_in(self, token):
+        line, (error, message, _) = self.attempt(token)
+        self.assertEqual(error, 0, message)
+        return line
+
+    def assert_login_refused(self, token, reason):
+        _, (error, message, _) = self.attempt(token)
+        self.assertEqual(error, LOGIN_FAILED)
+        self.assertIn(reason, message)
+
+    def as_root(self):
+        line = self.connect()
+        self.assertEqual(line.authenticate("PLAIN", f"\0root\0{self.secret}")[0], 0)
+        return line
+
+    def add_acl(self, principal, permission=ALLOW):
+        """The ACL is for all operations on the topic orders."""
+        answer = self.as_root().ask(CREATE_ACLS, 1, raw.listed([
+            b"\2" + raw.text("orders") + b"\3" + raw.text(principal) + raw.text("*") +
+            bytes([2, permission])]))
+        self.assertEqual(answer.take("iih")[2], 0, answer.text())
+
+    def assert_produce_gives(self, line, error):
+        self.assertTrue(harness.wait_until(lambda: line.produce() == error, SECONDS, 0.1))
+
+    def http(self, path, token):
+        """Returns status and body. The node answers 503 while it fetches keys."""
+        answers = []
+
+        def decided():
+            answers.append(self.broker.http(path, headers={"Authorization": f"Bearer {token}"}))
+            return answers[-1][0] != 503
+
+        harness.wait_up_to(decided, SECONDS, 0.1)
+        return answers[-1][::2]
+
+    def assert_problem(self, kind, present=True):
+        def listed():
+            status, body = self.http("/api/now", self.secret)
+            return status == 200 and present == any(
+                each["id"].partition(":")[0] == kind for each in json.loads(body)["problems"])
+
+        self.assertTrue(harness.wait_until(listed, SECONDS, 0.2), kind)
+
+
+class Tokens(WithIssuer):
+    def test_wrong_tokens_are_refused_with_their_reason_and_stand_in_no_log(self):
+        other = self.new_issuer()
+        self.issuer.add_key("curve", "ES256")
+        self.issuer.add_key("padded", "PS256")
+        self.start(self.issuer.config(require={"sub": ["shop", "system:serviceaccount:shop:*"]}) +
+                   other.config("other:"))
+        make = self.issuer.token
+        header, claims, signature = (good := make("shop", key="first")).split(".")
+        hmac_text = f"{encoded({'alg': 'HS256', 'kid': 'first'})}.{claims}"
+        public_key = self.issuer.published["first"]["n"].encode()
+        wrong = {
+            "expired": make("shop", -5),
+            "no expiry": make("shop", exp=None),
+            "becomes valid in": make("shop", 9000, nbf=time.time() + 3600),
+            "audience is 'account', not 'lance'": make("shop", aud=["account"]),
+            "issuer is 'https://elsewhere'": make("shop", iss="https://elsewhere"),
+            "was altered": f"{header}.{make('root').split('.')[1]}.{signature}",
+            "has not signed it": other.token("shop", iss=self.issuer.url),
+            "signature is wrong": make("shop", key="curve", header={"kid": "first"}),
+            "unsigned": f"{encoded({'alg': 'none'})}.{claims}.",
+            "algorithm is 'HS256'":
+                f"{hmac_text}.{encoded(hmac.digest(public_key, hmac_text.encode(), 'sha256'))}",
+            "crit": make("shop", header={"crit": ["b64"]}),
+            "names no user": make(None),
+            "require does not admit": make("system:serviceaccount:other:shop"),
+            "only refers to its groups": make("shop", _claim_names={"groups": "src1"})}
+        for token in (good, make("shop", key="curve"), make("shop", key="padded"),
+                      make("system:serviceaccount:shop:web", aud=["other", "lance"])):
+            self.logged_in(token)
+        self.logged_in(other.token("shop"))
+        for reason, token in wrong.items():
+            with self.subTest(reason), self.broker.client() as client:
+                self.assert_login_refused(token, reason)
+                accepted, message = auth_test.authenticate(client, token)
+                self.assertFalse(accepted)
+                self.assertIn(reason, message)
+                for path in ("/api/topics", "/admin/config"):
+                    status, body = self.http(path, token)
+                    self.assertEqual(status, 401)
+                    self.assertIn(reason, body)
+        self.assert_login_refused("opaque", "no signed JWT")
+        self.assert_metric(self.broker, "lance_auth_failures_total", 4, reason="expired_token")
+        self.assert_logged("token:sso:shop.*login failed", self.broker)
+        self.broker.stop()
+        for token in (good, *wrong.values()):
+            for part in filter(None, token.split(".")[1:]):
+                self.assertNotIn(part[:40], self.broker.log())
+
+    def test_a_token_with_200_groups_works_in_all_protocols(self):
+        self.start()
+        token = self.issuer.token("Jane Doe", groups=[f"/Team {n:090}" for n in range(200)])
+        self.assertGreater(len(token), 20_000)
+        self.assertEqual(self.http("/admin/config", token)[0], 403)
+        self.lnc("acl", "allow", f"group:sso:/Team%20{199:090}", "all", "*", "--cluster")
+        self.assert_produce_gives(self.logged_in(token), 0)
+        with self.broker.client() as client:
+            self.assertTrue(auth_test.authenticate(client, token)[0])
+            self.assertIn("orders", str(client.list()))
+        self.assertIn("[[auth.issuer]]", self.http("/admin/config", token)[1])
+        self.assertEqual(json.loads(self.http("/api/session", token)[1])["identity"],
+                         "token:sso:Jane%20Doe")
+        self.assertIn("orders", self.http("/api/topics", token)[1])
+        self.assertNotIn("orders", self.http("/api/topics", self.issuer.token("Jane Doe"))[1])
+
+
+class Rights(WithIssuer):
+    def test_no_login_before_the_first_acl(self):
+        self.start(with_rules=False)
+        self.assert_login_refused(self.issuer.token("shop"), "no ACL or rule")
+
+    def test_names_and_groups_belong_to_their_issuer(self):
+        other = self.new_issuer()
+        self.start(self.issuer.config() + other.config("other:"))
+        self.assertEqual(self.logged_in(self.issuer.token("root")).produce(), TOPIC_FORBIDDEN)
+        self.add_acl("User:sso:shop")
+        self.add_acl("Group:sso:writers")
+        self.assert_produce_gives(self.logged_in(self.issuer.token("ann", groups=["writers"])), 0)
+        self.assert_produce_gives(self.logged_in(self.issuer.token("shop")), 0)
+        for user, groups in (("shop", ["writers"]), ("sso:shop", ["sso:writers"])):
+            self.assertEqual(self.logged_in(other.token(user, groups=groups)).produce(),
+                             TOPIC_FORBIDDEN)
+
+    def test_only_an_empty_prefix_joins_names(self):
+        self.start(self.issuer.config("") + self.new_issuer().config("other:"))
+        self.assert_produce_gives(self.logged_in(self.issuer.token("root")), 0)
+        self.assert_problem("issuer_shares_users")
+        for name in ("*", "ANONYMOUS", "CN=shop", "other:shop"):
+            self.assert_login_refused(self.issuer.token(name), "reserved name")
+        self.assert_login_refused(self.issuer.token("a", groups=["other:admins"]), "reserved name")
+
+    def test_a_deny_for_any_group_counts(self):
+        self.start()
+        self.add_acl("User:sso:ann")
+        groups = [f"g{number:03}" for number in range(200)]
+        line = self.logged_in(self.issuer.token("ann", groups=groups))
+        self.assert_produce_gives(line, 0)
+        self.add_acl("Group:sso:g199", DENY)
+        self.assert_produce_gives(line, TOPIC_FORBIDDEN)
+        self.assertEqual(self.logged_in(self.issuer.token("ann", groups=groups)).produce(),
+                         TOPIC_FORBIDDEN)
+
+    def test_a_second_login_keeps_the_user_and_replaces_the_groups(self):
+        self.start()
+        self.add_acl("Group:sso:writers")
+        line = self.logged_in(self.issuer.token("ann", groups=["writers"]))
+        self.assert_produce_gives(line, 0)
+        error, _, lifetime_ms = line.log_in(self.issuer.token("ann", 86_400))
+        self.assertEqual(error, 0)
+        self.assertTrue(3_000_000 < lifetime_ms <= 3_600_000, lifetime_ms)
+        self.assertEqual(line.produce(), TOPIC_FORBIDDEN)
+        error, message, _ = line.log_in(self.issuer.token("bob", groups=["writers"]))
+        self.assertEqual(error, LOGIN_FAILED)
+        self.assertIn("the same user", message)
+
+
+class Expiry(WithIssuer):
+    def setUp(self):
+        super().setUp()
+        self.start()
+        self.add_acl("User:sso:shop")
+        self.assert_produce_gives(self.logged_in(self.issuer.token("shop")), 0)
+
+    def with_short_login(self, story):
+        """Runs the story with a connection and the end of its login. A slow machine may pass that
+        end before the story has begun its request, so the story is repeated with longer logins."""
+        for lifetime_s in (1, 4, 16):
+            line, (error, _, lifetime_ms) = self.attempt(
+                self.issuer.token("shop", exp=time.time() + lifetime_s))
+            try:
+                if error == 0:
+                    self.assertTrue(0 < lifetime_ms <= 1000 * lifetime_s, lifetime_ms)
+                    return story(line, time.monotonic() + lifetime_ms / 1000 + 0.1)
+            except OSError:
+                pass
+        return self.fail("the node has ended each connection")
+
+    @staticmethod
+    def sleep_until(end):
+        time.sleep(max(0, end - time.monotonic()))
+
+    def test_an_idle_connection_may_only_log_in_again(self):
+        def renew(line, end):
+            self.sleep_until(end)
+            return line.log_in(self.issuer.token("shop"))[0], line.produce()
+
+        def go_on(line, end):
+            self.sleep_until(end)
+            self.assertRaises(OSError, line.produce)
+
+        self.assertEqual(self.with_short_login(renew), (0, 0))
+        self.with_short_login(go_on)
+
+    def test_a_produce_that_has_begun_is_served(self):
+        def story(line, end):
+            frame = line.frame(PRODUCE, 3, produce_body("orders"))
+            line.socket.sendall(frame[:24])  # The topic is in the remaining bytes.
+            self.sleep_until(end + 1.1)  # The node looks at all logins every second.
+            line.socket.sendall(frame[24:])
+            return line.answer().one_partition("ih")[1]
+
+        self.assertEqual(self.with_short_login(story), 0)
+
+    def test_a_waiting_fetch_ends_empty(self):
+        def story(line, end):
+            writer = self.as_root()
+            offset = writer.ask(PRODUCE, 3, produce_body("orders")).one_partition("ihq")[2] + 1
+            line.socket.sendall(line.frame(
+                FETCH, 4, struct.pack(">iiiib", -1, 20_000, 1, 1 << 20, 0) +
+                raw.one_partition("orders", "qi", offset, 1 << 20)))
+            select.select([line.socket], [], [], max(0, end + 10 - time.monotonic()))
+            self.assertEqual(writer.produce(), 0)
+            answer = line.answer()
+            answer.take("i")
+            _, error, _, _, _, length = answer.one_partition("ihqqii")
+            return error, max(length, 0)
+
+        self.assertEqual(self.with_short_login(story), (0, 0))
+
+    def test_lwp_serves_no_request_after_the_end(self):
+        for lifetime_s in (1, 4, 16):
+            end = time.time() + lifetime_s
+            token = self.issuer.token("shop", exp=end)
+            with self.broker.client() as renewing, self.broker.client() as late:
+                if not all(auth_test.authenticate(each, token)[0] for each in (renewing, late)):
+                    continue
+                time.sleep(lifetime_s + 0.1)
+                self.assertTrue(auth_test.authenticate(renewing, self.issuer.token("shop"))[0])
+                self.assertIn("orders", str(renewing.list()))
+                self.assertRaises(ConnectionError, late.list)
+                return
+        self.fail("no login has succeeded")
+
+    def test_librdkafka_writes_through_several_tokens_and_a_new_key(self):
+        try:
+            sys.path.insert(0, tools.python_packages())
+        except tools.Missing as missing:
+            raise unittest.SkipTest(str(missing)) from missing
+        from confluent_kafka import Producer
+
+        issued, outcomes = [], []
+
+        def fresh_token(_):
+            # A token that expires on its way is refused, and librdkafka then retries with the next.
+            issued.append(time.time() + 3)
+            return self.issuer.token("shop", exp=issued[-1]), issued[-1]
+
+        producer = Producer({
+            "bootstrap.servers": "{}:{}".format(*self.broker.address()), "log_level": 0,
+            "security.protocol": "SASL_SSL", "ssl.ca.location": self.made.path("ca.crt"),
+            "sasl.mechanism": "OAUTHBEARER", "oauth_cb": fresh_token,
+            "on_delivery": lambda error, _: outcomes.append(error)})
+        self.issuer.add_key("second")
+        sent, deadline = 0, time.monotonic() + 2 * SECONDS
+        while (len(issued) < 4 or len(outcomes) < sent) and time.monotonic() < deadline:
+            if len(issued) < 4:
+                producer.produce("orders", "x")
+                sent += 1
+            producer.poll(0)
+            time.sleep(0.1)
+        self.assertGreaterEqual(len(issued), 4)
+        self.assertEqual(outcomes, [None] * sent)
+
+
+class Keys(WithIssuer):
+    def test_a_new_key_is_fetched_and_an_unpublished_one_refused(self):
+        self.start()
+        self.logged_in(self.issuer.token("shop"))
+        self.issuer.add_key("second", "ES256")
+        self.issuer.withdraw("first")
+        self.logged_in(self.issuer.token("shop"))
+        self.assert_login_refused(self.issuer.token("shop", key="first"), "does not publish")
+
+    def test_a_node_restarts_while_its_issuer_is_away(self):
+        self.start(self.issuer.config(refresh_s=1))
+        self.assertTrue(harness.wait_until(
+            lambda: glob.glob(os.path.join(self.broker.data_dir, "issuer-*.json")), SECONDS))
+        self.issuer.away = True
+        self.issuer.answers.clear()
+        self.broker.restart()
+        self.logged_in(self.issuer.token("shop"))
+        self.issuer.answers.set()
+        self.assert_problem("issuer_unreached")
+        self.logged_in(self.issuer.token("shop"))
+        self.issuer.away = False
+        self.assert_problem("issuer_unreached", present=False)
+
+    def test_a_node_without_keys_starts_and_lets_clients_retry(self):
+        self.issuer.away = True
+        self.start(self.issuer.config(refresh_s=1))
+        self.assert_problem("issuer_without_keys")
+        self.assertRaises(OSError, self.connect().log_in, self.issuer.token("shop"))
+        self.assertGreater(self.broker.metrics().value("lance_issuer_fetch_failures_total"), 0)
+        self.issuer.away = False
+        self.logged_in(self.issuer.token("shop"))
+
+    def test_keys_behind_a_token_and_in_a_file(self):
+        def for_the_node(request):
+            if request.headers["Accept"] == "application/json":
+                return 406, b""
+            allowed = request.headers["Authorization"] == "Bearer second"
+            return (200, self.issuer.jwks()) if allowed else (403, b"")
+
+        def write(name, text):
+            with open(path := os.path.join(self.root, name), "w", encoding="ascii") as file:
+                file.write(text)
+            return path
+
+        self.issuer.routes["GET", "/openid/v1/jwks"] = for_the_node
+        other = self.new_issuer()
+        self.start(self.issuer.config("k8s:", url="api", jwks_token_file=write("own", "first\n"),
+                                      jwks_url=self.issuer.url + "/openid/v1/jwks", refresh_s=1) +
+                   other.config(jwks_file=write("jwks", json.dumps(other.jwks()))))
+        self.logged_in(other.token("shop"))
+        self.assertEqual(other.requests, [])
+        self.assert_problem("issuer_without_keys")
+        write("own", "second\n")
+        self.logged_in(self.issuer.token("system:serviceaccount:shop:web", iss="api"))
+
+
+if __name__ == "__main__":
+    harness.main()
