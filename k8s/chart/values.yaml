@@ -64,6 +64,16 @@ auth:
   # The Secret has the token "admin" as "password", and the file of `lnc token create` as "tokens".
   # Without a name, a Job creates NAME-admin.
   existingSecret: ""
+  # Pods of these namespaces log in with their service accounts, as
+  # User:k8s:system:serviceaccount:NAMESPACE:NAME. A name may hold "*".
+  serviceAccounts:
+    namespaces: []
+    # `kubectl get --raw /.well-known/openid-configuration` shows the issuer of a cluster.
+    issuer: https://kubernetes.default.svc.cluster.local
+    audience: lance
+  # Each identity provider has the keys of [[auth.issuer]]: url, audience, prefix, require, ...
+  # The NetworkPolicy lets the nodes reach port 443; other ports need networkPolicy.extraEgress.
+  issuers: []
 
 # Kafka's clients outside of Kubernetes reach all partitions through one address.
 external:

@@ -66,6 +66,19 @@ class Chart(harness.Test):
             with self.subTest(values), self.assertRaisesRegex(AssertionError, named):
                 chart("--set", values)
 
+    def test_issuers_and_service_accounts(self):
+        issuer = {"url": "https://sso.example.com", "audience": "lance", "prefix": "sso:",
+                  "require": {"org.id": ["a", "b"]}, "refresh_s": 600}
+        objects = chart("--set-json", f"auth.issuers={json.dumps([issuer])}",
+                        "--set", "auth.serviceAccounts.namespaces={shop}")
+        given, accounts = tomllib.loads(node_file(objects, "config"))["auth"]["issuer"]
+        self.assertEqual(given, issuer)
+        self.assertEqual(accounts["require"], {"sub": ["system:serviceaccount:shop:*"]})
+        pod = one(objects, "StatefulSet")["spec"]["template"]["spec"]
+        mounts = {each["mountPath"]: each["name"] for each in pod["containers"][0]["volumeMounts"]}
+        self.assertIn(mounts[os.path.dirname(accounts["jwks_token_file"])],
+                      [each["name"] for each in pod["volumes"] if "projected" in each])
+
     def test_defaults_require_tls_and_authentication(self):
         config = tomllib.loads(node_file(chart(), "config"))
         self.assertEqual(set(config["tls"]), {"cert", "key", "ca"})

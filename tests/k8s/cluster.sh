@@ -87,7 +87,7 @@ _control_plane() {
   ip -n outside route add 192.0.2.0/29 via 198.51.100.1
   : >resolv.conf; mount --bind resolv.conf /etc/resolv.conf
 
-  openssl req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN=api -addext "subjectAltName=IP:$api,IP:10.96.0.1" \
+  openssl req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN=api -addext "subjectAltName=IP:$api,IP:10.96.0.1,DNS:kubernetes.default.svc" \
     -keyout api.key -out api.crt 2>/dev/null
   local token; token=$(openssl rand -hex 16); echo "$token,admin,admin,system:masters" >api.csv
   cat >kubeconfig <<END

@@ -12,6 +12,37 @@ UPGRADE = "helm upgrade lance k8s/chart --reuse-values --timeout 15m"
 NODE_PORT = "external.type=NodePort,external.host=192.0.2.1,external.allowInsecure=true"
 DELAY_MAX_SECONDS = 2
 
+ACCOUNT_POD = """
+apiVersion: v1
+kind: Pod
+metadata: {name: writer}
+spec:
+  nodeName: machine-1
+  securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+  volumes:
+    - name: lance-token
+      projected: {sources: [{serviceAccountToken: {path: token, audience: lance, expirationSeconds: 600}}]}
+  containers:
+    - name: writer
+      image: client:1
+      volumeMounts: [{name: lance-token, mountPath: /lance-token}]
+      securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}"""
+# The program prints the outcome of one record, or the reason for which its login is refused.
+ACCOUNT_WRITER = """
+import sys, time
+from confluent_kafka import KafkaError, Producer
+outcomes = []
+producer = Producer({
+    "bootstrap.servers": sys.argv[1], "security.protocol": "SASL_SSL", "ssl.ca.pem": CA,
+    "sasl.mechanism": "OAUTHBEARER", "message.timeout.ms": 120_000,
+    "oauth_cb": lambda _: (open("/lance-token/token").read(), time.time() + 60),
+    "error_cb": lambda error: error.code() == KafkaError._AUTHENTICATION and outcomes.append(error)})
+producer.produce("orders", "from-a-pod", on_delivery=lambda error, _: outcomes.append(error or "stored"))
+while not outcomes:
+    producer.poll(1)
+print(outcomes[0])
+"""
+
 
 class Story(sandbox.Namespace):
     def __init__(self):
@@ -107,6 +138,22 @@ class Chart(Story):
         self.manual("resources")
         assert self.pod_ids() == pods
         assert "token:shop" in self.lnc("quota list")
+
+    def step_service_accounts(self):
+        self.manual("service accounts")
+        self.settle()
+        write = f"""kubectl exec -i writer -- python3 - lance-client.{self.name}.svc:1992"""
+        program = f"CA = {self.secret('lance-tls', 'ca.crt')!r}\n{ACCOUNT_WRITER}"
+        outcomes = {}
+        for name in ("shop", "stranger"):
+            home = sandbox.Namespace(name)
+            home.run("kubectl apply -f -; kubectl wait --for condition=Ready pod/writer --timeout 5m",
+                     ACCOUNT_POD)
+            outcomes[name] = home.run(write, program)
+            home.run("kubectl delete pod writer --now")
+        assert "stored" in outcomes["shop"], outcomes
+        assert "require does not admit" in outcomes["stranger"], outcomes
+        assert "from-a-pod" in self.lnc("consume --topic orders")
 
     def step_new_password(self):
         pods = self.pod_ids()

@@ -43,6 +43,36 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- $issuers := .Values.auth.issuers | default list -}}
+{{- with dig "serviceAccounts" "namespaces" list .Values.auth -}}
+{{- $subjects := list -}}
+{{- range . }}{{ $subjects = append $subjects (printf "system:serviceaccount:%s:*" .) }}{{ end -}}
+{{- $issuers = append $issuers (dict
+  "url" (dig "serviceAccounts" "issuer" "https://kubernetes.default.svc.cluster.local" $.Values.auth)
+  "audience" (dig "serviceAccounts" "audience" "lance" $.Values.auth)
+  "prefix" "k8s:"
+  "require" (dict "sub" $subjects)
+  "jwks_url" "https://kubernetes.default.svc/openid/v1/jwks"
+  "jwks_token_file" "/etc/lance-account/token"
+  "ca" "/etc/lance-account/ca.crt") -}}
+{{- end -}}
+{{- range $issuers }}
+[[auth.issuer]]
+{{- range $key, $value := . }}
+{{- if kindIs "map" $value }}
+{{- $pairs := list }}
+{{- range $claim, $each := $value }}{{ $pairs = append $pairs (printf "%s = %s" (toRawJson $claim) (toRawJson $each)) }}{{ end }}
+{{ $key }} = { {{ join ", " $pairs }} }
+{{- else }}
+{{ $key }} = {{ toRawJson $value }}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* The template prints "true" if pods may log in with their service accounts. */}}
+{{- define "lance.trustsAccounts" -}}
+{{- if dig "serviceAccounts" "namespaces" list .Values.auth }}true{{ end -}}
 {{- end }}
 
 {{/* The template prints the file of `lnc apply`, or nothing if the values name no resources. */}}

@@ -21,6 +21,9 @@
 {{- if and (or .users .acls .rules) (not .auth.enabled) -}}
 {{- fail "users, acls and rules need auth.enabled=true" -}}
 {{- end -}}
+{{- if and (or .auth.issuers (include "lance.trustsAccounts" $)) (not (and .auth.enabled .tls.enabled)) -}}
+{{- fail "auth.issuers and auth.serviceAccounts need auth.enabled=true and tls.enabled=true" -}}
+{{- end -}}
 {{- $seen := list "admin" -}}
 {{- range .users -}}
 {{- if has .name $seen -}}

@@ -47,6 +47,10 @@ spec:
     # The init container asks the Kubernetes API for the zone.
     - ports: [{port: 443}, {port: 6443}]
     {{- end }}
+    {{- if or $.Values.auth.issuers (include "lance.trustsAccounts" $) }}
+    # The nodes fetch the keys of issuers, and the Kubernetes API may be one of them.
+    - ports: [{port: 443}{{ if include "lance.trustsAccounts" $ }}, {port: 6443}{{ end }}]
+    {{- end }}
     {{- with .extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -121,7 +121,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/lance}
             - {name: settings, mountPath: /etc/lance, readOnly: true}
-            {{- range $volume, $used := dict "tls" .Values.tls.enabled "admin" .Values.auth.enabled "zone" .Values.zones.fromNode }}
+            {{- range $volume, $used := dict "tls" .Values.tls.enabled "admin" .Values.auth.enabled "zone" .Values.zones.fromNode "account" (include "lance.trustsAccounts" .) }}
             {{- if $used }}
             - {name: {{ $volume }}, mountPath: /etc/lance-{{ $volume }}, readOnly: true}
             {{- end }}
@@ -141,6 +141,8 @@ spec:
         {{- end }}
         {{- if .Values.zones.fromNode }}
         - {name: zone, emptyDir: {sizeLimit: 8Mi}}
+        {{- end }}
+        {{- if or .Values.zones.fromNode (include "lance.trustsAccounts" .) }}
         - name: account
           projected:
             sources:
