@@ -50,7 +50,7 @@ std::optional<tl::unexpected<client::failure>> rights_are_unknown(const request&
   if (authorizer{*asked.book, asked.who}.can_decide())
     return std::nullopt;
   return client::refuse(errc::forward_failed,
-                        "this node does not know the rules of the cluster yet; try again");
+                        "this node does not know the ACLs of the cluster yet; try again");
 }
 
 std::optional<tl::unexpected<client::failure>> access_is_hidden(const request& asked) {

@@ -11,6 +11,7 @@
 #include "actors/metadata/metadata_cluster.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "cluster/security/acl_flaws.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "storage/segments/retention_grace.hpp"
@@ -412,6 +413,8 @@ void metadata_actor::handle(control_request& request) {
       answer.features.emplace_back(wire::copied_batches_feature);
     if (directory_.formats().level() >= runtime::idle_fetches_level)
       answer.features.emplace_back(wire::idle_fetches_feature);
+    if (options_.access != nullptr && options_.access->current()->kafka_principals)
+      answer.features.emplace_back(cluster::kafka_principals_feature);
     answer.backend = options_.backend;
     answer.http = options_.http;
     answer.flush_us = static_cast<std::uint32_t>(options_.flush_ns() / us_in_ns);

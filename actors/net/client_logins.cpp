@@ -232,7 +232,7 @@ void client_logins::authenticate(connection& from, byte_view payload) {
   std::string name;
   const auto verdict = book_->tokens.judge(payload, with_.host.wall_ms() / 1000, name);
   if (verdict == cluster::token_verdict::unknown && !book_->complete)
-    return from.refuse(errc::forward_failed, "the cluster's tokens are being loaded; try again");
+    return from.refuse(errc::forward_failed, "the cluster's users are being loaded; try again");
   std::optional refusal = verdict == cluster::token_verdict::expired
                               ? login_failure::expired
                               : login_failure::wrong_credentials;

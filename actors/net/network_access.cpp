@@ -303,7 +303,7 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
   }
   if (judged == permission::not_yet) {
     if (!keep_unjudged(from, frame, payload))
-      from.refuse(errc::forward_failed, "the cluster's access rules are being loaded; try again");
+      from.refuse(errc::forward_failed, "the cluster's ACLs are being loaded; try again");
     return false;
   }
   if (knows(from) && payload.size() >= 4 && what != nullptr && what->asks.right &&
@@ -319,7 +319,7 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
                     ? "Authentication required"
                     : "Authentication required: " + from.client.subject_refusal);
   else
-    from.refuse(errc::not_authorized, "permission denied: no access rule allows this request");
+    from.refuse(errc::not_authorized, "permission denied: no ACL or rule allows this request");
   return false;
 }
 

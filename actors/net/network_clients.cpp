@@ -111,7 +111,7 @@ void network_actor::report_denial(connection& of, std::string_view request,
                                  .resource = to_text(right->resource),
                                  .name = name,
                                  .operation = to_text(right->operation),
-                                 .message = "no rule or ACL allows the request"});
+                                 .message = "no ACL or rule allows the request"});
 }
 
 void network_actor::note_hello(connection& from, byte_view payload) {

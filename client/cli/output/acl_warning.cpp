@@ -1,5 +1,7 @@
 #include "client/cli/output/acl_warning.hpp"
 
+#include <algorithm>
+
 #include "client/admin/admin.hpp"
 #include "client/cli/output/acl_text.hpp"
 #include "cluster/security/acl_flaws.hpp"
@@ -17,6 +19,10 @@ std::string warning_of(const wire::acl& entry) {
 std::string warning_of_principal(admin& server, const wire::acl& entry) {
   if (!cluster::needs_kafka_principals(entry.principal) ||
       server.offers(cluster::kafka_principals_feature))
+    return {};
+  // The node may have answered the first Hello before it had loaded the state of its cluster.
+  if (const auto hello = server.hello();
+      hello && std::ranges::count(hello->features, cluster::kafka_principals_feature) > 0)
     return {};
   return "ACL " + acl_arguments(entry) +
          " matches no client in this cluster: subjects and groups need a finished upgrade to "
