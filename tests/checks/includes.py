@@ -39,6 +39,7 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
         "client/cli/*inspect*": ["storage/"],
         "client/cli/commands/access_files.*": ["cluster/", "storage/"],
         "client/cli/*/cluster_*": ["cluster/health/"],  # judges for servers that do not
+        "client/cli/input/identity_word.cpp": ["cluster/security/"],
         "client/cli/output/acl_warning.cpp": ["cluster/security/"],
         "client/cli/output/topic_text.*": ["cluster/health/"]}
 
