@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/auth/bearer_mechanism.hpp"
 #include "actors/auth/quota_book.hpp"
 #include "actors/auth/scram_mechanism.hpp"
+#include "actors/auth/trusted_issuers.hpp"
 #include "actors/clients/client_table.hpp"
 #include "actors/messages/limits.hpp"
 #include "actors/net/inner_line.hpp"
@@ -51,7 +53,8 @@ bool client_logins::knows(const connection& which) {
 
 std::uint32_t client_logins::payload_limit_of(const connection& which) {
   const bool stranger = book().enabled && !book_->anonymous && which.client.who == nullptr;
-  return stranger ? std::min(stranger_frame_bytes, with_.max_frame_bytes) : with_.max_frame_bytes;
+  const auto login_bytes = book_->issuers != nullptr ? issuer_frame_bytes : stranger_frame_bytes;
+  return stranger ? std::min(login_bytes, with_.max_frame_bytes) : with_.max_frame_bytes;
 }
 
 void client_logins::renew(connection& of) {
@@ -80,6 +83,7 @@ void client_logins::drop_revoked_logins() {
 }
 
 void client_logins::drop_login(connection& of) {
+  of.client.login_ends_ns = client_notes::never_ends_ns;
   set_caller(of, book_->with_login(of.client.current_caller(), std::nullopt));
   if (of.client.who == nullptr)
     uncount(of);
@@ -132,6 +136,12 @@ void client_logins::uncount(connection& of) const {
 }
 
 std::optional<std::string_view> client_logins::log_in(connection& which, client_login login) {
+  // Stored tokens may replace each other, as the clients of released versions expect.
+  if (const auto& previous = which.client.current_caller().login;
+      previous && previous->origin != login_origin::certificate && previous->user != login.user &&
+      (previous->origin == login_origin::issuer || login.origin == login_origin::issuer))
+    return "a second login on a connection must name the same user";
+  const auto end_ms = login.end_ms;
   auto who = book_->with_login(which.client.current_caller(), std::move(login));
   if (has_too_many_groups(who))
     return too_many_groups_text;
@@ -140,6 +150,9 @@ std::optional<std::string_view> client_logins::log_in(connection& which, client_
   which.client.subject.clear(); // The subject's user does not return when this login ends.
   which.client.subject_refusal.clear();
   which.client.login_edition = book_->edition;
+  which.client.login_ends_ns =
+      end_ms == 0 ? client_notes::never_ends_ns
+                  : which.now_ns() + (end_ms - std::min(end_ms, with_.host.wall_ms())) * ms_in_ns;
   set_caller(which, std::move(who));
   return std::nullopt;
 }
@@ -201,6 +214,9 @@ sasl_step client_logins::take_sasl_step(connection& from, sasl_mechanism& mechan
   if (step.outcome == sasl_outcome::accepted)
     if (const auto why = log_in(from, step.login))
       step = sasl_step::refusal(step.login.user, *why);
+  if (step.outcome == sasl_outcome::refused && step.login.origin == login_origin::issuer &&
+      step.reason != login_failure::expired)
+    with_.metrics.add(counter::auth_issuer_token);
   if (step.outcome == sasl_outcome::refused)
     note_failure(from, step.login.user, step.reason);
   return step;
@@ -223,6 +239,12 @@ void client_logins::authenticate(connection& from, byte_view payload) {
         from, std::string{text.substr(wire::scram_login_mark.size(), wire::token_bytes_max)});
   }
   from.client.sasl.reset();
+  if (std::string unused;
+      book().issuers != nullptr && looks_like_jwt(as_text(payload)) &&
+      book_->tokens.judge(payload, 0, unused) == cluster::token_verdict::unknown) {
+    from.client.sasl = std::make_shared<bearer_mechanism>(bearer_mechanism::framing::bare);
+    return continue_sasl(from, std::string{as_text(payload)});
+  }
   if (!wire::decode_authenticate(payload))
     return refuse_at_once(payload.empty()                           ? texts::no_token
                           : payload.size() <= wire::token_bytes_max ? texts::not_utf8
@@ -232,7 +254,9 @@ void client_logins::authenticate(connection& from, byte_view payload) {
   std::string name;
   const auto verdict = book_->tokens.judge(payload, with_.host.wall_ms() / 1000, name);
   if (verdict == cluster::token_verdict::unknown && !book_->complete)
-    return from.refuse(errc::forward_failed, "the cluster's users are being loaded; try again");
+    return from.refuse(errc::forward_failed, step.text.empty()
+                                                 ? "the cluster's users are being loaded; try again"
+                                                 : step.text);
   std::optional refusal = verdict == cluster::token_verdict::expired
                               ? login_failure::expired
                               : login_failure::wrong_credentials;
