@@ -254,9 +254,7 @@ void client_logins::authenticate(connection& from, byte_view payload) {
   std::string name;
   const auto verdict = book_->tokens.judge(payload, with_.host.wall_ms() / 1000, name);
   if (verdict == cluster::token_verdict::unknown && !book_->complete)
-    return from.refuse(errc::forward_failed, step.text.empty()
-                                                 ? "the cluster's users are being loaded; try again"
-                                                 : step.text);
+    return from.refuse(errc::forward_failed, "the cluster's users are being loaded; try again");
   std::optional refusal = verdict == cluster::token_verdict::expired
                               ? login_failure::expired
                               : login_failure::wrong_credentials;
@@ -274,8 +272,10 @@ void client_logins::continue_sasl(connection& from, std::string message) {
     return delay(from, {from.address(0), step.until_ns, {}, std::move(message)});
   if (step.outcome != sasl_outcome::challenge)
     from.client.sasl.reset();
+  if (step.outcome == sasl_outcome::retry && step.text.empty())
+    step.text = "the cluster's users are being loaded; try again";
   if (step.outcome == sasl_outcome::retry)
-    from.refuse(errc::forward_failed, "the cluster's users are being loaded; try again");
+    from.refuse(errc::forward_failed, step.text);
   else if (step.outcome == sasl_outcome::refused)
     delay(from, {from.address(0), std::max(step.until_ns, from.now_ns() + failed_login_delay_ns),
                  std::move(step.text)});
