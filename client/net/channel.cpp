@@ -103,7 +103,7 @@ outcome<> channel::ping(deadline until) {
 
 bool channel::stale() {
   const auto got = read_some();
-  return !got || *got || begin_ != end_;
+  return !got || *got || begin_ != end_ || next_login_.passed();
 }
 
 result<bool> channel::read_some() {

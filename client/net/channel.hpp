@@ -59,10 +59,14 @@ class channel {
 
   /// The next reply that is there already; nothing when more bytes are needed. Does not block.
   [[nodiscard]] outcome<std::optional<reply_frame>> try_receive();
-  /// Whether the server has hung up, or spoken though nothing was asked. Does not block; nothing is
-  /// in flight.
+  /// Whether the server has hung up, or spoken though nothing was asked, or a new login is due.
+  /// Does not block; nothing is in flight.
   [[nodiscard]] bool stale();
   [[nodiscard]] transport& line() noexcept { return *line_; }
+
+  /// A connection whose token expires is replaced at this time, before the server ends its login.
+  void set_next_login(deadline when) noexcept { next_login_ = when; }
+  [[nodiscard]] deadline next_login() const noexcept { return next_login_; }
 
   [[nodiscard]] const std::string& node() const noexcept { return node_; }
   [[nodiscard]] wire::checksum_kind kind() const noexcept { return wire::checksum_kind::iso_hdlc; }
@@ -88,6 +92,7 @@ class channel {
   std::size_t begin_;
   std::size_t end_;
   std::size_t wanted_ = wire::frame_header_bytes; ///< of the frame at begin_
+  deadline next_login_ = deadline::never();
 };
 
 } // namespace lance::client

@@ -112,6 +112,7 @@ std::unique_ptr<channel> connector::take(greeted from, std::optional<log_id> log
 void connector::learn_from(const greeted& server) {
   features_ = server.told ? server.told->features : std::vector<std::string>{};
   payload_limit_ = server.told ? server.told->max_frame_bytes : 0;
+  next_login_ = server.line->next_login();
 }
 
 failure connector::among_strangers(failure stranger) {
@@ -125,11 +126,16 @@ failure connector::among_strangers(failure stranger) {
 // Who stands still takes connections, too: an answer to hello is a sign of life.
 outcome<connector::greeted> connector::reach(const endpoint& where, std::optional<log_id> log,
                                              deadline until) const {
+  const auto token = options_.token_source && !options_.log_in
+                         ? options_.token_source()
+                         : outcome<std::string>{options_.token};
+  if (!token)
+    return tl::unexpected{token.error()};
   auto line = options_.dial(where, until);
   if (!line)
     return tl::unexpected{line.error()};
   auto made = std::make_unique<channel>(std::move(*line), to_text(where));
-  if (const auto known = authenticate(*made, until); !known)
+  if (const auto known = authenticate(*made, *token, until); !known)
     return tl::unexpected{known.error()};
   auto told = greet(log, *made, until);
   if (!told)
@@ -245,7 +251,7 @@ bool connector::stands_still(const channel& silent) {
   return true;
 }
 
-outcome<> connector::authenticate(channel& line, deadline until) const {
+outcome<> connector::authenticate(channel& line, std::string_view token, deadline until) const {
   const auto exchange = [&](std::string_view payload) -> outcome<std::string> {
     const auto reply =
         line.call(wire::control_header(wire::command::authenticate), as_bytes(payload), until);
@@ -262,9 +268,14 @@ outcome<> connector::authenticate(channel& line, deadline until) const {
   };
   if (options_.log_in)
     return options_.log_in(exchange);
-  if (!options_.token.empty())
-    if (const auto accepted = exchange(options_.token); !accepted)
-      return tl::unexpected{accepted.error()};
+  if (token.empty())
+    return {};
+  if (const auto accepted = exchange(token); !accepted)
+    return tl::unexpected{accepted.error()};
+  const std::chrono::milliseconds unix_time{
+      static_cast<std::int64_t>(runtime::real_clock{}.wall_ns() / ms_in_ns)};
+  if (const auto span = time_until_next_login(token, unix_time))
+    line.set_next_login(deadline::after(*span));
   return {};
 }
 

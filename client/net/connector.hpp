@@ -17,6 +17,7 @@
 #include "client/net/backoff.hpp"
 #include "client/net/channel.hpp"
 #include "client/net/connection.hpp"
+#include "client/net/token_source.hpp"
 
 namespace lance::wire {
 struct hello_reply;
@@ -76,6 +77,9 @@ struct connection_options {
   std::string client_id = {};
   /// If it is set, it logs each connection in instead of `token`.
   login_procedure log_in = nullptr;
+  /// If it is set, each connection asks it for the token instead of using `token`. The client
+  /// replaces a connection before its JWT expires.
+  token_function token_source = nullptr;
 };
 
 /// The options with a cluster to stay with, where they name none.
@@ -106,8 +110,10 @@ class connector {
   [[nodiscard]] std::uint64_t payload_limit() const noexcept { return payload_limit_; }
 
   /// It is time to connect again, to see whether another node leads the log by now. Never where
-  /// nobody told a leader.
-  [[nodiscard]] bool wants_look() const noexcept { return deadline::now_ns() >= look_at_ns_; }
+  /// nobody told a leader, unless the connection's token expires and a new login is due.
+  [[nodiscard]] bool wants_look() const noexcept {
+    return deadline::now_ns() >= look_at_ns_ || next_login_.passed();
+  }
 
   /// Of the log last connected for: the address of its leader, if another server knows a newer one
   /// than when this line was made. Blocks, for a second at most.
@@ -142,7 +148,7 @@ class connector {
   struct greeted;
   [[nodiscard]] outcome<greeted> reach(const endpoint& where, std::optional<log_id> log,
                                        deadline until) const;
-  [[nodiscard]] outcome<> authenticate(channel& line, deadline until) const;
+  [[nodiscard]] outcome<> authenticate(channel& line, std::string_view token, deadline until) const;
   [[nodiscard]] outcome<std::optional<wire::hello_reply>>
   greet(std::optional<log_id> log, channel& line, deadline until) const;
   [[nodiscard]] outcome<> judge(const wire::hello_reply& told, const channel& line) const;
@@ -163,10 +169,11 @@ class connector {
   std::uint64_t payload_limit_ = 0;      ///< of the same
   std::uint64_t strangers_since_ns_ = 0; ///< only servers of another cluster answer; 0: not so
   std::uint64_t look_at_ns_ = ~std::uint64_t{0};
-  std::uint64_t leaderless_since_ns_ = 0; ///< 0: the last request was done
-  bool began_ = false;                    ///< with the server that others of this cluster know
-  bool served_ = true;                    ///< the current one has, and the others know
-  std::optional<endpoint> out_of_reach_;  ///< a leader; not tried again before
+  deadline next_login_ = deadline::never(); ///< The last connection has this next_login().
+  std::uint64_t leaderless_since_ns_ = 0;   ///< 0: the last request was done
+  bool began_ = false;                      ///< with the server that others of this cluster know
+  bool served_ = true;                      ///< the current one has, and the others know
+  std::optional<endpoint> out_of_reach_;    ///< a leader; not tried again before
   std::uint64_t out_of_reach_until_ns_ = 0;
 };
 

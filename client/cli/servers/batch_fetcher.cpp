@@ -43,7 +43,7 @@ outcome<wire::batches_view> batch_fetcher::fetch(byte_offset from, std::uint32_t
 
 outcome<wire::batches_view> batch_fetcher::ask(byte_offset from, std::uint32_t max_bytes,
                                                deadline until) {
-  if (!line_) {
+  if (!line_ || line_->next_login().passed()) {
     auto fresh = connector_.connect(until, log_);
     if (!fresh)
       return tl::unexpected{fresh.error()};

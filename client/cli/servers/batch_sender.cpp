@@ -60,6 +60,11 @@ outcome<> batch_sender::wait_below(std::size_t batches, std::size_t bytes) {
 }
 
 outcome<> batch_sender::go_on(deadline until) {
+  if (line_ && line_->next_login().passed()) {
+    if (posted_ > 0)
+      return take_reply(until);
+    line_.reset();
+  }
   if (!line_)
     if (auto ready = connect(until); !ready)
       return ready;
