@@ -174,6 +174,8 @@ class curl_client final : public http_client {
     set(CURLOPT_ERRORBUFFER, transfer.error.data());
     set(CURLOPT_WRITEFUNCTION, &receive_body);
     set(CURLOPT_WRITEDATA, static_cast<void*>(&transfer));
+    if (!call.form.empty())
+      set(CURLOPT_POSTFIELDS, call.form.c_str());
     if (!call.user.empty()) {
       set(CURLOPT_USERNAME, call.user.c_str());
       set(CURLOPT_PASSWORD, call.password.c_str());

@@ -23,6 +23,7 @@ struct http_call {
   std::string ca_file{}; ///< The certificates of this file replace those of the system.
   std::chrono::milliseconds timeout{10'000};
   std::size_t body_bytes_max = 0; ///< A longer answer fails with errc::too_large.
+  std::string form{};             ///< A call with a form, which is URL-encoded, is sent as POST.
 };
 
 struct http_result {

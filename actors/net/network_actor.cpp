@@ -16,6 +16,7 @@
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/messages/state_messages.hpp"
+#include "actors/net/issuer_question.hpp"
 #include "actors/net/socket_ends.hpp"
 #include "actors/net/vanished.hpp"
 #include "runtime/check.hpp"
@@ -663,8 +664,11 @@ bool network_actor::request(connection& from, const client_frame& frame) {
     const bool stranger = !knows(from);
     return (stranger && !admit(from, frame, payload)) || fetch_partitions(from, payload);
   }
-  if (code == wire::command::hello)
+  if (code == wire::command::hello) {
     note_hello(from, payload);
+    if (answer_issuer_question(from, payload, book()))
+      return true;
+  }
   if (options_.access != nullptr && !admit(from, frame, payload))
     return true;
   const auto* what = find_operation(code);

@@ -31,14 +31,15 @@ void add_import(CLI::App& app, context& shared);
 void add_backup(CLI::App& app, context& shared);
 void add_restore(CLI::App& app, context& shared);
 void add_context(CLI::App& app, context& shared);
+void add_login(CLI::App& app, context& shared);
 void add_support(CLI::App& app, context& shared);
 void add_demo(CLI::App& app, context& shared);
 void add_completion(CLI::App& app, context& shared);
 
 /// In the order help lists them.
 inline constexpr std::array online_commands{
-    add_produce, add_consume, add_topic,   add_group,   add_transaction, add_client, add_cluster,
-    add_tee,     add_user,    add_quota,   add_apply,   add_bench,       add_export, add_import,
-    add_backup,  add_restore, add_context, add_support, add_demo};
+    add_produce, add_consume, add_topic,   add_group, add_transaction, add_client, add_cluster,
+    add_tee,     add_user,    add_quota,   add_apply, add_bench,       add_export, add_import,
+    add_backup,  add_restore, add_context, add_login, add_support,     add_demo};
 
 } // namespace lance::client::cli

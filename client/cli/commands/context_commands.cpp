@@ -13,6 +13,7 @@
 #include "client/cli/servers/client_token.hpp"
 #include "client/cli/servers/contexts.hpp"
 #include "client/cli/servers/saved_contexts.hpp"
+#include "client/cli/servers/saved_login.hpp"
 #include "runtime/shell_word.hpp"
 #include "runtime/user_file.hpp"
 
@@ -129,6 +130,9 @@ exit_code delete_context(context& shared, const std::string& name) {
     const auto* gone = now.table.find(name);
     if (gone == nullptr)
       return shared.give_up(no_such_context(now.table, name));
+    if (has_saved_login(name))
+      if (const auto ended = log_out_of(shared, name); !ended)
+        return shared.give_up(ended.error());
     tell_of_lost(shared, *gone);
     if (now.table.current == name)
       shared.notice("no context is in use then: commands that name no servers use " +

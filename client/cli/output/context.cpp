@@ -45,7 +45,7 @@ connection_options context::connection() const {
   options.servers = *parsed;
   options.request_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(patience());
   options.connect_timeout = std::min(options.connect_timeout, options.request_timeout);
-  options.token = token;
+  options.token_source = token_source;
   options.log_in = log_in;
   options.cluster = cluster;
   if (encrypted())

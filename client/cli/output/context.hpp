@@ -25,7 +25,7 @@ struct context {
   bool tls = false; ///< encrypted, even where nothing below is given
   tls_options security = {};
   std::string token_file = {};
-  std::string token = {}; ///< what that file holds
+  token_function token_source = nullptr; ///< The source reads that file, or the saved login.
   std::string user = {};
   std::string password_file = {};
   login_procedure log_in = nullptr; ///< With a user, it takes the place of the token.

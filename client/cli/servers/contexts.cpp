@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/cli/servers/client_token.hpp"
 #include "client/cli/servers/password_login.hpp"
 #include "client/cli/servers/saved_contexts.hpp"
+#include "client/cli/servers/saved_login.hpp"
 #include "runtime/saved_text.hpp"
 
 namespace lance::client::cli {
@@ -114,6 +114,14 @@ tried<> use_context(CLI::App& app, context& shared) {
   return {};
 }
 
+// The first call shows a missing file or a login that has ended before the command begins.
+tried<> use_token_source(context& shared, token_function source) {
+  if (const auto token = source(); !token)
+    return tl::unexpected{trouble_of_login(token.error())};
+  shared.token_source = std::move(source);
+  return {};
+}
+
 } // namespace
 
 bool names_context(const std::vector<std::string>& words) {
@@ -145,6 +153,13 @@ tried<> choose_servers(CLI::App& app, context& shared) {
   const int token_rank = rank_of("token-file");
   if (auto used = use_context(app, shared); !used)
     return used;
+  // A saved login comes before the context's own user or token file.
+  if (user_rank == 0 && token_rank == 0 && !is_given(app, "password-file") &&
+      !shared.saved_as.empty() && has_saved_login(shared.saved_as)) {
+    shared.user.clear();
+    shared.token_file.clear();
+    return use_token_source(shared, token_of_saved_login(shared.saved_as, shared.servers));
+  }
   if (!shared.user.empty() && !shared.token_file.empty()) {
     if (user_rank == token_rank)
       return gives_up(exit_code::usage,
@@ -157,11 +172,24 @@ tried<> choose_servers(CLI::App& app, context& shared) {
     return gives_up(exit_code::usage, "--password-file needs --user");
   if (shared.token_file.empty())
     return {};
-  auto token = read_token(shared.token_file);
-  if (!token)
-    return tl::unexpected{token.error()};
-  shared.token = std::move(*token);
+  return use_token_source(shared, token_from_file(shared.token_file));
+}
+
+tried<> choose_without_login(CLI::App& app, context& shared) {
+  return use_context(app, shared);
+}
+
+tried<> log_out_of(const context& shared, const std::string& context_name) {
+  const auto warning = end_saved_login(context_name);
+  if (!warning)
+    return tl::unexpected{trouble_of_login(warning.error())};
+  if (*warning)
+    shared.complain(**warning);
   return {};
+}
+
+trouble trouble_of_login(const failure& what) {
+  return {exit_code_of(what), what.sentence};
 }
 
 } // namespace lance::client::cli

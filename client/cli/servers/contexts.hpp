@@ -30,5 +30,13 @@ void warn_of_variables(CLI::App& app, const context& shared, const context_table
 /// Before a command asks servers: fills the global options that are not given from the context in
 /// use, if there is one, and reads the token. After `app` has parsed.
 [[nodiscard]] tried<> choose_servers(CLI::App& app, context& shared);
+/// Fills the options as choose_servers() does, but reads no token, password or saved login.
+[[nodiscard]] tried<> choose_without_login(CLI::App& app, context& shared);
+
+/// Ends the saved login of a context, and warns if its refresh token may still be valid. Blocks.
+[[nodiscard]] tried<> log_out_of(const context& shared, const std::string& context_name);
+/// Translates the failure of a token file, a saved login or an issuer, in which no server has a
+/// part.
+[[nodiscard]] trouble trouble_of_login(const failure& what);
 
 } // namespace lance::client::cli
