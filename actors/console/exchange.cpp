@@ -93,12 +93,16 @@ http_answer asset_answer(const asset& file, const http_message& asked) {
           {{"ETag", std::string{file.etag}}, {"Cache-Control", "no-cache"}}};
 }
 
-http_answer with_security_headers(http_answer answer) {
+http_answer with_security_headers(http_answer answer,
+                                  const std::vector<std::string>& token_endpoints) {
+  std::string origins = "'self'";
+  for (const auto& each : token_endpoints)
+    origins += ' ' + each.substr(0, each.find_first_of("/?#", each.find("://") + 3));
   answer.headers.insert(
       answer.headers.end(),
       {{"Content-Security-Policy",
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src "
-        "'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"},
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src " +
+            origins + "; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"},
        {"X-Content-Type-Options", "nosniff"},
        {"X-Frame-Options", "DENY"},
        {"Cross-Origin-Resource-Policy", "same-origin"},

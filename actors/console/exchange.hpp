@@ -14,6 +14,8 @@ namespace lance::actors::console {
 [[nodiscard]] http_answer asset_answer(const asset& file, const http_message& asked);
 
 /// Adds the header fields that keep a browser from running, framing or guessing foreign content.
-[[nodiscard]] http_answer with_security_headers(http_answer answer);
+/// A page may connect to its own origin, and to the origins of `token_endpoints`.
+[[nodiscard]] http_answer
+with_security_headers(http_answer answer, const std::vector<std::string>& token_endpoints = {});
 
 } // namespace lance::actors::console

@@ -63,7 +63,35 @@ json sentence_or_null(const std::optional<std::string>& sentence) {
   return sentence ? json(*sentence) : json();
 }
 
+std::vector<issuer_status> issuers_with_sign_on(const access_book& book) {
+  if (!book.enabled || book.issuers == nullptr)
+    return {};
+  auto issuers = book.issuers->statuses();
+  std::erase_if(issuers, [](const auto& each) { return each.settings->client_id.empty(); });
+  return issuers;
+}
+
+json describe_issuer(const issuer_status& issuer) {
+  const auto address = [](const std::string& url) { return url.empty() ? json() : json(url); };
+  const auto& settings = *issuer.settings;
+  return {{"url", settings.url},
+          {"title", settings.title.empty() ? settings.url : settings.title},
+          {"client_id", settings.client_id},
+          {"scopes", settings.scopes},
+          {"parameters", settings.parameters},
+          {"authorization_endpoint", address(issuer.endpoints.authorization)},
+          {"token_endpoint", address(issuer.endpoints.token)}};
+}
+
 } // namespace
+
+std::vector<std::string> token_endpoints(const access_book& book) {
+  std::vector<std::string> addresses;
+  for (const auto& each : issuers_with_sign_on(book))
+    if (!each.endpoints.token.empty())
+      addresses.push_back(each.endpoints.token);
+  return addresses;
+}
 
 /// Shows failed logins in the metrics, the audit log and the list of refused clients.
 class failed_logins {
@@ -203,6 +231,8 @@ http_answer login_routes::describe(const visitor& client) const {
              authentication ? sentence_or_null(why_no_login(values, client.from)) : json()}};
   if (const auto& login = client.who.login; login && login->end_ms != 0)
     body["expires_ms"] = login->end_ms;
+  for (const auto& each : issuers_with_sign_on(*client.book))
+    body["issuers"].push_back(describe_issuer(each));
   if (!authentication || client.who.known())
     body.update({{"records_refusal", sentence_or_null(why_no_records(values, client.from))},
                  {"changes_refusal", sentence_or_null(why_no_changes(values, client.from))},

@@ -22,6 +22,9 @@ struct visitor {
   std::optional<session_cookie> session = {};
 };
 
+/// Returns the addresses at which the page gets tokens for single sign-on.
+[[nodiscard]] std::vector<std::string> token_endpoints(const access_book& book);
+
 class failed_logins;
 
 class login_routes {

@@ -169,7 +169,9 @@ void site::serve(http_message asked, const http_peer& peer, http_reply reply) {
   if (path.empty()) // The relative links of the page need the slash.
     return send_answer(reply, http_answer{307, "text/plain", {}, {{"Location", prefix_ + '/'}}});
   if (const auto* file = find_asset(path))
-    return send_answer(reply, asset_answer(*file, asked));
+    return reply(std::make_shared<const http_answer>(with_security_headers(
+                     asset_answer(*file, asked), token_endpoints(*with_.access.current()))),
+                 0);
   if (asked.host.empty() && !asked.version_1_0) // Only probes and scrapers may leave it out.
     return send_answer(reply, answer_refusal(400, "a request by HTTP/1.1 needs the header Host"));
   auto from = rules_.judge(asked, peer);

@@ -1,6 +1,8 @@
 // The module sends requests to the JSON that docs/api/ describes. All URLs are relative, because a
 // proxy may serve the console below a path prefix.
 
+import { accessToken, endSignOn } from "./sign_on.js";
+
 /**
  * The node sends an integer above 2^53 as a string.
  * @typedef {number | string} Integer
@@ -41,12 +43,36 @@ export function withQuery(path, query) {
  * @typedef {{data?: T, failure?: Failure}} Answer
  */
 
+/**
+ * Fetches a URL of the node, with the issuer's token if the user has signed on. A token that the
+ * node refuses is forgotten.
+ * @param {string} url
+ * @param {RequestInit} options
+ * @param {number} timeoutMs
+ */
+export async function request(url, options, timeoutMs) {
+  const token = await accessToken();
+  const headers = new Headers(options.headers);
+  if (token) headers.set("Authorization", `Bearer ${token}`);
+  const response = await fetch(url, {
+    ...options,
+    headers,
+    signal: AbortSignal.timeout(timeoutMs),
+  });
+  if (token && response.status === 401) {
+    const copy = response.clone();
+    const body = await copy.json().catch(() => null);
+    endSignOn(`The node refused the issuer's token: ${body?.reason ?? "status 401"}`, token);
+  }
+  return response;
+}
+
 /** @param {string} path @param {RequestInit} options @returns {Promise<Answer<any>>} */
 async function send(path, options) {
   const timeoutMs = options.method === "POST" ? POST_TIMEOUT_MS : TIMEOUT_MS;
   let response;
   try {
-    response = await fetch(`api/${path}`, { ...options, signal: AbortSignal.timeout(timeoutMs) });
+    response = await request(`api/${path}`, options, timeoutMs);
   } catch {
     return { failure: new Failure(0, "This node does not answer.") };
   }

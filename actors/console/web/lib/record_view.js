@@ -6,6 +6,7 @@
 /** @import {RecordPage} from "./record_reader.js" */
 import { withQuery } from "./api.js";
 import { h, redraw } from "./dom.js";
+import { downloadLink } from "./download.js";
 import { bytes, instant } from "./format.js";
 import { definitions, notice, segments } from "./parts.js";
 import { asHex, asJson, asLine, asText, visible } from "./payload.js";
@@ -165,8 +166,7 @@ export function recordView(topic, listed) {
             state.format = chosen;
             redraw();
           }),
-          record.record !== undefined &&
-            h("a", { href: download, download: true }, "Download value"),
+          record.record !== undefined && downloadLink("Download value", download),
         ),
         valueText(value, format, json),
       ],

@@ -1,13 +1,15 @@
 // The session says who is logged in, and what the node's settings allow this browser.
 
 /** @import {Answer} from "./api.js" */
+/** @import {Issuer} from "./sign_on.js" */
 import { get, post } from "./api.js";
 import { redraw } from "./dom.js";
+import { endSignOn } from "./sign_on.js";
 
 /**
  * @typedef {{authentication: boolean, identity: string | null, expires_ms: number | null,
  *   login_refusal: string | null, records_refusal?: string | null, changes_refusal?: string | null,
- *   hide_payloads?: boolean, node?: number, version?: string}} Session
+ *   hide_payloads?: boolean, node?: number, version?: string, issuers?: Issuer[]}} Session
  */
 
 const RETRY_MS = 5000;
@@ -41,6 +43,7 @@ export async function loadSession() {
  * @param {string} secret
  */
 export async function logIn(user, secret) {
+  endSignOn("");
   const { failure } = await post(
     "login",
     user ? { user, password: secret } : { token: secret.trim() },
@@ -56,6 +59,7 @@ export async function logIn(user, secret) {
 
 /** Returns the reason if the logout fails. */
 export async function logOut() {
+  endSignOn("");
   const { failure } = await post("logout", {});
   if (failure) return failure.message;
   await loadSession();

@@ -1,8 +1,9 @@
 // The login replaces any page until it succeeds. The URL stays, so the user returns to that page.
 
 import { h, redraw } from "../lib/dom.js";
-import { field, notice, withValues } from "../lib/parts.js";
+import { button, field, notice, withValues } from "../lib/parts.js";
 import { logIn, session } from "../lib/session.js";
+import { beginSignOn, signOn } from "../lib/sign_on.js";
 import { remember } from "../lib/state.js";
 
 export function loginPage() {
@@ -15,6 +16,7 @@ export function loginPage() {
     redraw();
   });
   const refusal = session.data?.login_refusal;
+  const issuers = session.data?.issuers ?? [];
   return h(
     "form.card.stack.login",
     { method: "post", onsubmit },
@@ -26,6 +28,12 @@ export function loginPage() {
       ? notice("bad", refusal)
       : [
           h("p.muted", {}, "You have the same permissions here as with any client."),
+          issuers.map((issuer) =>
+            button(`Log in with ${issuer.title}`, () => beginSignOn(issuer).then(redraw), {
+              class: "primary",
+            }),
+          ),
+          signOn.failure && notice("bad", signOn.failure),
           field("User (empty for a token)", "user", { autocomplete: "username", autofocus: true }),
           field("Password or token", "secret", {
             type: "password",
@@ -33,7 +41,7 @@ export function loginPage() {
             required: true,
           }),
           state.failure && notice("bad", state.failure),
-          h("button.primary", {}, "Log in"),
+          h(issuers.length ? "button" : "button.primary", {}, "Log in"),
         ],
   );
 }

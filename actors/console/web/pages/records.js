@@ -7,6 +7,7 @@
 import { withQuery } from "../lib/api.js";
 import { placeField, placeOf } from "../lib/changes.js";
 import { h, redraw } from "../lib/dom.js";
+import { downloadLink } from "../lib/download.js";
 import { bytes, counted, instant, moment } from "../lib/format.js";
 import {
   button,
@@ -127,15 +128,10 @@ function progress(view, page, query) {
           "aria-pressed": String(live),
         }),
       !session.data?.hide_payloads &&
-        h(
-          "a.button",
-          {
-            href: withQuery("api/records/download", query),
-            download: true,
-            title: "Up to 10,000 records of this search, as lines of JSON",
-          },
-          "Download",
-        ),
+        downloadLink("Download", withQuery("api/records/download", query), {
+          class: "button",
+          title: "Up to 10,000 records of this search, as lines of JSON",
+        }),
     ),
   );
 }

@@ -1,0 +1,182 @@
+// The module gets tokens from an issuer by OAuth's code flow with PKCE (RFC 7636), and refreshes
+// them. The tokens stay in the tab's sessionStorage, so the node keeps no state for them.
+
+/**
+ * @typedef {{url: string, title: string, client_id: string, scopes: string,
+ *   parameters: Record<string, string>, authorization_endpoint: string | null,
+ *   token_endpoint: string | null}} Issuer
+ * @typedef {{issuer: Issuer, state: string, verifier: string, page: string}} Attempt
+ * @typedef {{issuer: Issuer, access: string, refresh?: string, refreshAtMs: number,
+ *   endMs: number}} Login
+ */
+
+const TIMEOUT_MS = 10_000;
+const RETRY_MS = 5000;
+const ASSUMED_LIFETIME_S = 300; // An issuer need not tell the lifetime.
+// Consoles of other clusters may have other paths on the same host.
+const REDIRECT_URI = location.origin + location.pathname;
+const ATTEMPT_KEY = `attempt ${REDIRECT_URI}`;
+const LOGIN_KEY = `login ${REDIRECT_URI}`;
+
+/** The member `failure` says why the last sign-on has failed or ended. */
+export const signOn = { failure: "" };
+
+/** @param {string} key */
+function stored(key) {
+  try {
+    return JSON.parse(sessionStorage.getItem(key) ?? "null");
+  } catch {
+    return null; // A browser that forbids storage can still use the console without sign-on.
+  }
+}
+
+/** @returns {Login | null} */
+const currentLogin = () => stored(LOGIN_KEY);
+
+export const isSignedOn = () => currentLogin() !== null;
+
+/**
+ * Forgets the tokens. With `token`, a login that has a newer token stays.
+ * @param {string} reason
+ * @param {string} [token]
+ */
+export function endSignOn(reason, token) {
+  const login = currentLogin();
+  if (token && login?.access !== token) return;
+  if (login) sessionStorage.removeItem(LOGIN_KEY);
+  signOn.failure = reason;
+}
+
+/** @param {Uint8Array} bytes */
+function base64Url(bytes) {
+  const text = btoa(String.fromCharCode(...bytes));
+  return text.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+}
+
+const randomText = () => base64Url(crypto.getRandomValues(new Uint8Array(32)));
+
+/**
+ * Leaves the console for the issuer's page, or sets `signOn.failure`.
+ * @param {Issuer} issuer
+ */
+export async function beginSignOn(issuer) {
+  if (!issuer.authorization_endpoint || !issuer.token_endpoint) {
+    return endSignOn(`The node has not learned the login page of ${issuer.url}. Try again later.`);
+  }
+  if (!isSecureContext) return endSignOn("Single sign-on needs https://, or 127.0.0.1.");
+  /** @type {Attempt} */
+  const attempt = { issuer, state: randomText(), verifier: randomText(), page: location.hash };
+  try {
+    sessionStorage.setItem(ATTEMPT_KEY, JSON.stringify(attempt));
+  } catch {
+    return endSignOn("Single sign-on needs storage. Allow cookies and data for this site.");
+  }
+  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(attempt.verifier));
+  const url = new URL(issuer.authorization_endpoint);
+  const parameters = {
+    ...issuer.parameters,
+    response_type: "code",
+    client_id: issuer.client_id,
+    redirect_uri: REDIRECT_URI,
+    scope: issuer.scopes,
+    state: attempt.state,
+    code_challenge: base64Url(new Uint8Array(digest)),
+    code_challenge_method: "S256",
+  };
+  for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value);
+  location.assign(url);
+}
+
+/**
+ * Returns a login, or the reason for its absence. A `final` failure is the issuer's refusal.
+ * @param {Issuer} issuer
+ * @param {Record<string, string>} grant
+ * @returns {Promise<{login?: Login, reason: string, final?: boolean}>}
+ */
+async function requestTokens(issuer, grant) {
+  const askedMs = Date.now();
+  const response = await fetch(issuer.token_endpoint ?? "", {
+    method: "POST",
+    body: new URLSearchParams({ ...grant, client_id: issuer.client_id }),
+    credentials: "omit",
+    redirect: "error",
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).catch(() => null);
+  if (!response) {
+    return { reason: `The issuer does not answer, or does not allow ${location.origin} (CORS).` };
+  }
+  const body = await response.json().catch(() => null);
+  if (!response.ok || typeof body?.access_token !== "string") {
+    const cause = body?.error_description ?? body?.error ?? `status ${response.status}`;
+    const final = response.status < 500 && response.status !== 429;
+    return { reason: `The issuer gave no token: ${cause}`, final };
+  }
+  if (!/^[\w-]+\.[\w-]+\.[\w-]+$/.test(body.access_token)) {
+    const reason = "The issuer's access token is not a JWT. Check its scopes and parameters.";
+    return { reason, final: true };
+  }
+  const lifetimeMs = 1000 * (Number(body.expires_in) || ASSUMED_LIFETIME_S);
+  const login = {
+    issuer,
+    access: body.access_token,
+    refresh: body.refresh_token ?? grant.refresh_token,
+    refreshAtMs: askedMs + lifetimeMs / 2,
+    endMs: askedMs + lifetimeMs,
+  };
+  return { login, reason: "" };
+}
+
+/** Redeems the code if the issuer has just sent the browser back. */
+async function finishSignOn() {
+  const answer = new URLSearchParams(location.search);
+  if (!answer.has("state")) return;
+  /** @type {Attempt | null} */
+  const attempt = stored(ATTEMPT_KEY);
+  history.replaceState(null, "", REDIRECT_URI + (attempt?.page ?? ""));
+  // A link from a third party must neither log the user in, nor end a login, nor show its text.
+  if (!attempt || attempt.state !== answer.get("state")) {
+    signOn.failure = "This login did not begin in this tab. Log in again.";
+    return;
+  }
+  sessionStorage.removeItem(ATTEMPT_KEY);
+  if ((answer.get("iss") ?? attempt.issuer.url) !== attempt.issuer.url) {
+    return endSignOn("The answer comes from another issuer than the one that was asked.");
+  }
+  const code = answer.get("code");
+  if (!code) {
+    const cause = answer.get("error_description") ?? answer.get("error") ?? "it sent no code";
+    return endSignOn(`The issuer refused the login: ${cause}`);
+  }
+  const { login, reason } = await requestTokens(attempt.issuer, {
+    grant_type: "authorization_code",
+    code,
+    code_verifier: attempt.verifier,
+    redirect_uri: REDIRECT_URI,
+  });
+  if (login) sessionStorage.setItem(LOGIN_KEY, JSON.stringify(login));
+  else endSignOn(reason);
+}
+
+/** While the issuer is away, the previous token serves until its end. */
+async function refreshIfDue() {
+  const previous = currentLogin();
+  if (!previous?.refresh || Date.now() < previous.refreshAtMs) return;
+  const { login, reason, final } = await requestTokens(previous.issuer, {
+    grant_type: "refresh_token",
+    refresh_token: previous.refresh,
+  });
+  if (currentLogin()?.access !== previous.access) return; // The user has logged out meanwhile.
+  if (!login && (final || Date.now() >= previous.endMs)) return endSignOn(reason);
+  const next = login ?? { ...previous, refreshAtMs: Date.now() + RETRY_MS };
+  sessionStorage.setItem(LOGIN_KEY, JSON.stringify(next));
+}
+
+// The steps run one after another, because an issuer may accept each refresh token only once.
+let lastStep = finishSignOn();
+
+/** Returns the token for the next request, if the user has signed on. */
+export async function accessToken() {
+  lastStep = lastStep.then(refreshIfDue, refreshIfDue);
+  await lastStep;
+  return currentLogin()?.access;
+}
