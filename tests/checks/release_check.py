@@ -45,6 +45,7 @@ PARTS = {
               for kind in ("wal-kill", "wal-power", "ext4-xfs"))],
     "failover": ["failover"],
     "flink": ["flink"],
+    "keycloak": ["keycloak"],
     "calm": ["calm"],
     "soak": ["soak", "soak --cores 16"],
     # This part is the last, because it changes tests/checks/checked_commit.txt.
