@@ -7,6 +7,7 @@
 #include "client/records/units.hpp"
 #include "runtime/units.hpp"
 #include "wire/compaction_settings.hpp"
+#include "wire/kept_groups.hpp"
 #include "wire/known_settings.hpp"
 #include "wire/setting_effects.hpp"
 
@@ -95,6 +96,7 @@ void warn_of_retention(change_plan& plan, client::admin& server, wire::topic_inf
                        const wire::topic_policy& change, client::deadline until) {
   auto& policy = topic.policy;
   const bool deleted_before = wire::has_retention(policy.settings);
+  const auto groups_before = wire::kept_groups(policy.settings);
   wire::merge(policy.settings, change.settings);
   const bool limits = change.max_age_secs.value_or(0) != 0 || change.max_bytes.value_or(0) != 0;
   if (!wire::has_retention(policy.settings)) {
@@ -102,7 +104,8 @@ void warn_of_retention(change_plan& plan, client::admin& server, wire::topic_inf
       plan.warnings.emplace_back("The limit has no effect until cleanup.policy includes delete.");
     return;
   }
-  if (!limits && deleted_before)
+  if (!limits && deleted_before &&
+      !wire::releases_group(groups_before, wire::kept_groups(policy.settings)))
     return;
   policy.max_age_secs = change.max_age_secs ? change.max_age_secs : policy.max_age_secs;
   policy.max_bytes = change.max_bytes ? change.max_bytes : policy.max_bytes;
