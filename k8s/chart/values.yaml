@@ -123,6 +123,14 @@ console:
     tlsSecret: ""
     annotations: {}
 
+# The console decodes Avro, Protobuf and JSON Schema with this schema registry.
+registry:
+  url: ""
+  user: ""
+  # The first Secret has the key password, and the second has ca.crt.
+  passwordSecret: ""
+  caSecret: ""
+
 monitoring:
   # A ServiceMonitor and a PrometheusRule need the Prometheus operator.
   serviceMonitor: false
@@ -141,6 +149,8 @@ networkPolicy:
     - namespaceSelector: {matchLabels: {lance.metrics: "true"}}
   console:
     - namespaceSelector: {matchLabels: {lance.console: "true"}}
+  # Nodes reach the port of registry.url at these peers, or anywhere if the list is empty.
+  registry: []
   # Tees to other clusters and services need further egress rules.
   extraEgress: []
 

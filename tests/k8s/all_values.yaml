@@ -36,9 +36,11 @@ console:
   hidePayloads: true
   trustedProxies: [10.0.0.0/8, 192.0.2.7]
   ingress: {enabled: true, className: edge, host: ops.example.com, path: /lance/, tlsSecret: ops}
+registry: {url: "https://schemas.shop:8444/apis/ccompat/v7", user: lance, passwordSecret: schemas, caSecret: schemas-ca}
 monitoring: {serviceMonitor: true, labels: {release: prometheus}}
 networkPolicy:
   clients: [{namespaceSelector: {matchLabels: {team: shop}}}]
+  registry: [{namespaceSelector: {matchLabels: {team: shop}}}]
   extraEgress: [{ports: [{port: 8443}]}]
 config:
   node: {drain_timeout_ms: 60000}

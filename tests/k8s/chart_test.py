@@ -143,6 +143,15 @@ class Chart(harness.Test):
         self.assertEqual(sources(1993, *ALL_VALUES),
                          [{"podSelector": one(chart(), "StatefulSet")["spec"]["selector"]}])
 
+    def test_nodes_reach_the_port_of_the_schema_registry(self):
+        def last_rule(*options):
+            return one(chart(*options), "NetworkPolicy", "lance-nodes")["spec"]["egress"][-1]
+
+        for url, port in (("http://r:8081/a", 8081), ("https://r.example/a:1", 443), ("http://r", 80)):
+            self.assertEqual(last_rule("--set", f"registry.url={url}"), {"ports": [{"port": port}]})
+        self.assertEqual(last_rule("--set", "registry.url=http://r,networkPolicy.registry[0].ipBlock.cidr="
+                                            "192.0.2.0/24")["to"], [{"ipBlock": {"cidr": "192.0.2.0/24"}}])
+
     def test_the_certificate_has_every_name_that_clients_use(self):
         spec = one(chart(*ALL_VALUES), "Certificate")["spec"]
         self.assertLessEqual({"lance-client", "lance-client.shop", "lance-client.shop.svc",

@@ -99,6 +99,7 @@ class Server(Stories):
                     "test -s /usr/share/bash-completion/completions/lnc && "
                     "test -s /usr/share/man/man1/lnc.1.gz && test -s /usr/share/man/man8/lance.8.gz")
         self.assertEqual(machine.run("stat -c '%U %a' /var/lib/lance").strip(), "lance 750")
+        machine.run("test -e /usr/lib/$(uname -m)-linux-gnu/libcurl.so.4")  # A registry needs it.
 
         # An upgrade keeps what the operator wrote and what clients sent.
         machine.run("echo '# ours' >> /etc/lance/lance.toml")

@@ -35,6 +35,14 @@
 {{- end -}}
 {{- $_ := set $config "console" $console -}}
 {{- end -}}
+{{- with .Values.registry -}}
+{{- if ne (empty .user) (empty .passwordSecret) }}{{ fail "registry.user and registry.passwordSecret need each other" }}{{ end -}}
+{{- $registry := dict -}}
+{{- range $key, $value := dict "url" .url "user" .user "password_file" (and .passwordSecret "/etc/lance-registry-password/password") "ca" (and .caSecret "/etc/lance-registry-ca/ca.crt") -}}
+{{- if $value }}{{ $_ := set $registry $key $value }}{{ end -}}
+{{- end -}}
+{{- $_ := set $config "registry" $registry -}}
+{{- end -}}
 {{- range $section, $keys := mergeOverwrite $config .Values.config -}}
 {{- if $keys }}
 [{{ $section }}]

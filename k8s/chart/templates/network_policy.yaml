@@ -47,6 +47,13 @@ spec:
     # The init container asks the Kubernetes API for the zone.
     - ports: [{port: 443}, {port: 6443}]
     {{- end }}
+    {{- if $.Values.registry.url }}
+    {{- $url := urlParse $.Values.registry.url }}
+    - ports: [{port: {{ regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default (eq $url.scheme "https" | ternary 443 80) }}}]
+      {{- with .registry }}
+      to: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
     {{- with .extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -121,7 +121,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/lance}
             - {name: settings, mountPath: /etc/lance, readOnly: true}
-            {{- range $volume, $used := dict "tls" .Values.tls.enabled "admin" .Values.auth.enabled "zone" .Values.zones.fromNode }}
+            {{- range $volume, $used := dict "tls" .Values.tls.enabled "admin" .Values.auth.enabled "zone" .Values.zones.fromNode "registry-password" .Values.registry.passwordSecret "registry-ca" .Values.registry.caSecret }}
             {{- if $used }}
             - {name: {{ $volume }}, mountPath: /etc/lance-{{ $volume }}, readOnly: true}
             {{- end }}
@@ -138,6 +138,12 @@ spec:
         {{- end }}
         {{- if .Values.auth.enabled }}
         - {name: admin, secret: {secretName: {{ include "lance.adminSecret" . }}, defaultMode: 0440}}
+        {{- end }}
+        {{- with .Values.registry.passwordSecret }}
+        - {name: registry-password, secret: {secretName: {{ quote . }}, defaultMode: 0440, items: [{key: password, path: password}]}}
+        {{- end }}
+        {{- with .Values.registry.caSecret }}
+        - {name: registry-ca, secret: {secretName: {{ quote . }}, defaultMode: 0440, items: [{key: ca.crt, path: ca.crt}]}}
         {{- end }}
         {{- if .Values.zones.fromNode }}
         - {name: zone, emptyDir: {sizeLimit: 8Mi}}
