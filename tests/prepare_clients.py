@@ -17,6 +17,7 @@ sys.path += [str(HERE / folder) for folder in ("system", "kafka", "console")]
 import browser  # noqa: E402
 import harness  # noqa: E402
 import install_test  # noqa: E402
+import mock_registry  # noqa: E402
 import rust_client_test  # noqa: E402
 import tools  # noqa: E402
 
@@ -30,6 +31,7 @@ def cache_client_library() -> None:
 
 STEPS: dict[str, Callable[[], object]] = {
     "Kafka's Python clients": tools.python_packages,
+    "the serializers for a schema registry": mock_registry.serializers,
     "the console's npm packages": browser.npm_packages,
     "the copy job in Go": lambda: tools.go_program("copier"),
     "the soak's clients in Go": lambda: tools.go_program("soak"),

@@ -22,6 +22,7 @@ PARTS = {
     "image": ["image"],
     "kubernetes": ["kubernetes"],
     "console": ["console"],
+    "schemas": ["schemas"],
     "upgrades": ["upgrade"],
     "clients": ["kafka", "kafka --nodes 3 --secure"],
     "scenes": ["kafka --scene"],

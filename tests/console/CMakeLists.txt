@@ -1,11 +1,11 @@
-# ctest runs each program here but the long ones, which "./dev console" and "./dev calm" run.
+# ctest runs each program here but the long ones, which "./dev console", "calm" and "schemas" run.
 if(NOT TARGET lance OR NOT TARGET lnc)
   return()
 endif()
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
 file(GLOB programs CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *_test.py)
-list(REMOVE_ITEM programs calm_test.py nights_test.py tour_test.py)
+list(REMOVE_ITEM programs calm_test.py java_schemas_test.py nights_test.py tour_test.py)
 foreach(program IN LISTS programs)
   string(REPLACE "_test.py" "" subject "${program}")
   lance_system_test("console: ${subject}" SCRIPT "${program}")

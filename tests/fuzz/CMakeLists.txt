@@ -59,6 +59,7 @@ lance_fuzz_target(node_json lance::storage)
 lance_fuzz_target(offset_file lance_client)
 lance_fuzz_target(backup_state lance::cli)
 lance_fuzz_target(json_record lance::cli)
+lance_fuzz_target(schema lance::schemas nlohmann_json::nlohmann_json)
 lance_fuzz_target(units lance::cli lance::config lance::storage)
 
 if(LANCE_FUZZER)
