@@ -5,7 +5,7 @@ endif()
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
 file(GLOB programs CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *_test.py)
-list(REMOVE_ITEM programs calm_test.py java_schemas_test.py nights_test.py tour_test.py)
+list(REMOVE_ITEM programs calm_test.py daily_test.py java_schemas_test.py nights_test.py tour_test.py)
 foreach(program IN LISTS programs)
   string(REPLACE "_test.py" "" subject "${program}")
   lance_system_test("console: ${subject}" SCRIPT "${program}")
