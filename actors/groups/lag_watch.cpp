@@ -18,6 +18,8 @@ using runtime::gauge;
 namespace {
 
 constexpr std::uint64_t rest_min_ns = 5 * s_in_ns;
+/// A new gap shows in the look after the one that has found it, so that look comes sooner.
+constexpr std::uint64_t rest_after_gap_ns = s_in_ns / 2;
 /// Longer than any pause of the node's own.
 constexpr std::chrono::milliseconds patience{2000};
 /// Pages with more details than this take monitoring systems too long.
@@ -66,6 +68,7 @@ void lag_watch::look(lag_slice slice) {
 }
 
 void lag_watch::run() {
+  bool hurried = false;
   while (await_slice()) {
     const auto cpu_before_ns = lag_thread_cpu_ns();
     const auto took_ns = look_at_all();
@@ -74,7 +77,9 @@ void lag_watch::run() {
     const auto busy_ns = std::min(took_ns, 8 * (lag_thread_cpu_ns() - cpu_before_ns));
     if (after_look_)
       after_look_();
-    const auto rest = deadline::at_ns(deadline::now_ns() + std::max(rest_min_ns, 9 * busy_ns));
+    hurried = std::exchange(found_deletion_, false) && !hurried;
+    const auto rest = deadline::at_ns(
+        deadline::now_ns() + std::max(hurried ? rest_after_gap_ns : rest_min_ns, 9 * busy_ns));
     while (!stopped_.load() && !rest.passed())
       stopping_.wait(rest);
     rested_.store(true, std::memory_order_release);
@@ -111,6 +116,8 @@ std::uint64_t lag_watch::look_at_all() {
     tally.add(std::exchange(slice_, {}));
     {
       auto found = gaps->ask(server);
+      for (const auto& each : found)
+        found_deletion_ = found_deletion_ || each.check.start > each.check.sample.position;
       const std::lock_guard lock{checks_mutex_};
       std::ranges::move(found, std::back_inserter(checks_));
     }

@@ -33,7 +33,8 @@ class lag_watch {
   lag_watch& operator=(const lag_watch&) = delete;
 
   /// Tells any thread whether the watch takes more groups now. The watch pauses after each round
-  /// for nine times its work, and five seconds at least, so it uses at most a tenth of a CPU.
+  /// for nine times its work, and usually five seconds at least, so it uses at most a tenth of a
+  /// CPU.
   [[nodiscard]] bool rested() const noexcept { return rested_.load(std::memory_order_acquire); }
   /// Begins or continues a look. Only when rested(); one thread.
   void look(lag_slice slice);
@@ -57,6 +58,7 @@ class lag_watch {
   lag_progress progress_;
   lag_slice slice_; ///< the thread's while not rested
   lag_retention retention_;
+  bool found_deletion_ = false; ///< This look has found a group behind the start of a log.
   std::mutex checks_mutex_;
   std::vector<cluster::group_gap_check> checks_;
   std::atomic<bool> rested_{true};

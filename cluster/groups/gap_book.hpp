@@ -79,7 +79,7 @@ struct gap_mark {
   /// These records from `settled` on are deleted. A later commit may show that they were read.
   gap_list open{};
   /// The group has committed these ranges between the last check and a reset.
-  std::vector<record_range> unchecked{};
+  std::vector<gap_range> unchecked{};
   static void layout(auto& self, auto& io) {
     io.all(self.at, self.settled, self.position, self.lowest, self.end, self.watched_revision,
            self.deserted_revision, self.unsent);

@@ -8,7 +8,7 @@ namespace lance::cluster {
 
 namespace {
 
-gap part_of_gap(gap whole, record_range range) {
+gap part_of_gap(gap whole, gap_range range) {
   whole.range = range;
   whole.records = range.end - range.first;
   return whole;
@@ -95,7 +95,7 @@ std::vector<gap> gap_list::take_below(std::uint64_t end) {
   return taken;
 }
 
-void gap_list::erase(topic_partition at, record_range read) {
+void gap_list::erase(topic_partition at, gap_range read) {
   const auto is_hit = [&](const gap& each) {
     const auto [first, end] = each.range;
     return each.at == at && each.cause != gap_cause::lost_log &&

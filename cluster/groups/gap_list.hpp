@@ -19,18 +19,18 @@ using wire::gap_cause;
 using wire::gap_certainty;
 
 /// The range has the record numbers from `first` up to, and without, `end`.
-struct record_range {
+struct gap_range {
   std::uint64_t first = 0;
   std::uint64_t end = 0;
   static void layout(auto& self, auto& io) { io.all(self.first, self.end); }
-  friend bool operator==(const record_range&, const record_range&) = default;
+  friend bool operator==(const gap_range&, const gap_range&) = default;
 };
 
 inline constexpr std::size_t gap_author_bytes_max = 255;
 
 struct gap {
   topic_partition at{};
-  record_range range{};
+  gap_range range{};
   gap_cause cause = gap_cause::several;
   gap_certainty certainty = gap_certainty::perhaps_read;
   std::uint64_t time_ms = 0;  ///< The range has last grown at this wall time.
@@ -62,7 +62,7 @@ class gap_list {
   /// Removes and returns the records below `end`. The list must have no merged gap.
   std::vector<gap> take_below(std::uint64_t end);
   /// Removes records that the group has read after all. A merged gap is removed only as a whole.
-  void erase(topic_partition at, record_range read);
+  void erase(topic_partition at, gap_range read);
   /// The group is moved back to `first`, so it may yet read the records from there on.
   void doubt(topic_partition at, std::uint64_t first) noexcept;
   /// Removes the gaps of a deleted topic. Their records still count.

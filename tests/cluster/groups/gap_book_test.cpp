@@ -47,7 +47,7 @@ TEST_CASE("gaps: records that were written after the last member left are certai
   const auto gaps = story.book().gaps();
   REQUIRE(gaps.size() == 3);
   CHECK(gaps[0]->cause == gap_cause::delete_records);
-  CHECK(gaps[1]->range == record_range{20, 100});
+  CHECK(gaps[1]->range == gap_range{20, 100});
   CHECK(gaps[1]->certainty == gap_certainty::perhaps_read);
   CHECK(gaps[2]->cause == gap_cause::retention);
   CHECK(gaps[2]->certainty == gap_certainty::unread);
@@ -90,7 +90,7 @@ TEST_CASE("gaps: a log that is set back has lost its last records") {
   story.look({.end = 60, .set_back = true});
   REQUIRE(story.book().gaps().size() == 1);
   CHECK(story.book().gaps()[0]->cause == gap_cause::lost_log);
-  CHECK(story.book().gaps()[0]->range == record_range{60, 100});
+  CHECK(story.book().gaps()[0]->range == gap_range{60, 100});
 }
 
 TEST_CASE("gaps: a snapshot restores the book, and changes nothing in a complete table") {
