@@ -145,7 +145,9 @@ class proto_parser {
       require(!token.empty() && (token != "}" || open > 0), "a statement does not end");
       if (token == "{")
         ++open;
-      if ((token == "}" && --open == 0) || (token == ";" && open == 0))
+      else if (token == "}")
+        --open;
+      if (open == 0 && (token == "}" || token == ";"))
         return;
     }
   }
