@@ -94,12 +94,12 @@ class Shares(harness.Test):
     def test_throw_away_groups_are_named_and_expire(self):
         self.start(SMALL)
         self.commit("service")
-        for number in range(820):  # Each takes 4,240 bytes of 4 MiB.
+        for number in range(800):  # Each takes 4,240 bytes of 4 MiB, and 224 more for its gaps.
             self.commit(f"job-{number}")
         self.assert_warns("groups", "groups that begin with 'job-'")
-        self.wait_for(lambda: [each["lag_records"] for each in self.groups() or ()], [0] * 821)
-        self.wait_for(lambda: json.loads(self.broker.http("/api/groups")[2]).get("total"), 821)
-        for number in range(60):  # The remaining groups take 77 % of the share.
+        self.wait_for(lambda: [each["lag_records"] for each in self.groups() or ()], [0] * 801)
+        self.wait_for(lambda: json.loads(self.broker.http("/api/groups")[2]).get("total"), 801)
+        for number in range(90):  # The remaining groups take 76 % of the share.
             self.lnc("group", "delete", f"job-{number}", "--yes")
         self.assert_calm()
         self.wait_for(self.retention_minutes, 7 * 24 * 60)
