@@ -40,16 +40,12 @@ schema_download::schema_download(const std::string& id)
 
 // Old records may need a version that was deleted since.
 std::string schema_download::path() const {
-  if (open_.empty())
-    return serialized_ ? path_ + "?format=serialized" : path_;
-  return path_ + (serialized_ ? "?deleted=true&format=serialized" : "?deleted=true");
+  return open_.empty() ? path_ : path_ + "?deleted=true";
 }
 
 std::optional<found_schema> schema_download::take(long status, std::string_view body) {
   if (auto taken = read(status, body); !taken)
     return tl::unexpected{std::move(taken.error())};
-  if (open_.empty()) // The schema is requested again, as a descriptor.
-    return std::nullopt;
   while (!open_.empty()) {
     auto& references = open_.back().references;
     if (references.empty()) {
@@ -91,11 +87,6 @@ outcome<> schema_download::read(long status, std::string_view body) {
   if (type_.empty()) {
     const auto* type = text_member(answer, "schemaType");
     type_ = type != nullptr && !type->empty() ? *type : "AVRO";
-    // Message indexes count the entries of maps only in a descriptor, as most serializers do. Some
-    // registries refuse the parameter for other types, and others ignore it and send text.
-    serialized_ = type_ == "PROTOBUF";
-    if (serialized_)
-      return {};
   }
   bytes_ += body.size();
   if (bytes_ > download_bytes_max)

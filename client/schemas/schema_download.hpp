@@ -41,7 +41,6 @@ class schema_download {
 
   std::string path_;
   std::string type_;
-  bool serialized_ = false;
   std::vector<open_text> open_;
   std::set<std::string> seen_;
   std::vector<std::string> texts_;

@@ -96,6 +96,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         status, found = registry.status, None
         if registry.login and self.headers.get("Authorization") != login:
             status = 401
+        if "format=" in self.path:  # Apicurio cannot convert each schema.
+            status = 500
         if status == 200:
             found = registry.look_up([urllib.parse.unquote(each) for each in path.split("/")],
                                      json.loads(body) if self.command == "POST" else None)
