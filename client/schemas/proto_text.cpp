@@ -178,18 +178,19 @@ class proto_parser {
     }
   }
 
-  const proto_type* message(const std::string& scope, std::string_view name, int depth) {
+  proto_type* message(const std::string& scope, std::string_view name, int depth) {
     check_depth(depth);
     auto& type = types_.add_type(scope, name);
     std::uint64_t oneofs = 0;
+    std::size_t maps = 0;
     for (expect("{"); !accept("}");) {
       accept_visibility();
       if (accept("message")) {
-        type.messages.push_back(message(type.name, word(), depth + 1));
+        nested_message(type, word(), maps, depth);
       } else if (accept("enum")) {
         enumeration(type.name);
       } else if (accept("oneof")) {
-        oneof(type, ++oneofs, depth);
+        oneof(type, ++oneofs, maps, depth);
       } else if (accept("option")) {
         if (accept("map_entry") && accept("="))
           type.is_map_entry = token_ == "true";
@@ -197,19 +198,31 @@ class proto_parser {
       } else if (is_any({"reserved", "extensions", "extend", ";"})) {
         skip_statement();
       } else {
-        field(type, 0, depth);
+        field(type, 0, maps, depth);
       }
     }
     return &type;
   }
 
-  void oneof(proto_type& in, std::uint64_t number, int depth) {
+  // The parameter `maps` counts the maps that the text of `in` has had so far.
+  const proto_type& nested_message(proto_type& in, std::string_view name, std::size_t& maps,
+                                   int depth) {
+    auto* type = message(in.name, name, depth + 1);
+    type->maps_before = maps;
+    if (type->is_map_entry)
+      ++maps;
+    else
+      in.messages.push_back(type);
+    return *type;
+  }
+
+  void oneof(proto_type& in, std::uint64_t number, std::size_t& maps, int depth) {
     word();
     for (expect("{"); !accept("}");) {
       if (is_any({"option", ";"}))
         skip_statement();
       else
-        field(in, number, depth);
+        field(in, number, maps, depth);
     }
   }
 
@@ -220,7 +233,7 @@ class proto_parser {
     return {.kind = static_cast<proto_kind>(scalar - proto_scalars.begin())};
   }
 
-  void field(proto_type& in, std::uint64_t oneof_number, int depth) {
+  void field(proto_type& in, std::uint64_t oneof_number, std::size_t& maps, int depth) {
     const bool repeated = accept("repeated");
     if (!repeated && is_any({"optional", "required"}))
       advance();
@@ -230,6 +243,7 @@ class proto_parser {
     if (made.type_name == "map" && accept("<")) {
       made.type_name = map_entry(in);
       made.repeated = true;
+      ++maps;
     }
     const auto name = word();
     made.name = name;
@@ -237,7 +251,7 @@ class proto_parser {
     const auto number = static_cast<std::uint64_t>(integer());
     skip_options();
     if (made.type_name == "group" && token_ == "{") {
-      made.type_name = in.messages.emplace_back(message(in.name, name, depth + 1))->name;
+      made.type_name = nested_message(in, name, maps, depth).name;
       for (auto& each : made.name)
         if (each >= 'A' && each <= 'Z')
           each = static_cast<char>(each - 'A' + 'a');
@@ -247,7 +261,7 @@ class proto_parser {
     types_.add_field(in, number, std::move(made));
   }
 
-  // The entry gets a name that no text can have. Message indexes count only written messages.
+  // The entry gets a name that no text can have.
   std::string map_entry(const proto_type& in) {
     auto key = field_of(dotted_name());
     expect(",");

@@ -55,6 +55,9 @@ struct proto_type {
   std::map<std::uint64_t, proto_field> fields{};
   std::map<std::int32_t, std::string> symbols{};
   std::vector<const proto_type*> messages{}; ///< Message indexes count these nested messages.
+  /// In .proto text, so many maps precede this nested message. Their entry types are not in
+  /// `messages`, and a serializer may have counted any number of them.
+  std::size_t maps_before = 0;
 };
 
 class proto_types {

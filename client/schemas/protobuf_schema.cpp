@@ -315,18 +315,34 @@ class protobuf_schema final : public schema {
   }
 
   // The indexes are a path through the nested messages. An empty path means the first message.
+  // Behind a map an index can fit several messages (README.md), so the function follows them all.
   const proto_type& read_indexes(byte_reader& from) const {
-    const auto pick = [](const std::vector<const proto_type*>& among, std::int64_t index) {
-      require(static_cast<std::uint64_t>(index) < among.size(),
-              "the message indexes name no message of the schema");
-      return among[static_cast<std::size_t>(index)];
-    };
     auto count = from.zigzag();
     require(count >= 0, "the count of message indexes is negative");
-    const auto* type = pick(messages_, count == 0 ? 0 : from.zigzag());
-    while (--count > 0)
-      type = pick(type->messages, from.zigzag());
-    return *type;
+    std::vector<const proto_type*> found;
+    add_indexed(found, messages_, count == 0 ? 0 : from.zigzag());
+    while (--count > 0 && !found.empty()) {
+      const auto index = from.zigzag();
+      std::vector<const proto_type*> inner;
+      for (const auto* outer : found)
+        add_indexed(inner, outer->messages, index);
+      found = std::move(inner);
+    }
+    require(!found.empty(), "the message indexes name no message of the schema");
+    if (found.size() > 1)
+      throw malformed{"the message indexes can mean '" + excerpt(found[0]->name.substr(1)) +
+                      "' or '" + excerpt(found[1]->name.substr(1)) +
+                      "', because only some serializers count the maps in front of them"};
+    return *found[0];
+  }
+
+  static void add_indexed(std::vector<const proto_type*>& to,
+                          const std::vector<const proto_type*>& among, std::int64_t index) {
+    require(index >= 0, "a message index is negative");
+    const auto wanted = static_cast<std::size_t>(index);
+    for (auto at = std::min(wanted + 1, among.size());
+         at-- > 0 && at + among[at]->maps_before >= wanted;)
+      to.push_back(among[at]);
   }
 
   proto_types types_;

@@ -77,6 +77,24 @@ TEST_CASE("Protobuf: unknown fields are skipped, and a missing type fails only w
         "the message indexes name no message of the schema");
 }
 
+TEST_CASE("Protobuf: an index behind a map names the right message, or is an error") {
+  const auto nested = [](const std::string& in_front, char index) {
+    return decoded_by("PROTOBUF",
+                      "message A {" + in_front +
+                          "message B { int32 b = 1; } message C { int32 c = 1; }"
+                          "map<int32, int32> behind = 9; }",
+                      "\x04\x00"s + static_cast<char>(2 * index) + "\x08\x07");
+  };
+  CHECK(nested("", 1) == R"({"c":7})");
+  for (const auto* map : {"map<string, string> m = 1;",
+                          "repeated MEntry m = 1; message MEntry { option map_entry = true; }"}) {
+    CHECK(nested(map, 0) == R"({"b":7})"); // The serializer has skipped the map.
+    CHECK(nested(map, 2) == R"({"c":7})"); // The serializer has counted the map.
+    CHECK_THAT(nested(map, 1), Catch::Contains("can mean 'A.C' or 'A.B'"));
+    CHECK(nested(map, 3) == "the message indexes name no message of the schema");
+  }
+}
+
 TEST_CASE("JSON Schema: a payload becomes one line with the same tokens") {
   CHECK(decoded_by("JSON", "{}", "{ \"a \\\" b\":\n 1.10000000000000000001 }\n") ==
         R"({"a \" b":1.10000000000000000001})");
