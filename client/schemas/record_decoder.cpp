@@ -43,7 +43,7 @@ std::optional<schema_prefix> header_prefix(const record& one, std::string_view n
 decoding decode(const record& one, registry* from, deadline until) {
   decoding result;
   const auto decode_payload = [&](byte_view bytes, std::string_view header,
-                                  std::optional<decoded_payload>& to) {
+                                  std::optional<decoded_payload>& to, bool is_key) {
     const auto in_header = header_prefix(one, header);
     const auto prefix = in_header ? in_header : read_prefix(bytes, false);
     if (!prefix)
@@ -51,7 +51,7 @@ decoding decode(const record& one, registry* from, deadline until) {
     to = decoded_payload{prefix->id};
     if (from == nullptr)
       return;
-    const auto found = from->find(prefix->id, until);
+    const auto found = from->find(prefix->id, until, is_key && !in_header);
     if (!found) {
       to->error = found.error().sentence;
       if (found.error().code != errc::bad_format)
@@ -67,9 +67,9 @@ decoding decode(const record& one, registry* from, deadline until) {
       to->error = std::move(json.error());
   };
   if (!one.tombstone)
-    decode_payload(one.value, "__value_schema_id", result.record.value);
+    decode_payload(one.value, "__value_schema_id", result.record.value, false);
   if (one.key)
-    decode_payload(*one.key, "__key_schema_id", result.record.key);
+    decode_payload(*one.key, "__key_schema_id", result.record.key, true);
   return result;
 }
 

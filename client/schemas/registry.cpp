@@ -13,8 +13,9 @@ namespace {
 
 constexpr std::size_t cached_schemas_max = 4096;
 constexpr std::size_t cached_bytes_max = 32 * MiB;
-/// Binary keys can look like any number of schema ids.
 constexpr std::size_t downloads_max = 8;
+/// Binary keys can look like any number of schema ids.
+constexpr std::size_t wrong_guesses_max = 20;
 constexpr std::chrono::seconds download_time_max{60};
 constexpr std::chrono::seconds registry_retry{1};
 constexpr std::chrono::seconds schema_retry{30};
@@ -48,12 +49,16 @@ registry::registry(registry_options options)
 registry::registry(registry_options options, std::unique_ptr<runtime::http_client> http)
     : options_(std::move(options)), http_(std::move(http)) {}
 
-found_schema registry::find(const std::string& id, deadline until) {
+found_schema registry::find(const std::string& id, deadline until, bool guessed) {
   if (!http_)
     return refuse(errc::bad_config, http_.error());
   std::unique_lock lock{mutex_};
   auto known = by_id_.find(id);
+  const bool may_request = !guessed || may_guess();
   if (known == by_id_.end()) {
+    if (!may_request)
+      return refuse(errc::bad_format, "the registry was not asked, because it has just rejected "
+                                      "the ids of many other keys");
     if (loading_ >= downloads_max)
       return registry_is_slow("the registry has not answered for other schemas yet");
     entries_.push_front(std::make_shared<entry>(entry{.id = id, .retry_at = deadline::at_ns(0)}));
@@ -61,8 +66,9 @@ found_schema registry::find(const std::string& id, deadline until) {
   }
   entries_.splice(entries_.begin(), entries_, known->second);
   const auto target = entries_.front();
-  if (!target->loading && loading_ < downloads_max && target->retry_at.passed()) {
+  if (may_request && !target->loading && loading_ < downloads_max && target->retry_at.passed()) {
     target->loading = true;
+    target->guessed = guessed;
     ++loading_;
     // The callers have the previous failure at once while the download is repeated.
     target->waited_until = target->found ? deadline::at_ns(0) : deadline::after(options_.patience);
@@ -75,7 +81,19 @@ found_schema registry::find(const std::string& id, deadline until) {
     finished_.wait_for(lock, until.left());
   if (!target->found)
     return registry_is_slow("the registry has not answered yet");
-  return *target->found;
+  const auto& found = *target->found;
+  // A registry with permissions may forbid an id that does not exist.
+  if (guessed && !found && found.error().code == errc::not_authorized)
+    return refuse(errc::bad_format, found.error().sentence);
+  return found;
+}
+
+bool registry::may_guess() {
+  if (guess_period_end_.passed()) {
+    guess_period_end_ = deadline::after(options_.guess_period);
+    wrong_guesses_ = 0;
+  }
+  return wrong_guesses_ < wrong_guesses_max;
 }
 
 void registry::begin(const std::shared_ptr<entry>& target) {
@@ -119,8 +137,10 @@ void registry::finish(entry& target, found_schema found) {
     target.retry_at = deadline::never();
     bytes_ += target.bytes;
   } else {
-    target.retry_at =
-        deadline::after(found.error().code == errc::bad_format ? schema_retry : registry_retry);
+    const auto code = found.error().code;
+    target.retry_at = deadline::after(code == errc::bad_format ? schema_retry : registry_retry);
+    if (target.guessed && (code == errc::bad_format || code == errc::not_authorized))
+      ++wrong_guesses_;
   }
   target.found = std::move(found);
   evict();

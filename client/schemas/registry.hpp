@@ -26,6 +26,8 @@ struct registry_options {
   /// Callers wait only during this first part of a download. A slow registry therefore delays few
   /// callers, and not each of them.
   std::chrono::nanoseconds patience = std::chrono::hours{1};
+  /// The registry gets no more guessed ids in a period in which it has rejected 20 of them.
+  std::chrono::nanoseconds guess_period = std::chrono::seconds{10};
 };
 
 class registry {
@@ -35,8 +37,9 @@ class registry {
   registry(registry_options options, std::unique_ptr<runtime::http_client> http);
 
   /// Blocks at most until the deadline. The error bad_format concerns only this schema. All other
-  /// errors concern the registry, and are retriable if it is slow or unavailable.
-  [[nodiscard]] found_schema find(const std::string& id, deadline until);
+  /// errors concern the registry, and are retriable if it is slow or unavailable. An id is
+  /// `guessed` if it comes from bytes that may only look like one.
+  [[nodiscard]] found_schema find(const std::string& id, deadline until, bool guessed = false);
   [[nodiscard]] const registry_options& options() const noexcept { return options_; }
 
  private:
@@ -44,6 +47,7 @@ class registry {
     std::string id{};
     std::optional<found_schema> found{}; ///< A failure stays here during the next attempt.
     bool loading = false;
+    bool guessed = false;
     deadline waited_until = deadline::never();
     deadline retry_at = deadline::never();
     std::size_t bytes = 0;
@@ -57,6 +61,7 @@ class registry {
   };
   using recency = std::list<std::shared_ptr<entry>>;
 
+  [[nodiscard]] bool may_guess();
   void begin(const std::shared_ptr<entry>& target);
   void request(const std::shared_ptr<attempt>& current);
   void finish(entry& target, found_schema found);
@@ -69,6 +74,8 @@ class registry {
   std::map<std::string, recency::iterator> by_id_;
   std::size_t bytes_ = 0;
   std::size_t loading_ = 0;
+  std::size_t wrong_guesses_ = 0;
+  deadline guess_period_end_ = deadline::at_ns(0);
   /// The client is the last member, because its callbacks use all others.
   const tl::expected<std::unique_ptr<runtime::http_client>, std::string> http_;
 };

@@ -74,7 +74,9 @@ outcome<> schema_download::read(long status, std::string_view body) {
     const auto sentence = "the registry answers " + excerpt(path_) + " with status " +
                           std::to_string(status) +
                           (message != nullptr ? " (" + excerpt(*message) + ")" : "");
-    if (status == 401 || status == 403)
+    if (status == 403)
+      return refuse(errc::not_authorized, sentence + ": check the user and its permissions");
+    if (status == 401)
       return refuse(errc::not_authenticated, sentence + ": check the user and the password");
     if (status >= 500 || status == 408 || status == 429)
       return refuse(errc::io_failed, sentence);

@@ -13,6 +13,7 @@ import ssl
 import struct
 import subprocess
 import sys
+import time
 import unittest
 import uuid
 
@@ -228,6 +229,19 @@ class Registry(WithRegistry):
         file = self.api.download("records/download", topic="t", contains='"age":7').body
         self.assertEqual([json.loads(each)["record"] for each in file.splitlines()], [7])
         self.assertEqual(self.registry.asked, [])
+
+    def test_binary_keys_that_look_like_ids_neither_fail_nor_flood_the_registry(self):
+        self.begin()
+        value = named(self.registry.add("people", NAMED), "n", 1)
+        self.lnc("topic", "create", "t")
+        KeyedTopic(self.broker, "t").write(
+            [(struct.pack(">q", number << 24), value) for number in range(1, 501)], 0)
+        began = time.monotonic()
+        outcome = self.consume("t", "--json")
+        periods = 1 + (time.monotonic() - began) // 10
+        self.assertEqual([each["value_decoded"]["name"] for each in outcome.json_lines()], 500 * ["n"])
+        self.assertIn("taken as they are: 500;", outcome.errors)
+        self.assertLessEqual(len(self.registry.asked), 1 + 21 * periods)
 
     def test_a_registry_that_hangs_delays_no_page_and_is_named(self):
         self.begin()

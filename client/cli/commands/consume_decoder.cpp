@@ -38,15 +38,19 @@ std::optional<decoded_record> consume_decoder::decode(record one,
 
 void consume_decoder::report(std::uint32_t partition, const record& one,
                              const decoded_record& decoded) {
-  const auto error = schemas::error_of(decoded);
-  if (error && ++undecoded_ <= reported_records_max)
+  if (decoded.key && !decoded.key->error.empty() && ++undecoded_keys_ == 1)
+    first_key_error_ = "schema " + decoded.key->schema_id + ": " + decoded.key->error;
+  if (decoded.value && !decoded.value->error.empty() && ++undecoded_ <= reported_records_max)
     shared_.complain("partition " + std::to_string(partition) + ", " +
                      (one.number ? "record " + std::to_string(one.number->value)
                                  : "byte " + std::to_string(one.offset.value)) +
-                     ": cannot decode the " + *error);
+                     ": cannot decode the " + schemas::error_of(decoded).value_or("value"));
 }
 
 exit_code consume_decoder::finish(exit_code code) const {
+  if (undecoded_keys_ > 0)
+    shared_.complain("keys that look like a schema id, but were taken as they are: " +
+                     std::to_string(undecoded_keys_) + "; the first has " + first_key_error_);
   if (undecoded_ > 0)
     shared_.complain("records that could not be decoded: " + std::to_string(undecoded_));
   if (failure_) {

@@ -1,10 +1,12 @@
 // The decoder serves `lnc consume --decode`. A record that cannot be decoded is printed as it is
 // and reported. A registry that fails for --timeout ends the command in front of the record.
+// A key that cannot be decoded is no failure, because a binary key can look like a schema id.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "client/cli/output/context.hpp"
 #include "client/records/decoded_record.hpp"
@@ -34,6 +36,8 @@ class consume_decoder {
   const bool with_keys_;
   std::optional<failure> failure_;
   std::uint64_t undecoded_ = 0;
+  std::uint64_t undecoded_keys_ = 0;
+  std::string first_key_error_;
 };
 
 } // namespace lance::client::cli

@@ -18,8 +18,8 @@ struct scripted_registry {
     scripted_registry& owner;
   };
 
-  client::schemas::found_schema find(int id) {
-    return client.find(std::to_string(id), client::deadline::at_ns(0));
+  client::schemas::found_schema find(int id, bool guessed = false) {
+    return client.find(std::to_string(id), client::deadline::at_ns(0), guessed);
   }
   /// Answers the oldest request, and returns its address.
   std::string answer(std::string body, long status = 200) {
@@ -31,7 +31,8 @@ struct scripted_registry {
   }
 
   std::deque<std::pair<std::string, runtime::http_client::callback>> open;
-  client::schemas::registry client{{.url = "http://r/"}, std::make_unique<transport>(*this)};
+  client::schemas::registry client{{.url = "http://r/", .guess_period = std::chrono::hours{1}},
+                                   std::make_unique<transport>(*this)};
 };
 
 } // namespace
@@ -56,6 +57,22 @@ TEST_CASE("registry: an endless chain of references ends with an error") {
                     std::to_string(version) + "}]}");
   CHECK(registry.open.empty());
   CHECK(registry.find(1).error().sentence == "the schema has more than 200 references");
+}
+
+TEST_CASE("registry: keys that only look like ids cause few requests, and no failure") {
+  scripted_registry registry;
+  CHECK(!registry.find(1, true));
+  registry.answer(R"({"schema":"\"int\""})");
+  for (int id = 100; id < 120; ++id) {
+    CHECK(!registry.find(id, true));
+    registry.answer("{}", id == 119 ? 403 : 404);
+  }
+  for (int id = 100; id < 200; ++id)
+    CHECK(registry.find(id, true).error().code == errc::bad_format);
+  CHECK(registry.open.empty());
+  CHECK(registry.find(1, true));
+  CHECK(!registry.find(2));
+  CHECK(registry.open.size() == 1);
 }
 
 TEST_CASE("registry: open requests and cached schemas are bounded") {
