@@ -339,6 +339,7 @@ class avro_schema final : public schema {
   explicit avro_schema(std::span<const std::string> texts) {
     avro_parser parser{types_, budget_};
     for (const auto& text : texts) {
+      require(has_few_brackets(text), "the schema has more than 200,000 opening brackets");
       const auto tree = nlohmann::json::parse(text, nullptr, false, true);
       require(!tree.is_discarded(), "the schema is not JSON");
       root_ = parser.parse(tree, {}, 0);

@@ -2,6 +2,7 @@
 // The functions of `schema` catch it and return it as a value.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <stdexcept>
 #include <string>
@@ -36,6 +37,11 @@ inline void require(bool condition, const char* otherwise) {
 /// The bound protects the stack. Protobuf's libraries have the same one.
 inline void check_depth(int depth) {
   require(depth <= 100, "the nesting is deeper than 100 levels");
+}
+
+/// Tells whether a JSON text may be parsed into a tree, where a bracket takes about 80 bytes.
+[[nodiscard]] inline bool has_few_brackets(std::string_view text) noexcept {
+  return std::ranges::count(text, '[') + std::ranges::count(text, '{') <= 200'000;
 }
 
 /// The budget counts about the memory of a parsed schema, which can be far more than its text,

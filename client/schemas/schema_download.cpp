@@ -68,6 +68,8 @@ std::optional<found_schema> schema_download::take(long status, std::string_view 
 }
 
 outcome<> schema_download::read(long status, std::string_view body) {
+  if (!has_few_brackets(body))
+    return refuse(errc::bad_format, "the answer has more than 200,000 opening brackets");
   const auto answer = nlohmann::json::parse(body, nullptr, false);
   if (status != 200) {
     const auto* message = text_member(answer, "message");

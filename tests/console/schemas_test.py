@@ -271,8 +271,9 @@ class Registry(WithRegistry):
             "the JSON would be longer": framed(add("a", '{"type": "array", "items": "null"}'),
                                                b"\xfe" + 7 * b"\xff" + b"\x7f"),
             "deeper than 100": framed(add("b", "message A { A a = 1; }", "PROTOBUF"), b"\0" + 500 * b"\x0b"),
+            "opening brackets": framed(add("f", "[" * (1 << 20)), b""),
             "answer is longer": framed(add("c", " " * (3 << 20)), b""),
-            "define the type 'Loop'": framed(add("d", '"Loop"', "AVRO", [{"subject": "d", "version": 4}]), b""),
+            "define the type 'Loop'": framed(add("d", '"Loop"', "AVRO", [{"subject": "d", "version": 5}]), b""),
             "end inside a value": named(add("e", NAMED), "cut", 1)[:-2]}
         self.write("t", [*cases.values(), named(add("e", NAMED), "good", 1)])
         lines = self.consume("t", "--json", code=1).json_lines()

@@ -62,6 +62,8 @@ TEST_CASE("schemas: deep and wide schemas end at their bounds") {
                    "") == "the nesting is deeper than 100 levels");
   CHECK(decoded_by("AVRO", "[" + repeated_text(R"("int",)", 50'000) + R"("int"])", "") ==
         "the schema needs more than 8 MiB of memory");
+  CHECK(decoded_by("AVRO", repeated_text("[", 200'001), "") ==
+        "the schema has more than 200,000 opening brackets");
   CHECK(decoded_by("PROTOBUF", repeated_text("message A {", 5000) + repeated_text("}", 5000), "") ==
         "a full name has more than 32 parts");
   CHECK(decoded_by("PROTOBUF", "message A {}", '\0' + repeated_text("\x08\x01", 500'001)) ==
