@@ -64,6 +64,9 @@ enum class lookup_kind : std::uint8_t {
   /// `value` is a record number. The reply tells the end of the log, and how the records from this
   /// one on were deleted. Nodes know the kind from format level 5 on.
   deletions = 7,
+  /// `value` is an index into what the leader has sent to its readers (sent_ranges.hpp). Nodes know
+  /// the kind from format level 5 on.
+  sent = 8,
 };
 
 /// After lookup_kind::deletions, the reply's `offset` has these bits.
@@ -78,7 +81,7 @@ struct offset_lookup_request {
   bool uncommitted = false;
   static constexpr void layout(auto& self, auto& io) {
     io(self.log);
-    io(self.kind, up_to(lookup_kind::deletions));
+    io(self.kind, up_to(lookup_kind::sent));
     io.flags({.open = true}, self.uncommitted);
     io.gap(2, {.open = true});
     io(self.value);
@@ -90,7 +93,7 @@ struct offset_lookup_request {
 struct offset_lookup_reply {
   byte_offset offset{};
   record_number first_record{};
-  /// The batch was appended at this time; 0 means that there is none. Three kinds of lookup put
+  /// The batch was appended at this time; 0 means that there is none. Other kinds of lookup put
   /// another number here, which the following functions return.
   std::uint64_t time_ns = 0;
   /// After lookup_kind::term_end, returns the term that ends at the offset.

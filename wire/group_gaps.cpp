@@ -8,7 +8,7 @@ std::string text_of(const group_gap& gap) {
       "deleted by retention",
       "deleted by DeleteRecords",
       "passed over by a reset or skip",
-      "passed over if the consumer began at `latest`",
+      "passed over by a consumer that began at `latest`",
       "lost with a part of the log"};
   std::string text{causes.at(static_cast<std::size_t>(gap.cause))};
   if (!gap.by.empty())

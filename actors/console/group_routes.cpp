@@ -8,7 +8,9 @@
 #include "actors/console/refresh_time.hpp"
 #include "actors/console/route.hpp"
 #include "actors/groups/lag_progress.hpp"
+#include "client/health/acknowledgements.hpp"
 #include "client/health/group_problems.hpp"
+#include "client/health/node_problems.hpp"
 #include "client/health/survey.hpp"
 #include "wire/json_layout.hpp"
 
@@ -251,6 +253,25 @@ json holders_json(const request& asked, const wire::group_description& group,
   return rows;
 }
 
+// The coordinator warns of the group's gaps, and of retention that is about to overtake the group.
+std::vector<client::problem> group_warnings(client::admin& server,
+                                            const client::cluster_symptoms& seen,
+                                            const wire::group_description& group,
+                                            std::uint64_t now_ms) {
+  std::vector<client::problem> found;
+  for (const auto& [node, symptoms] : seen.nodes)
+    for (const auto& each : symptoms.warnings)
+      if (node == group.coordinator && std::ranges::count(each.groups, group.name) > 0) {
+        auto& made = found.emplace_back(client::warning_problem(each, now_ms));
+        client::make_safe_to_paste(made);
+        made.id = client::id_of(made);
+      }
+  if (!found.empty())
+    client::mark_acknowledged(
+        found, client::ask_acknowledgements(server, found, {group.coordinator}), now_ms);
+  return found;
+}
+
 response answer_group(const request& asked) {
   const auto name = asked.required("name");
   if (!name)
@@ -286,6 +307,11 @@ response answer_group(const request& asked) {
     if (found->kind == "group_held")
       symptoms.stuck.clear(); // No record is to blame, so the page must not offer to skip one.
     problems.push_back(wire::json_writer::value_of(*found));
+  }
+  for (auto& found : group_warnings(server, seen, *group, now_ms)) {
+    for (auto& each : found.commands)
+      each.command = asked.addressed(each.command);
+    problems.push_back(wire::json_writer::value_of(found));
   }
   const bool moving =
       std::ranges::any_of(group->partitions, [](const auto& at) { return at.owner != at.target; });

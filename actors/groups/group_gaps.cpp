@@ -18,6 +18,7 @@ std::uint64_t gap_clock_ms() {
 } // namespace
 
 void group_log::start_gaps() {
+  readers_.expire(now_ns_);
   if (!journal_.leads() || table_.tracks_gaps() || gap_entries_ > 0 ||
       runtime::level_of(settings_.formats) < runtime::group_gaps_level)
     return;
@@ -70,6 +71,36 @@ void group_log::add_gaps(lag_slice::group& to,
       if (!group.offsets.contains({id, count - 1}))
         ask({id, count - 1});
   }
+  auto& tags = to.readers.tags;
+  tags = readers_.of(group.row.name);
+  to.readers.is_complete = std::erase(tags, recent_readers::former) == 0 && !tags.empty();
+  if (!group.has_had_members())
+    tags = {wire::unnamed_reader};
+  for (const auto& each : to.description.members)
+    tags.push_back(wire::tag_of_reader(each.client, each.host));
+}
+
+void group_log::note_former_readers() {
+  for (const auto& [name, group] : table_.groups())
+    if (group.has_had_members())
+      readers_.note(name, recent_readers::former, now_ns_);
+}
+
+void group_log::note_reader(const wire::commit_classic_group_request& asked) {
+  const auto* group = table_.find(asked.group);
+  if (group == nullptr || !group->has_had_members() || !table_.tracks_gaps())
+    return;
+  const auto note = [&](const auto& member) {
+    readers_.note(asked.group, wire::tag_of_reader(member.client, member.host), now_ns_);
+  };
+  if (const auto* member = group->classic ? group->classic->find(asked.member) : nullptr)
+    return note(*member);
+  if (const auto led = led_.find(asked.group); led != led_.end())
+    if (const auto known = led->second.consumers.find(asked.member);
+        known != led->second.consumers.end())
+      return note(known->second);
+  if (asked.member.empty() && !group->has_members() && !is_reset(asked))
+    readers_.note(asked.group, wire::unnamed_reader, now_ns_);
 }
 
 void group_log::list_gaps(wire::group_description& to, const cluster::gap_book& book,

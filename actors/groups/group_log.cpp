@@ -115,6 +115,7 @@ std::vector<std::vector<std::byte>> group_log::snapshot() const {
 void group_log::became_leader(std::uint64_t now_ns) {
   now_ns_ = now_ns;
   ++charge_;
+  note_former_readers();
   writing_bytes_ = 0;
   expiry_entries_ = 0;
   expiry_.take_charge(now_ns);

@@ -26,6 +26,7 @@
 #include "actors/groups/lag_slice.hpp"
 #include "actors/groups/offset_places.hpp"
 #include "actors/groups/past_subscriptions.hpp"
+#include "actors/groups/recent_readers.hpp"
 #include "actors/groups/transactional_offsets.hpp"
 #include "actors/journal/internal_log.hpp"
 #include "actors/messages/topic_directory.hpp"
@@ -164,6 +165,8 @@ class group_log final : public state_machine {
                  const visible_names& visible) const;
   [[nodiscard]] result<cluster::group_entry> as_reset(result<cluster::group_entry> planned,
                                                       const caller* who) const;
+  void note_former_readers();
+  void note_reader(const wire::commit_classic_group_request& asked);
   [[nodiscard]] bool is_reset(const wire::commit_classic_group_request& asked) const;
   [[nodiscard]] result<> apply_and_log_gaps(const cluster::group_entry& entry);
 
@@ -270,6 +273,7 @@ class group_log final : public state_machine {
   std::uint64_t look_at_unused_ns_ = 0;
   std::uint64_t topics_version_ = 1; ///< counts the changes of the topics
   past_subscriptions past_subscriptions_;
+  recent_readers readers_;
   group_memory memory_;
   std::size_t writing_bytes_ = 0; ///< the memory of offsets on their way into the table
   /// Below format level 4 only the coordinator knows which groups Kafka's clients committed last.

@@ -64,6 +64,7 @@ void group_log::commit_classic(const reply_address& to,
 
 group_log::commit_verdict
 group_log::validate_commit(const wire::commit_classic_group_request& asked) {
+  note_reader(asked);
   if (find_seat(asked.group, asked.member) != nullptr)
     return validate_consumer(asked);
   return {has_assigned_members(asked.group) ? error_code::unknown_member_id

@@ -8,23 +8,19 @@ namespace lance::actors {
 
 namespace {
 
-/// Remembers what the leaders have said on deletions, since many groups have the same question.
-class deletion_answers {
+/// Remembers what the leaders have said, since many groups have the same question.
+class leader_answers {
  public:
-  explicit deletion_answers(client::admin& server) : server_(server) {}
+  explicit leader_answers(client::admin& server) : server_(server) {}
 
   /// Returns false if the leader does not answer.
   bool complete(cluster::gap_check& check, log_id log, std::uint64_t known_end) {
     const std::pair key{log, check.sample.lowest};
     auto known = answers_.find(key);
     if (known == answers_.end()) {
-      if (silent_.contains(log) || silent_.size() == silent_logs_max)
+      const auto told = lookup(log, wire::lookup_kind::deletions, key.second);
+      if (!told)
         return false;
-      const auto told = server_.lookup(log, wire::lookup_kind::deletions, key.second);
-      if (!told) {
-        silent_.insert(log);
-        return false;
-      }
       known = answers_.emplace(key, *told).first;
     }
     const auto& told = known->second;
@@ -38,11 +34,58 @@ class deletion_answers {
     return true;
   }
 
+  /// Returns null if the leader does not answer.
+  const std::vector<wire::sent_range>* sent(log_id log) {
+    if (const auto known = sent_.find(log); known != sent_.end())
+      return &known->second;
+    std::vector<wire::sent_range> ranges;
+    while (ranges.empty() || ranges.back().first != ranges.back().end) {
+      const auto told = ranges.size() > wire::sent_ranges_max
+                            ? std::nullopt
+                            : lookup(log, wire::lookup_kind::sent, ranges.size());
+      if (!told)
+        return nullptr;
+      ranges.push_back(wire::sent_range::of(*told));
+    }
+    return &(sent_[log] = std::move(ranges));
+  }
+
+  /// Takes the markers, aborted records and compacted ones off the front of each unsent range that
+  /// is still in the log. A range that has nothing else is no gap.
+  void skip_markers(cluster::gap_check& check, log_id log, client::lag_look& lags) {
+    const cluster::gap_range kept{std::max(check.sample.lowest, check.start),
+                                  check.sample.position};
+    for (const auto& [first, end] : cluster::without(kept, check.read)) {
+      const auto lag = lags.at({.log = log,
+                                .committed = byte_offset{},
+                                .committed_record = record_number{first},
+                                .unplaced = true});
+      if (!lag || lag->skipped > 0 || !lag->next_record || lag->next_record->value <= first)
+        continue;
+      // A read also passes over the records that are deleted meanwhile.
+      const auto start = lookup(log, wire::lookup_kind::earliest, 0);
+      if (start && start->first_record.value <= first)
+        cluster::add_read(check, {first, std::min(end, lag->next_record->value)});
+    }
+  }
+
  private:
   /// Each leader that does not answer delays the look by seconds.
   static constexpr std::size_t silent_logs_max = 3;
 
+  std::optional<wire::offset_lookup_reply> lookup(log_id log, wire::lookup_kind kind,
+                                                  std::uint64_t value) {
+    if (silent_.contains(log) || silent_.size() == silent_logs_max)
+      return std::nullopt;
+    const auto told = server_.lookup(log, kind, value);
+    if (told)
+      return *told;
+    silent_.insert(log);
+    return std::nullopt;
+  }
+
   client::admin& server_;
+  std::map<log_id, std::vector<wire::sent_range>> sent_;
   std::map<std::pair<log_id, std::uint64_t>, wire::offset_lookup_reply> answers_;
   std::set<log_id> silent_;
 };
@@ -52,7 +95,8 @@ class deletion_answers {
 lag_gaps::lag_gaps(lag_slice& slice) {
   for (auto& each : slice.groups)
     if (!each.questions.empty())
-      groups_.emplace_back(each.description.name, std::exchange(each.questions, {}));
+      groups_.push_back({each.description.name, std::exchange(each.questions, {}),
+                         std::exchange(each.readers, {})});
 }
 
 void lag_gaps::note(const wire::group_partition_info& partition, const client::group_lag& lag) {
@@ -60,11 +104,12 @@ void lag_gaps::note(const wire::group_partition_info& partition, const client::g
     next_records_[{partition.log, partition.committed_record->value}] = lag.next_record->value;
 }
 
-std::vector<cluster::group_gap_check> lag_gaps::ask(client::admin& server) const {
+std::vector<cluster::group_gap_check> lag_gaps::ask(client::admin& server,
+                                                    client::lag_look& lags) const {
   std::vector<cluster::group_gap_check> checks;
   std::set<log_id> asked_logs;
-  for (const auto& [name, questions] : groups_)
-    for (const auto& [log, question] : questions)
+  for (const auto& group : groups_)
+    for (const auto& [log, question] : group.questions)
       asked_logs.insert(log);
   if (asked_logs.empty())
     return checks;
@@ -72,8 +117,8 @@ std::vector<cluster::group_gap_check> lag_gaps::ask(client::admin& server) const
   const auto extents = server.extents(logs, false);
   if (!extents)
     return checks;
-  deletion_answers deletions{server};
-  for (const auto& [name, questions] : groups_)
+  leader_answers leaders{server};
+  for (const auto& [name, questions, readers] : groups_)
     for (const auto& [log, asked] : questions) {
       const auto& extent =
           extents->at(static_cast<std::size_t>(std::ranges::lower_bound(logs, log) - logs.begin()));
@@ -84,11 +129,18 @@ std::vector<cluster::group_gap_check> lag_gaps::ask(client::admin& server) const
                                .start = extent->first.first_record.value,
                                .end = extent->last.first_record.value,
                                .next = next == next_records_.end() ? 0 : next->second};
-      if (cluster::needs_deletions(asked, check) &&
-          !deletions.complete(check, log, asked.known_end))
+      if (cluster::needs_deletions(asked, check) && !leaders.complete(check, log, asked.known_end))
         continue;
-      if (cluster::is_worth_an_entry(asked, check))
-        checks.push_back({name, check});
+      if (!cluster::is_worth_an_entry(asked, check))
+        continue;
+      if (cluster::needs_sent(asked, check)) {
+        const auto* sent = leaders.sent(log);
+        if (sent == nullptr)
+          continue;
+        cluster::trace(check, asked, readers, *sent);
+        leaders.skip_markers(check, log, lags);
+      }
+      checks.push_back({name, std::move(check)});
     }
   return checks;
 }

@@ -23,12 +23,19 @@ class lag_gaps {
   /// Returns the checks that are worth an entry, without those whose leader does not answer. The
   /// call blocks. It must follow all calls of note(), because only a log that still has a position
   /// afterwards has told the truth about the next record.
-  [[nodiscard]] std::vector<cluster::group_gap_check> ask(client::admin& server) const;
+  [[nodiscard]] std::vector<cluster::group_gap_check> ask(client::admin& server,
+                                                          client::lag_look& lags) const;
 
  private:
   using place = std::pair<log_id, std::uint64_t>;
 
-  std::vector<std::pair<std::string, lag_slice::gap_questions>> groups_;
+  struct asking_group {
+    std::string name;
+    lag_slice::gap_questions questions;
+    cluster::group_readers readers;
+  };
+
+  std::vector<asking_group> groups_;
   std::map<place, std::uint64_t> next_records_;
 };
 

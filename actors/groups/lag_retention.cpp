@@ -125,16 +125,18 @@ void add_gap_warning(watched_group& group) {
   const auto& name = group.view.group.name;
   wire::warning made{
       .kind = "group_missed_records", .subject = name, .age_ms = age_ms, .topics = gaps.topics};
-  made.cause = std::string{"It has missed "} +
-               (gaps.unread_records < gaps.records ? "up to " : "") +
-               client::show_count(gaps.records, "record") + ". " +
-               (gaps.ranges > 1 ? "Most recently, records " : "Records ") +
-               std::to_string(newest.first_record) + " to " +
-               std::to_string(newest.end_record - 1) + " of " + newest.topic + "/" +
-               std::to_string(newest.partition) + " were " + wire::text_of(newest) + ".";
+  made.cause =
+      std::string{"It has missed "} + (gaps.unread_records < gaps.records ? "up to " : "") +
+      client::show_count(gaps.records, "record") + ". " +
+      (gaps.ranges > 1 ? "Most recently, records " : "Records ") +
+      std::to_string(newest.first_record) + " to " + std::to_string(newest.end_record - 1) +
+      " of " + newest.topic + "/" + std::to_string(newest.partition) + " were " +
+      wire::text_of(newest) + ". The count includes any markers, aborted and compacted records.";
   if (newest.cause == wire::gap_cause::latest)
-    made.remedy = "With auto.offset.reset=earliest the consumer has read them. Otherwise stop the "
-                  "group, and reset it to the first record of the gap, which is still in the log.";
+    made.remedy =
+        "To read them, stop the group and reset it to the first record of the gap, before "
+        "retention "
+        "deletes it. With auto.offset.reset=earliest a consumer does not jump to the end.";
   else
     made.remedy = "Deleted records return only from their source or from a backup.";
   if (newest.cause == wire::gap_cause::retention)

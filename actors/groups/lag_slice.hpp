@@ -25,6 +25,7 @@ struct lag_slice {
     std::vector<topic_id> topics;
     gap_questions questions{};
     gap_summary gaps{};
+    cluster::group_readers readers{};
   };
 
   /// A slice ends with the group that takes it beyond this size.

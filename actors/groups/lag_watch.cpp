@@ -115,9 +115,10 @@ std::uint64_t lag_watch::look_at_all() {
     gaps.emplace(slice_);
     tally.add(std::exchange(slice_, {}));
     {
-      auto found = gaps->ask(server);
+      auto found = gaps->ask(server, logs);
       for (const auto& each : found)
-        found_deletion_ = found_deletion_ || each.check.start > each.check.sample.position;
+        found_deletion_ =
+            found_deletion_ || each.check.traced || each.check.start > each.check.sample.position;
       const std::lock_guard lock{checks_mutex_};
       std::ranges::move(found, std::back_inserter(checks_));
     }

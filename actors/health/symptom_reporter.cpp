@@ -112,6 +112,21 @@ std::optional<wire::share_user> heaviest_topic(const std::vector<partition_facts
                           .percent = static_cast<std::uint32_t>(weight * 100 / total)};
 }
 
+// The page of one group shows its warnings, however many other groups have the same ones.
+void add_group_warnings(wire::node_symptoms& to, const lag_book::groups& groups,
+                        const std::string& name, const visible_names& visible) {
+  for (const auto& group : groups) {
+    if (group.symptoms.name != name)
+      continue;
+    for (const auto& each : group.symptoms.warnings)
+      if (std::ranges::all_of(each.topics, [&](const auto& topic) { return visible.has(topic); })) {
+        auto& added = to.warnings.emplace_back(each);
+        added.age_ms += symptom_clock_ms() - group.measured_ms;
+        added.groups.push_back(name);
+      }
+  }
+}
+
 } // namespace
 
 symptom_reporter::symptom_reporter(client::dialer own_node, const lag_book& lags,
@@ -163,6 +178,8 @@ result<std::string> symptom_reporter::report(const report_call& call) {
   if (!query->all_groups && query->group.empty()) {
     add_shares(found, call.visible);
     add_warnings(found, call);
+  } else if (!query->group.empty() && call.visible.has_group(query->group)) {
+    add_group_warnings(found, *lags_.last(), query->group, call.visible);
   }
   add_group_symptoms(found, *lags_.last(), *query, call.visible);
   if (!query->all_groups)

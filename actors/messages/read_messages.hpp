@@ -40,6 +40,7 @@ struct data_fetch {
   bool whole_first = true;       ///< The first batch is read even above max_bytes.
   bool formats = false;          ///< Batch entries say which payloads are record batches.
   bool gaps = false;             ///< The client reads compacted parts and sparse batches.
+  std::uint64_t reader = 0;      ///< The wire::reader_tag names the client of a fetch by record.
 
   void start_at(const wire::read_position& position) noexcept {
     if (const auto* number = std::get_if<record_number>(&position))

@@ -10,6 +10,7 @@
 #include "runtime/log.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/fetch_partitions.hpp"
+#include "wire/sent_ranges.hpp"
 
 namespace lance::actors {
 
@@ -49,7 +50,8 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                       .gaps = request->gaps,
                       .isolation = wire::isolation_of(request->uncommitted),
                       .remembered = from.client.wide_fetches,
-                      .only_waits = request->only_waits};
+                      .only_waits = request->only_waits,
+                      .reader = wire::tag_of_reader(from.client.id, from.client.stranger.address)};
   if (request->goes_on)
     limits = fetches_.limits_after(from.client.fetch, limits);
   std::vector<asked_partition> wanted;

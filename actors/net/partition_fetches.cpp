@@ -146,7 +146,8 @@ read_request partition_fetches::request_for(const open_fetch& one) const {
                   .min_bytes = std::min(limits.min_bytes, std::max(most, 1U)),
                   .front_bytes = front_bytes_for(limits),
                   .formats = limits.formats,
-                  .gaps = limits.gaps};
+                  .gaps = limits.gaps,
+                  .reader = limits.reader};
   data.start_at(asked.start);
   request.what = data;
   return request;
@@ -271,6 +272,7 @@ void partition_fetches::watch(std::uint64_t fetch, open_fetch& one, std::size_t 
                                          limits.confirms_end()});
   watch_logs what{to, one.since_ns, limits.max_bytes > 0, limits.stays, {}, limits.isolation};
   what.confirms_end = limits.confirms_end();
+  what.reader = limits.reader;
   what.logs.reserve(of.parts.size());
   for (const auto number : of.parts)
     what.logs.push_back({one.asked[number].log, one.asked[number].start});

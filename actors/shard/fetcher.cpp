@@ -252,6 +252,8 @@ void fetcher::look_up(const position_lookup& wanted) {
     answer.start_record = committed_.record;
     answer.time_ns = visible_.first.value;
     return end(true);
+  case wire::lookup_kind::sent: // log_readers::fetched() fills in the range.
+    return end(true);
   }
 }
 

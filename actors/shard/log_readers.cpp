@@ -42,11 +42,14 @@ void watch_deletions(shard_log& log, read_request& request) {
   const auto start = seen.first_of(*log.files);
   log.passed.lead(leads ? leads->in_term : term{}, start);
   if (const auto* data = request.fetch(); data != nullptr && start > record_number{}) {
-    // A deleted place in bytes has no record number, except for the first one.
-    if (data->record && *data->record < start)
+    if (data->record && *data->record < start) {
       log.passed.note(*data->record);
-    else if (!data->record && data->start < seen.start_of(*log.files))
+      log.sent.note_miss(data->reader, data->record->value);
+    } else if (!data->record && data->start < seen.start_of(*log.files) && data->max_bytes > 1) {
+      // A deleted place in bytes has no record number, except for the first one. A look at the lag
+      // asks for one byte at a position that may be deleted by then, and is no consumer.
       log.passed.note(record_number{data->start == byte_offset{} ? 0 : start.value - 1});
+    }
   }
   auto* lookup = std::get_if<position_lookup>(&request.what);
   if (lookup == nullptr || lookup->kind != wire::lookup_kind::deletions)
@@ -59,6 +62,19 @@ void watch_deletions(shard_log& log, read_request& request) {
       static_cast<std::uint8_t>((log.passed.has_passed(from) ? wire::deletion_passed : 0) |
                                 (log.passed.is_unwatched(from) ? wire::deletion_unwatched : 0) |
                                 (lost ? wire::deletion_lost : 0));
+}
+
+// Notes the records that a reader gets, and answers a coordinator's question about such reads.
+void watch_sent_records(sent_reads& sent, const read_request& request, read_reply& reply) {
+  if (const auto* data = request.fetch(); data != nullptr && data->record)
+    sent.note(data->reader, data->record->value, reply.records.next.value);
+  const auto* lookup = std::get_if<position_lookup>(&request.what);
+  if (lookup == nullptr || lookup->kind != wire::lookup_kind::sent)
+    return;
+  const auto range = sent.at(lookup->value).as_reply();
+  reply.next = range.offset;
+  reply.start_record = range.first_record;
+  reply.time_ns = range.time_ns;
 }
 
 } // namespace
@@ -303,6 +319,8 @@ void log_readers::fetched(fetcher& by) {
   const bool of_many = by.request().part.has_value();
   const auto read_bytes = by.end_offset().value - by.begin_offset().value;
   pace_.served(read_bytes);
+  if (reply.done)
+    watch_sent_records(log->sent, by.request(), reply);
   turn_reads_ += static_cast<std::uint32_t>(read_bytes / bytes_per_turn_read);
   if (reply.done && !of_many) {
     std::uint64_t bytes = 0;

@@ -439,6 +439,8 @@ void log_replica::lead(cluster::replica&, const storage::append_start& start, te
   const bool alone = core().alone();
   leads_ = leadership{.in_term = in_term, .since_ns = shard_.now_ns(), .alone = alone};
   blocked_.begin_term();
+  log_.sent = {}; // The log may have lost its last records since a former term.
+  log_.sent.lead(start.next_record.value);
   if (start.next_number == batch_number{1})
     log_.retention.policy.begin_empty();
   shard_.metrics.add(counter::raft_elections_won);

@@ -167,7 +167,8 @@ void log_readers::read_on(log_watches::watch& fetch) {
         .front_bytes = wanted.front_bytes,
         .whole_first = wanted.whole_first && now.bytes == 0,
         .formats = wanted.formats,
-        .gaps = wanted.gaps};
+        .gaps = wanted.gaps,
+        .reader = fetch.reader};
   reads_.push(request);
 }
 

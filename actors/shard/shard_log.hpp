@@ -18,6 +18,7 @@
 #include "actors/shard/log_watches.hpp"
 #include "actors/shard/passed_reads.hpp"
 #include "actors/shard/retention_holds.hpp"
+#include "actors/shard/sent_reads.hpp"
 #include "runtime/working_set.hpp"
 #include "storage/segments/retention_grace.hpp"
 
@@ -93,6 +94,7 @@ struct shard_log {
   log_watches::list watchers;        ///< fetches of several partitions
   std::uint32_t reads = 0;           ///< of its files, under way
   passed_reads passed;
+  sent_reads sent;
 
   // -- when it has something to do (storage_actor.cpp)
   bool changed = false;            ///< in this turn of the lane

@@ -111,7 +111,7 @@ class node_advisor {
     for (const auto& [node, symptoms] : symptoms_)
       for (const auto& each : symptoms.warnings)
         if (added.emplace(each.kind, each.subject, each.nodes).second)
-          to.push_back(from_warning(each));
+          to.push_back(warning_problem(each, now_ms_));
   }
 
   void add_certificates(std::vector<problem>& to, bool expired) const {
@@ -186,23 +186,6 @@ class node_advisor {
   }
 
  private:
-  [[nodiscard]] problem from_warning(const wire::warning& warning) const {
-    const bool of_nodes = warning.subject.empty() && !warning.nodes.empty();
-    auto made = problem_of(warning.kind, of_nodes ? node_words(warning.nodes) : warning.subject);
-    made.cause = warning.cause;
-    made.remedy = warning.remedy;
-    made.since_ms = now_ms_ - std::min(now_ms_, warning.age_ms);
-    made.nodes = warning.nodes;
-    made.topics.names = warning.topics;
-    made.groups.names = warning.groups;
-    if (of_nodes && wire::problem_kind_of(warning.kind).on_node == wire::node_step::check)
-      made.commands.push_back(doctor_command(warning.nodes.front()));
-    made.commands.insert(made.commands.begin(), warning.commands.begin(), warning.commands.end());
-    if (made.commands.empty())
-      made.commands.push_back({"Show the nodes and partitions", "lnc cluster status"});
-    return made;
-  }
-
   // A batch may wait for the flush before its own, so a disk explains several times its duration.
   void explain_slow_acks(problem& to, const wire::ack_symptoms& worst) const {
     const bool only_tail = worst.ack_us * 20 < worst.ack_p99_us;
@@ -349,6 +332,23 @@ std::vector<problem> node_problems(const cluster_findings& found, const cluster_
   advisor.add_low_disks(problems);
   advisor.add_certificates(problems, false);
   return problems;
+}
+
+problem warning_problem(const wire::warning& warning, std::uint64_t now_ms) {
+  const bool of_nodes = warning.subject.empty() && !warning.nodes.empty();
+  auto made = problem_of(warning.kind, of_nodes ? node_words(warning.nodes) : warning.subject);
+  made.cause = warning.cause;
+  made.remedy = warning.remedy;
+  made.since_ms = now_ms - std::min(now_ms, warning.age_ms);
+  made.nodes = warning.nodes;
+  made.topics.names = warning.topics;
+  made.groups.names = warning.groups;
+  if (of_nodes && wire::problem_kind_of(warning.kind).on_node == wire::node_step::check)
+    made.commands.push_back(doctor_command(warning.nodes.front()));
+  made.commands.insert(made.commands.begin(), warning.commands.begin(), warning.commands.end());
+  if (made.commands.empty())
+    made.commands.push_back({"Show the nodes and partitions", "lnc cluster status"});
+  return made;
 }
 
 } // namespace lance::client

@@ -11,5 +11,6 @@ namespace lance::client {
 [[nodiscard]] std::vector<problem> node_problems(const cluster_findings& found,
                                                  const cluster_symptoms& symptoms,
                                                  std::uint64_t now_ms);
+[[nodiscard]] problem warning_problem(const wire::warning& warning, std::uint64_t now_ms);
 
 } // namespace lance::client

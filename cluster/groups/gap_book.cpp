@@ -101,7 +101,7 @@ void gap_book::check(const gap_check& seen, const moment& now) {
   if (sample.position > seen.end)
     return;
   const bool empty_and_read = sample.assigned && seen.end == 0;
-  if (sample.position != mark.position || !mark.unchecked.empty())
+  if (sample.position != mark.position || mark.has_unchecked())
     settle(mark, seen, now.time_ms);
   if (seen.start <= sample.position) {
     mark.overtaken = false;
@@ -134,28 +134,53 @@ void gap_book::settle(gap_mark& mark, const gap_check& seen, std::uint64_t time_
   const bool watched = same_members && !seen.unwatched && (sample.assigned || !mark.overtaken) &&
                        !runtime::planted(runtime::plant::late_commit_ignored);
   const bool jumped = passed || (behind && !watched);
-  const bool began_unseen = mark.is_new && !same_members;
-  const auto certainty = passed || mark.overtaken || began_unseen ? gap_certainty::perhaps_read
-                                                                  : gap_certainty::likely_read;
-  const auto settled_before = mark.settled;
+  // A member that has the empty partition may yet ask for its end after the first records.
+  const bool began_unseen = mark.is_new && (!same_members || seen.traced);
+  const bool seen_behind = passed || mark.overtaken;
+  const auto add_unsent = [&](gap whole) {
+    for (const auto& range : without(whole.range, seen.read)) {
+      whole.range = range;
+      closed_.add(whole);
+    }
+  };
+  // The leader's word decides how certain a gap is, unless the group was seen behind the start.
+  const auto add_by_trace = [&](gap whole, gap_certainty if_sure, gap_certainty if_unsure) {
+    const auto [first, end] = whole.range;
+    if (first >= end)
+      return;
+    const auto border = seen.traced ? std::clamp(seen.unsure_end, first, end) : end;
+    whole.certainty = if_unsure;
+    whole.range = {first, border};
+    add_unsent(whole);
+    whole.certainty = if_sure;
+    whole.range = {border, end};
+    add_unsent(whole);
+  };
+  auto repeated = std::exchange(mark.repeated, {});
+  repeated.push_back({mark.position, std::min(sample.position, mark.settled)});
+  for (const auto& range : repeated)
+    for (const auto& read : jumped || began_unseen ? seen.read : std::vector{range})
+      closed_.erase(mark.at, {std::max(range.first, read.first), std::min(range.end, read.end)});
   const auto open_end = open_end_of(mark);
-  for (auto& each : take_open(mark, sample.position))
+  for (const auto& each : take_open(mark, sample.position))
     if (jumped)
-      closed_.add(std::move(each));
+      add_unsent(each);
   auto ranges = std::exchange(mark.unchecked, {});
   ranges.push_back({open_end, sample.position});
   for (const auto& [first, end] : ranges) {
-    gap one{mark.at, {first, std::min(end, seen.start)}, {}, certainty, time_ms};
+    gap one{mark.at, {first, std::min(end, seen.start)}, {}, {}, time_ms};
     if (jumped)
-      split_by_cause(one, seen, [&](const gap& each) { closed_.add(each); });
+      split_by_cause(one, seen, [&](const gap& each) {
+        add_by_trace(each, gap_certainty::perhaps_read,
+                     seen_behind ? gap_certainty::perhaps_read : gap_certainty::likely_read);
+      });
     // A consumer that has jumped to `latest` commits no position below the end of that time.
     one.range = {jumped ? std::max(first, seen.start) : first, end};
     one.cause = gap_cause::latest;
     if ((jumped || began_unseen) && sample.may_jump && std::max(end, sample.position) >= mark.end)
-      closed_.add(one);
+      add_by_trace(one, gap_certainty::unread, gap_certainty::likely_read);
   }
-  if (!jumped && !began_unseen)
-    closed_.erase(mark.at, {mark.position, std::min(sample.position, settled_before)});
+  closed_.doubt(mark.at, sample.position); // A reset may have moved the group back meanwhile.
   mark.settled = std::max(mark.settled, sample.position);
   mark.position = mark.lowest = sample.position;
   mark.is_new = mark.overtaken = false;
@@ -190,6 +215,9 @@ void gap_book::reset(topic_partition at, std::uint64_t target, const std::string
   const auto open_end = open_end_of(mark);
   for (auto& each : take_open(mark, no_record))
     closed_.add(std::move(each));
+  if (const gap_range again{mark.position, std::min(from, open_end)};
+      again.first < again.end && mark.repeated.size() < gap_mark::unchecked_max)
+    mark.repeated.push_back(again);
   if (from > open_end && mark.unchecked.size() < gap_mark::unchecked_max)
     mark.unchecked.push_back({open_end, from});
   else
@@ -204,7 +232,7 @@ void gap_book::reset(topic_partition at, std::uint64_t target, const std::string
     mark.deserted_revision = 0;
   mark.settled = std::max(reached, target);
   mark.position = target;
-  if (mark.unchecked.empty()) {
+  if (!mark.has_unchecked()) {
     mark.lowest = target;
     mark.is_new = mark.overtaken = false;
   } else {

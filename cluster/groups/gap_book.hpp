@@ -40,6 +40,8 @@ struct gap_sample {
 };
 
 struct gap_check {
+  static constexpr std::size_t read_max = 16;
+
   gap_sample sample{};
   std::uint64_t start = 0; ///< The log begins with this record.
   std::uint64_t end = 0;
@@ -52,9 +54,17 @@ struct gap_check {
   bool unwatched = false;    ///< Such a reader may have asked a former leader.
   bool lost = false;         ///< Files with records from `sample.lowest` on are missing.
   bool set_back = false;
+  // The remaining members are asked for only if needs_sent() says so (gap_questions.hpp).
+  bool traced = false; ///< The leader has told what it has sent.
+  /// These ascending ranges were sent to the group, or have no records that a consumer gets.
+  std::vector<gap_range> read{};
+  /// The other records were not sent to the group. Below this one the leader cannot be sure.
+  std::uint64_t unsure_end = 0;
   static void layout(auto& self, auto& io) {
     io.all(self.sample, self.start, self.end, self.next, self.deleted);
-    io.flags({}, self.passed, self.unwatched, self.lost, self.set_back);
+    io.flags({}, self.passed, self.unwatched, self.lost, self.set_back, self.traced);
+    io(self.unsure_end);
+    io(self.read, {.count_max = read_max, .width = 1});
   }
   friend bool operator==(const gap_check&, const gap_check&) = default;
 };
@@ -80,12 +90,19 @@ struct gap_mark {
   gap_list open{};
   /// The group has committed these ranges between the last check and a reset.
   std::vector<gap_range> unchecked{};
+  /// The same holds for these ranges, but they were listed or settled before.
+  std::vector<gap_range> repeated{};
+
+  [[nodiscard]] bool has_unchecked() const noexcept {
+    return !unchecked.empty() || !repeated.empty();
+  }
   static void layout(auto& self, auto& io) {
     io.all(self.at, self.settled, self.position, self.lowest, self.end, self.watched_revision,
            self.deserted_revision, self.unsent);
     io.flags({}, self.is_new, self.overtaken);
     io(self.open);
     io(self.unchecked, {.count_max = unchecked_max, .width = 1});
+    io(self.repeated, {.count_max = unchecked_max, .width = 1});
   }
   friend bool operator==(const gap_mark&, const gap_mark&) = default;
 };

@@ -44,6 +44,18 @@ auto place_of_gap(const gap& one) noexcept {
 
 } // namespace
 
+std::vector<gap_range> without(gap_range whole, std::span<const gap_range> taken) {
+  std::vector<gap_range> parts;
+  for (const auto& each : taken) {
+    if (const auto end = std::min(each.first, whole.end); whole.first < end)
+      parts.push_back({whole.first, end});
+    whole.first = std::max(whole.first, each.end);
+  }
+  if (whole.first < whole.end)
+    parts.push_back(whole);
+  return parts;
+}
+
 void gap_list::add(gap one, std::size_t most) {
   if (one.range.first >= one.range.end)
     return;
@@ -96,6 +108,8 @@ std::vector<gap> gap_list::take_below(std::uint64_t end) {
 }
 
 void gap_list::erase(topic_partition at, gap_range read) {
+  if (read.first >= read.end)
+    return;
   const auto is_hit = [&](const gap& each) {
     const auto [first, end] = each.range;
     return each.at == at && each.cause != gap_cause::lost_log &&

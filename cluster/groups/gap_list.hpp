@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,9 @@ struct gap_range {
   static void layout(auto& self, auto& io) { io.all(self.first, self.end); }
   friend bool operator==(const gap_range&, const gap_range&) = default;
 };
+
+/// Returns the parts of `whole` that are in none of the ascending ranges.
+[[nodiscard]] std::vector<gap_range> without(gap_range whole, std::span<const gap_range> taken);
 
 inline constexpr std::size_t gap_author_bytes_max = 255;
 

@@ -27,8 +27,13 @@ std::optional<gap_question> question_about(const group_table::group_state& group
             .deserted = subscribes && !group.has_members(),
             .may_jump = group.committer == committer_kind::kafka};
   asked.has_news = mark == nullptr || !group.gaps.knows(at.topic);
+  asked.is_new = mark == nullptr ? is_new : mark->is_new;
+  asked.has_moved = sample.position != sample.lowest;
   if (mark == nullptr)
     return asked;
+  asked.was_reset = mark->has_unchecked();
+  asked.has_moved = sample.position != mark->position || asked.was_reset;
+  asked.is_watched = mark->watched_revision == sample.revision && !mark->overtaken;
   sample.lowest = mark->lowest;
   asked.known_end = std::max(mark->end, mark->settled);
   asked.is_unwatched_new = mark->is_new && mark->watched_revision != sample.revision;
@@ -36,8 +41,7 @@ std::optional<gap_question> question_about(const group_table::group_state& group
   const auto& open = mark->open.gaps();
   if (mark->overtaken)
     asked.listed_end = std::max(mark->settled, open.empty() ? 0 : open.back().range.end);
-  asked.has_news = asked.has_news || sample.position != mark->position ||
-                   !mark->unchecked.empty() ||
+  asked.has_news = asked.has_news || asked.has_moved ||
                    (sample.deserted && mark->deserted_revision != sample.revision) ||
                    (mark->watched_revision != sample.revision && !mark->overtaken && !mark->is_new);
   return asked;
@@ -58,6 +62,59 @@ bool is_worth_an_entry(const gap_question& asked, const gap_check& seen) noexcep
 bool needs_deletions(const gap_question& asked, const gap_check& seen) noexcept {
   return seen.end < asked.known_end ||
          (seen.start > asked.sample.lowest && is_worth_an_entry(asked, seen));
+}
+
+bool needs_sent(const gap_question& asked, const gap_check& seen) noexcept {
+  if (!asked.sample.may_jump || !asked.has_moved || seen.set_back)
+    return false;
+  return asked.is_new ||
+         (seen.start > asked.sample.lowest && (seen.passed || seen.unwatched || !asked.is_watched));
+}
+
+void add_read(gap_check& seen, gap_range range) {
+  if (range.first >= range.end)
+    return;
+  auto& read = seen.read;
+  const auto first = std::ranges::lower_bound(read, range.first, {}, &gap_range::end);
+  const auto last = std::ranges::upper_bound(read, range.end, {}, &gap_range::first);
+  if (first != last)
+    range = {std::min(range.first, first->first), std::max(range.end, std::prev(last)->end)};
+  else if (read.size() == gap_check::read_max) {
+    seen.unsure_end = std::max(seen.unsure_end, range.end);
+    return;
+  }
+  read.insert(read.erase(first, last), range);
+}
+
+void trace(gap_check& seen, const gap_question& asked, const group_readers& readers,
+           std::span<const wire::sent_range> sent) {
+  seen.traced = true;
+  // Any reader may be the consumer that commits without being a member.
+  const bool is_anybody = std::ranges::count(readers.tags, wire::unnamed_reader) > 0;
+  const gap_range asked_range{asked.sample.lowest,
+                              asked.was_reset ? seen.end : asked.sample.position};
+  std::vector<gap_range> doubtful;
+  for (const auto& each : sent) {
+    const gap_range range{each.first == each.end ? asked_range.first
+                                                 : std::max(each.first, asked_range.first),
+                          std::min(each.end, asked_range.end)};
+    // A proxy or a translation of addresses may show a member to the leader at another address.
+    const auto is_alike = [&](wire::reader_tag tag) {
+      return wire::have_same_client_id(tag, each.reader);
+    };
+    if (each.first != each.end &&
+        (is_anybody || std::ranges::count(readers.tags, each.reader) > 0)) {
+      // After a reset, the group may have dropped records that it had committed before.
+      if (!each.dropped || asked.was_reset)
+        add_read(seen, range);
+    } else if (each.reader == wire::unnamed_reader || !readers.is_complete ||
+               std::ranges::any_of(readers.tags, is_alike)) {
+      doubtful.push_back(range);
+    }
+  }
+  for (const auto& range : doubtful)
+    if (const auto open = without(range, seen.read); !open.empty())
+      seen.unsure_end = std::max(seen.unsure_end, open.back().end);
 }
 
 } // namespace lance::cluster

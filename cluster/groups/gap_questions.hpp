@@ -4,8 +4,11 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
+#include <vector>
 
 #include "cluster/groups/group_table.hpp"
+#include "wire/sent_ranges.hpp"
 
 namespace lance::cluster {
 
@@ -16,6 +19,17 @@ struct gap_question {
   std::uint64_t listed_end = 0;  ///< The book knows of all deletions below this record.
   bool has_news = false;         ///< The group has changed since the last check.
   bool is_unwatched_new = false; ///< No check has seen the members begin the new partition at 0.
+  bool is_new = false;
+  bool has_moved = false;  ///< The group has commits that no check has seen.
+  bool was_reset = false;  ///< A reset has followed some of these commits.
+  bool is_watched = false; ///< The last check saw the same members inside the log.
+};
+
+struct group_readers {
+  /// These readers have committed lately, or are members.
+  std::vector<wire::reader_tag> tags{};
+  /// The flag is false if the commits may have gone to a former coordinator.
+  bool is_complete = false;
 };
 
 /// Returns nothing for a partition in which the group has not begun. The topic has `partitions`.
@@ -26,5 +40,13 @@ struct gap_question {
 [[nodiscard]] bool is_worth_an_entry(const gap_question& asked, const gap_check& seen) noexcept;
 /// Returns whether the leader has to complete the check (wire::lookup_kind::deletions).
 [[nodiscard]] bool needs_deletions(const gap_question& asked, const gap_check& seen) noexcept;
+/// Returns whether Kafka's consumers may have jumped, so that the leader has to tell what it has
+/// sent (wire::lookup_kind::sent). The check has the leader's word on deletions already.
+[[nodiscard]] bool needs_sent(const gap_question& asked, const gap_check& seen) noexcept;
+/// Completes the check with the leader's list, whose last range is the empty one.
+void trace(gap_check& seen, const gap_question& asked, const group_readers& readers,
+           std::span<const wire::sent_range> sent);
+/// Adds a range to `seen.read`. A full list makes the check unsure instead.
+void add_read(gap_check& seen, gap_range range);
 
 } // namespace lance::cluster

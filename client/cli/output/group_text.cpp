@@ -147,7 +147,8 @@ std::string many_lines(const group_view& view, bool records_first) {
   else if (!group.recent.empty())
     lines.add("last change", cause_of(group.recent.back()));
   if (group.missed_records > 0)
-    lines.add("gaps", show_count(group.missed_records, "record") + " passed over");
+    lines.add("gaps", show_count(group.missed_records, "record") +
+                          " passed over, including any markers, aborted and compacted records");
   for (const auto& gap : group.gaps)
     lines.add_line(line_of(gap));
   if (group.partitions.empty())

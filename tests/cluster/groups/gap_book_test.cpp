@@ -10,6 +10,7 @@ using namespace lance::cluster;
 namespace {
 
 constexpr topic_partition gap_place{topic_id{1}, 0};
+constexpr auto gap_reader = wire::tag_of_reader("billing", "10.0.0.1");
 
 // The group has no members, and has committed record 10 of a log with 100 records.
 struct gap_story {
@@ -34,6 +35,17 @@ struct gap_story {
       return false;
     REQUIRE(table.apply(gaps_checked{5, {{"g", seen}}}));
     return true;
+  }
+  // The start has passed the group, whose consumer has then committed record 100.
+  void overtake(const std::vector<wire::sent_range>& sent) {
+    REQUIRE(table.apply(committer_changed{"g", committer_kind::kafka}));
+    look({.end = 20});
+    commit(100);
+    const auto asked = question_about(*table.find("g"), gap_place, 1, false).value();
+    gap_check seen{.sample = asked.sample, .start = 30, .end = 100, .passed = true};
+    REQUIRE(needs_sent(asked, seen));
+    trace(seen, asked, {{gap_reader}, true}, sent);
+    REQUIRE(table.apply(decode_group(encode(group_entry{gaps_checked{5, {{"g", seen}}}})).value()));
   }
   group_table table;
 };
@@ -75,6 +87,36 @@ TEST_CASE("gaps: a reset names its author, and its gap ends when the group reads
   story.commit(45);
   story.look({.end = 100});
   CHECK(story.book().records() == 5);
+}
+
+TEST_CASE("gaps: an overtaken consumer that resumes at the start misses only deleted records") {
+  gap_story story;
+  story.overtake({{gap_reader, 0, 15}, {gap_reader, 30, 100}, {}});
+  REQUIRE(story.book().gaps().size() == 1);
+  CHECK(story.book().gaps()[0]->range == gap_range{15, 30});
+}
+
+TEST_CASE("gaps: the reader of another group does not hide a jump to the end") {
+  gap_story story;
+  story.overtake({{wire::tag_of_reader("audit", "10.0.0.1"), 0, 100}, {gap_reader, 90, 100}, {}});
+  const auto gaps = story.book().gaps();
+  REQUIRE(gaps.size() == 2);
+  CHECK(gaps[1]->range == gap_range{30, 90});
+  CHECK(gaps[1]->cause == gap_cause::latest);
+  CHECK(gaps[1]->certainty == gap_certainty::unread);
+}
+
+TEST_CASE("gaps: a jump to the end raises no warning if the leader cannot be sure of it") {
+  const bool is_new_leader = GENERATE(false, true);
+  gap_story story;
+  if (is_new_leader)
+    story.overtake({{wire::unnamed_reader, 100, 100}});
+  else
+    story.overtake({{wire::tag_of_reader("billing", "10.9.9.9"), 30, 100}, {}});
+  const auto gaps = story.book().gaps();
+  REQUIRE(gaps.size() == 2);
+  CHECK(gaps[1]->cause == gap_cause::latest);
+  CHECK_FALSE(gaps[1]->is_alarming());
 }
 
 TEST_CASE("gaps: a reset beyond the end passes over only the records that exist") {

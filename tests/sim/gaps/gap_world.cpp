@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "actors/shard/passed_reads.hpp"
+#include "actors/shard/sent_reads.hpp"
 #include "cluster/groups/gap_questions.hpp"
 #include "tests/sim/checkers/violations.hpp"
 #include "tests/sim/random_stream.hpp"
@@ -21,6 +22,7 @@ constexpr topic_id the_topic{1};
 constexpr const char* the_group = "readers";
 constexpr std::size_t partitions_max = 3;
 constexpr int steps = 120;
+constexpr auto stranger = wire::tag_of_reader("auditor", "10.0.0.1");
 
 enum counted : std::uint8_t {
   jumps,
@@ -39,6 +41,9 @@ struct record_fate {
   bool in_hand = false; ///< The present member has fetched the record.
   bool committed = false;
   bool accepted = false; ///< A check has seen the commit, and has not listed the record.
+  /// The leader that sent the record, or the coordinator that knew its reader, was replaced before
+  /// a check had seen the commit.
+  bool untraceable = false;
 };
 
 struct partition {
@@ -48,6 +53,7 @@ struct partition {
   std::uint64_t begin = 0; ///< The group has begun at this record.
   std::optional<std::uint64_t> fetch_position{};
   actors::passed_reads passed{};
+  actors::sent_reads sent{};
   term in_term{1};
 };
 
@@ -125,14 +131,14 @@ class gap_world {
     case 4:
       return reset(number);
     case 5:
-      ++logs_[number].in_term.value;
-      logs_[number].passed = {};
-      return event("new leader", number, 0);
+      return change_leader(number);
     case 6:
       return add_partition();
     case 7:
     case 8:
       return produce(number);
+    case 9:
+      return read_as_stranger(number);
     default:
       return calm_step(number);
     }
@@ -158,6 +164,35 @@ class gap_world {
     event("deleted up to", number, log.start);
   }
 
+  void change_leader(std::uint32_t number) {
+    auto& log = logs_[number];
+    ++log.in_term.value;
+    log.passed = {};
+    log.sent = {};
+    log.sent.lead(log.records.size());
+    lose_traces(log);
+    event("new leader", number, 0);
+  }
+
+  static void lose_traces(partition& log) {
+    for (auto& each : log.records)
+      each.untraceable = each.untraceable || (each.sent && !each.accepted);
+  }
+
+  // The reader of another group must neither cause a gap nor hide one.
+  void read_as_stranger(std::uint32_t number) {
+    auto& log = logs_[number];
+    const auto at = random_.between(0, log.records.size());
+    log.passed.lead(log.in_term, record_number{log.start});
+    if (at < log.start) {
+      log.passed.note(record_number{at});
+      log.sent.note_miss(stranger, at);
+    } else {
+      log.sent.note(stranger, at, log.records.size());
+    }
+    event("stranger read from", number, at);
+  }
+
   void add_partition() {
     if (logs_.size() == partitions_max || !group().gaps.knows(the_topic))
       return;
@@ -180,6 +215,8 @@ class gap_world {
     apply(table_.plan_classic(the_group, row).value());
     apply(committer_changed{the_group, committer_kind::kafka});
     has_member_ = with_member;
+    if (random_.coin()) // Some consumers keep their client id and address when they restart.
+      reader_ = wire::tag_of_reader("reader-" + std::to_string(generation_), "10.0.0.1");
     for (std::uint32_t number = 0; number < logs_.size(); ++number) {
       auto& log = logs_[number];
       for (auto& each : log.records)
@@ -200,12 +237,15 @@ class gap_world {
     log.passed.lead(log.in_term, record_number{log.start});
     if (at < log.start) {
       log.passed.note(record_number{at});
+      log.sent.note_miss(reader_, at);
       at = jump_in(log);
       ++report_.counts[jumps];
       return event("jumped to", number, at);
     }
+    const auto first = at;
     for (auto count = random_.between(1, 8); count > 0 && at < log.records.size(); --count, ++at)
       log.records[at].sent = log.records[at].in_hand = true;
+    log.sent.note(reader_, first, at);
     event("fetched up to", number, at);
   }
 
@@ -218,6 +258,8 @@ class gap_world {
     if (!log.fetch_position)
       return;
     const std::vector offsets{offset_at(number, *log.fetch_position)};
+    if (std::ranges::count(committers_, reader_) == 0)
+      committers_.push_back(reader_);
     if (random_.coin()) {
       apply(table_.plan_judged_commit(the_group, offsets).value());
     } else {
@@ -239,8 +281,8 @@ class gap_world {
     event("reset to", number, target);
   }
 
-  // -- the coordinator: a look takes a sample, asks for the extent, asks for the deletions, and is
-  // applied, and anything may happen between these steps.
+  // -- the coordinator: a look takes a sample, asks for the extent, asks for the deletions, asks
+  // what was sent, and is applied, and anything may happen between these steps.
 
   void advance_look() {
     if (stage_ == 0)
@@ -251,11 +293,13 @@ class gap_world {
         read_extent(log, seen);
       else if (stage_ == 2 && needs_deletions(asked, seen))
         read_deletions(log, asked, seen);
+      else if (stage_ == 3 && needs_sent(asked, seen))
+        read_sent(log, asked, seen);
     }
-    if (stage_ == 3)
+    if (stage_ == 4)
       write_checks();
     event("look", 0, stage_);
-    stage_ = (stage_ + 1) % 4;
+    stage_ = (stage_ + 1) % 5;
   }
 
   void look() {
@@ -271,6 +315,12 @@ class gap_world {
       if (const auto asked = question_about(group(), {the_topic, number}, width,
                                             logs_[number].fetch_position.has_value()))
         looked_.emplace_back(*asked, gap_check{.sample = asked->sample});
+    has_former_commits_ = has_former_commits_ && std::ranges::any_of(looked_, [](const auto& each) {
+                            return each.first.has_moved;
+                          });
+    readers_ = {committers_, !has_former_commits_ && !committers_.empty()};
+    if (has_member_)
+      readers_.tags.push_back(reader_);
   }
 
   static void read_extent(const partition& log, gap_check& seen) {
@@ -287,6 +337,13 @@ class gap_world {
     seen.passed = log.passed.has_passed(record_number{seen.sample.lowest});
     seen.unwatched = log.passed.is_unwatched(record_number{seen.sample.lowest});
     seen.set_back = log.records.size() < asked.known_end;
+  }
+
+  void read_sent(const partition& log, const gap_question& asked, gap_check& seen) const {
+    std::vector<wire::sent_range> sent;
+    while (sent.empty() || sent.back().first != sent.back().end)
+      sent.push_back(wire::sent_range::of(log.sent.at(sent.size()).as_reply()));
+    trace(seen, asked, readers_, sent);
   }
 
   void write_checks() {
@@ -308,6 +365,9 @@ class gap_world {
     for (const auto& each : entries)
       apply(decode_group(each).value());
     stage_ = 0;
+    committers_.clear();
+    has_former_commits_ = true;
+    std::ranges::for_each(logs_, lose_traces);
     ++report_.counts[coordinators];
     event("new coordinator", 0, 0);
   }
@@ -317,6 +377,19 @@ class gap_world {
   void report(std::string_view promise, std::uint32_t number, std::uint64_t record) {
     broken_.report(promise,
                    "record " + std::to_string(record) + " of partition " + std::to_string(number));
+  }
+
+  // Returns whether a check has seen all commits of the record.
+  [[nodiscard]] bool is_checked(std::uint32_t number, std::uint64_t record) const {
+    const auto* mark = group().gaps.find({the_topic, number});
+    return mark != nullptr && !mark->has_unchecked() &&
+           (record < mark->position || position(number).value_or(0) == mark->position);
+  }
+
+  // A gap may await the check of a late commit. After that, only a lost trace excuses it.
+  static bool is_wrongly_listed(const record_fate& record, const gap& in, bool checked) {
+    return record.accepted || (record.committed && (in.certainty == gap_certainty::unread ||
+                                                    (checked && !record.untraceable)));
   }
 
   // Returns for each record whether a gap has it.
@@ -333,8 +406,7 @@ class gap_world {
           continue;
         if (exact[at])
           report("no record is counted twice", number, at);
-        if (records[at].accepted ||
-            (records[at].committed && each->certainty == gap_certainty::unread))
+        if (is_wrongly_listed(records[at], *each, is_checked(number, at)))
           report("a record that was read and committed is not listed", number, at);
         exact[at] = true;
       }
@@ -346,7 +418,7 @@ class gap_world {
     for (std::uint32_t number = 0; number < logs_.size(); ++number) {
       const auto listed = listed_in(number);
       const auto* mark = group().gaps.find({the_topic, number});
-      if (mark == nullptr || mark->is_new || !mark->unchecked.empty())
+      if (mark == nullptr || mark->is_new || mark->has_unchecked())
         continue;
       for (std::uint64_t at = 0; at < mark->settled; ++at) {
         auto& record = logs_[number].records.at(at);
@@ -383,6 +455,10 @@ class gap_world {
   group_table table_;
   std::vector<partition> logs_;
   bool has_member_ = false;
+  wire::reader_tag reader_ = wire::tag_of_reader("reader", "10.0.0.1");
+  std::vector<wire::reader_tag> committers_;
+  bool has_former_commits_ = false; ///< A former coordinator has taken commits that await a check.
+  group_readers readers_;
   std::int32_t generation_ = 0;
   std::uint64_t now_ms_ = 0;
   std::uint64_t stage_ = 0;

@@ -1,12 +1,12 @@
 // One history of a consumer group whose records are deleted, whose offsets are reset, and whose
 // members, leaders and coordinators change. The group table with its book of gaps, its entries and
-// snapshots, the coordinator's questions and the leaders' passed_reads are the product's. Logs,
+// snapshots, the coordinator's questions and the leaders' notes of reads are the product's. Logs,
 // consumers and the delays between them are simulated.
 //
 // The promises:
 // - Each record below the group's position or the log's start was sent to the group, or is listed.
-// - A record that was read and committed is never listed as unread. Once a check has accepted its
-//   commit, the record is not listed at all.
+// - A record that was read and committed is not listed once a check has seen its commit. If its
+//   leader or the coordinator was replaced before that check, it may be listed, but not as unread.
 // - No record is counted twice.
 // - If the consumers stay, and only fetched records are deleted, the list ends up empty.
 #pragma once

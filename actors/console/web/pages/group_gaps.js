@@ -24,7 +24,12 @@ export function gapSection({ gaps = [], missed_records = 0 }) {
   if (!gaps.length && !missed_records) return null;
   const keyOf = (/** @type {Gap} */ gap) => `${nameOf(gap)} ${gap.first_record}`;
   return section("Gaps", [
-    h("p", {}, `The group has passed over ${counted(missed_records, "record")} in all.`),
+    h(
+      "p",
+      {},
+      `The group has passed over ${counted(missed_records, "record")} in all. `,
+      "The count includes any markers, aborted and compacted records between them.",
+    ),
     gaps.length > 0 &&
       table("Gaps", gaps, keyOf, [
         ["Time", (gap) => h("time", {}, moment(gap.time_ms)), "narrow", (gap) => gap.time_ms],

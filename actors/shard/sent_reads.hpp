@@ -1,0 +1,82 @@
+// A leader remembers which records it has sent to each reader (wire/sent_ranges.hpp). A reader that
+// fetches without a jump has one range. A full list forgets the range that was extended longest
+// ago.
+//
+// The class is a plain value, which lives only in memory.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "wire/sent_ranges.hpp"
+
+namespace lance::actors {
+
+class sent_reads {
+ public:
+  /// This node begins to lead a log that ends at `end`. Another node may have sent the records.
+  void lead(std::uint64_t end) noexcept { unknown_end_ = end; }
+  /// The reader gets the records from `first` up to, and without, `end`.
+  void note(wire::reader_tag reader, std::uint64_t first, std::uint64_t end);
+  /// The reader has asked for this deleted record.
+  void note_miss(wire::reader_tag reader, std::uint64_t record);
+  /// A range keeps its index. Each index behind the last range has the empty one.
+  [[nodiscard]] wire::sent_range at(std::uint64_t index) const noexcept;
+
+ private:
+  struct entry {
+    wire::sent_range range{};
+    std::uint64_t used = 0;
+  };
+
+  void add(const wire::sent_range& range);
+
+  std::vector<entry> entries_;
+  std::uint64_t uses_ = 0;
+  std::uint64_t unknown_end_ = 0;
+};
+
+inline void sent_reads::note(wire::reader_tag reader, std::uint64_t first, std::uint64_t end) {
+  if (first >= end)
+    return;
+  for (auto& [range, used] : entries_)
+    if (range.reader == reader && !range.dropped && range.first <= first && first <= range.end) {
+      range.end = std::max(range.end, end);
+      used = ++uses_;
+      return;
+    }
+  add({reader, first, end});
+}
+
+inline void sent_reads::note_miss(wire::reader_tag reader, std::uint64_t record) {
+  std::uint64_t dropped_end = 0;
+  for (auto& each : entries_) {
+    auto& range = each.range;
+    if (range.reader != reader || range.dropped || range.end <= record)
+      continue;
+    if (range.first >= record) {
+      range.dropped = true;
+    } else {
+      dropped_end = std::max(dropped_end, range.end);
+      range.end = record;
+    }
+  }
+  if (dropped_end > 0)
+    add({reader, record, dropped_end, true});
+}
+
+inline void sent_reads::add(const wire::sent_range& range) {
+  if (entries_.size() < wire::sent_ranges_max)
+    return entries_.push_back({range, ++uses_});
+  auto& oldest = *std::ranges::min_element(entries_, {}, &entry::used);
+  unknown_end_ = std::max(unknown_end_, oldest.range.end);
+  oldest = {range, ++uses_};
+}
+
+inline wire::sent_range sent_reads::at(std::uint64_t index) const noexcept {
+  return index < entries_.size() ? entries_[index].range
+                                 : wire::sent_range{.first = unknown_end_, .end = unknown_end_};
+}
+
+} // namespace lance::actors
