@@ -166,4 +166,5 @@ lance_system_test("published client through a follower" SCRIPT cluster_test.py
   RecordCounts)
 lance_system_test("limits of a node" SCRIPT node_limits_test.py ALONE)
 lance_system_test("gaps of consumer groups" SCRIPT gaps_test.py ARGS OneNode ThreeNodes)
+lance_system_test("gaps of groups with members" SCRIPT gap_members_test.py)
 lance_system_test("shares that fill" SCRIPT shares_test.py)

@@ -34,8 +34,8 @@ class GapsTest(harness.Test):
         self.lnc("produce", "-t", "orders", stdin=b"a\n" * 100)
         self.lnc("group", "reset", "billing", "-t", "orders", "--to", "record:10", "--create")
 
-    def gaps(self):
-        told = harness.lnc("--json", "group", "describe", "billing", server=self.servers())
+    def gaps(self, group="billing"):
+        told = harness.lnc("--json", "group", "describe", group, server=self.servers())
         if told.code != 0:
             return None
         return sorted((each["first_record"], each["end_record"], each["cause"])
@@ -99,6 +99,8 @@ class OneNode(GapsTest):
 
         self.wait_for(grows, True)
         self.assertEqual(self.gaps(), [])
+        self.wait_for(lambda: grows() and '"group_near_retention"'
+                      in self.broker.http("/api/group?name=billing")[2], True)
         command = self.await_problem("group_near_retention")["commands"][0]["command"]
         self.assertIn("--keep-for billing", command)
         self.lnc(*shlex.split(command)[1:])
