@@ -164,7 +164,12 @@ void lag_progress::look(lag_book::groups& groups, std::uint64_t now_ms) {
     groups_.insert(before.extract(name));
     auto& state = groups_.try_emplace(name, group_state{.first_seen_ms = now_ms}).first->second;
     group.measured_ms = now_ms;
-    state.turnover.look(group.view.group, now_ms);
+    const bool measured =
+        has_commits(group.view.group) &&
+        std::ranges::any_of(group.view.lags, [](const auto& lag) { return !!lag; });
+    state.turnover.look(group.view.group, now_ms,
+                        measured ? std::optional<std::uint64_t>{group.total.age_ns / ms_in_ns}
+                                 : std::nullopt);
     track(state, group.view);
     judge(state, group);
   }

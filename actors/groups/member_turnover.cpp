@@ -1,6 +1,7 @@
 #include "actors/groups/member_turnover.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace lance::actors {
 
@@ -20,7 +21,8 @@ bool ends_membership(const wire::group_rebalance& event) noexcept {
 
 } // namespace
 
-void member_turnover::look(const wire::group_description& group, std::uint64_t now_ms) {
+void member_turnover::look(const wire::group_description& group, std::uint64_t now_ms,
+                           std::optional<std::uint64_t> lag_ms) {
   if (group.generation < generation_) // The group has been deleted and created again.
     *this = {};
   std::uint32_t shortest_ms = 0;
@@ -30,6 +32,8 @@ void member_turnover::look(const wire::group_description& group, std::uint64_t n
   if (shortest_ms > 0)
     poll_interval_ms_ = shortest_ms;
   const auto now = static_cast<std::int64_t>(now_ms);
+  const bool keeps_up = lag_ms && *lag_ms < poll_interval_ms_ / 10;
+  const bool kept_up = std::exchange(kept_up_, keeps_up);
   const auto known = generation_;
   for (const auto& event : group.recent) {
     if (event.generation <= known)
@@ -37,7 +41,7 @@ void member_turnover::look(const wire::group_description& group, std::uint64_t n
     generation_ = event.generation;
     const auto at_ms = now - static_cast<std::int64_t>(event.age_ms);
     if (ends_membership(event))
-      note_departure(event, at_ms);
+      note_departure(event, at_ms, kept_up && keeps_up);
     else if (event.cause == "member_joined" && newest_.departures > 0 &&
              at_ms - newest_.last_ms <= poll_interval_ms_ + lifetime_max_ms() &&
              successors_.size() < successors_max)
@@ -49,7 +53,8 @@ void member_turnover::look(const wire::group_description& group, std::uint64_t n
   });
 }
 
-void member_turnover::note_departure(const wire::group_rebalance& event, std::int64_t at_ms) {
+void member_turnover::note_departure(const wire::group_rebalance& event, std::int64_t at_ms,
+                                     bool keeps_up) {
   newest_ = {1, at_ms, at_ms};
   const auto known = successors_.find(event.member);
   if (known == successors_.end())
@@ -57,8 +62,9 @@ void member_turnover::note_departure(const wire::group_rebalance& event, std::in
   const auto lifetime_ms = std::max<std::int64_t>(0, at_ms - known->second.joined_ms);
   const auto before = known->second.after;
   successors_.erase(known);
-  const bool slow = overran(event, lifetime_ms);
-  // A job that does its work and leaves in order may run as often as it likes.
+  // A job that does its work and leaves in order may run as often as it likes. Its runs may happen
+  // to last a poll interval, but only a consumer that does not poll leaves old records unread.
+  const bool slow = !keeps_up && overran(event, lifetime_ms);
   if (lifetime_ms > lifetime_max_ms() || (!slow && event.cause != "session_ended"))
     return;
   newest_ = {before.departures + 1, before.first_ms, at_ms};

@@ -17,8 +17,10 @@ namespace lance::actors {
 
 class member_turnover {
  public:
-  /// Takes the rebalances that are new since the previous call.
-  void look(const wire::group_description& group, std::uint64_t now_ms);
+  /// Takes the rebalances that are new since the previous call. `lag_ms` is the age of the oldest
+  /// unread record, if it is known.
+  void look(const wire::group_description& group, std::uint64_t now_ms,
+            std::optional<std::uint64_t> lag_ms = {});
   /// Returns the loop until its next departure is overdue.
   [[nodiscard]] std::optional<wire::member_loop> loop(std::uint64_t now_ms) const;
   /// Counts the consumers that have joined within `window_ms` and have ended again. A consumer that
@@ -38,13 +40,14 @@ class member_turnover {
     chain after{};
   };
 
-  void note_departure(const wire::group_rebalance& event, std::int64_t at_ms);
+  void note_departure(const wire::group_rebalance& event, std::int64_t at_ms, bool keeps_up);
   [[nodiscard]] bool overran(const wire::group_rebalance& departure,
                              std::int64_t lifetime_ms) const noexcept;
   [[nodiscard]] std::int64_t lifetime_max_ms() const noexcept;
 
   std::uint64_t generation_ = 0;
   std::uint32_t poll_interval_ms_ = 0; ///< The value is 0 until a Kafka client has been a member.
+  bool kept_up_ = false;               ///< The group had hardly any lag at the previous look.
   chain newest_;
   std::map<std::string, successor> successors_;
   wire::member_loop loop_;

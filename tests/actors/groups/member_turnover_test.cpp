@@ -14,7 +14,7 @@ struct turnover_story {
     now_ms += seconds * 1000;
     for (auto& each : group.recent)
       each.age_ms += seconds * 1000;
-    turnover.look(group, now_ms);
+    turnover.look(group, now_ms, lag_ms);
   }
   void rebalance(const char* cause, int member) {
     group.recent.push_back({0, ++group.generation, cause, std::to_string(member)});
@@ -29,6 +29,7 @@ struct turnover_story {
   [[nodiscard]] std::optional<wire::member_loop> loop() const { return turnover.loop(now_ms); }
 
   std::uint64_t now_ms = 1'000'000;
+  std::optional<std::uint64_t> lag_ms;
   wire::group_description group;
   actors::member_turnover turnover;
 };
@@ -64,6 +65,16 @@ TEST_CASE("member turnover: deployments and short jobs are no loop") {
   for (int job = 100; job < 110; ++job)
     story.visit(job, 20, "member_left");
   CHECK_FALSE(story.loop());
+}
+
+TEST_CASE("member turnover: jobs that last a poll interval loop only if they leave old records") {
+  for (const std::uint64_t lag_ms : {0U, 5'000U, 290'000U}) {
+    turnover_story story{300'000};
+    story.lag_ms = lag_ms;
+    for (int job = 0; job < 5; ++job)
+      story.visit(job, 310, "member_left");
+    CHECK(story.loop().has_value() == (lag_ms > 5'000));
+  }
 }
 
 TEST_CASE("member turnover: a consumer that is killed again and again is not called slow") {
