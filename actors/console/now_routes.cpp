@@ -73,6 +73,7 @@ response answer_overloaded() {
        .cause = "The node has not answered the requests of its own console for seconds.",
        .remedy = "Open the console of another node, and check the CPU and the disk of this one.",
        .commands = {{"On this node, check the machine", "lance doctor"}}});
+  seen.problems.back().id = seen.problems.back().kind;
   seen.symptoms.notices.emplace_back("The nodes, groups and clients could not be listed.");
   auto body = wire::json_writer::value_of(seen);
   body["cluster"] = "";
