@@ -48,24 +48,32 @@ void add_author(std::string& authors, std::string_view author) {
   authors.resize(std::min(authors.size(), author_bytes_max));
 }
 
+std::string leadership_subject(std::string_view topic, std::uint32_t partition, node_id leader) {
+  return std::string{topic} + '/' + std::to_string(partition) + ' ' + std::to_string(leader.value);
+}
+
 void change_authors::note(wire::command code, std::string_view topic, const caller& who,
                           std::uint64_t now_ms) {
-  const auto what = change_requested_by(code);
-  if (!what)
-    return;
+  if (const auto what = change_requested_by(code))
+    note(*what, topic, author_of(who), now_ms);
+}
+
+void change_authors::note(requested_change what, std::string_view subject, std::string_view author,
+                          std::uint64_t now_ms) {
+  constexpr std::size_t subject_bytes_max = 300; // The longest leadership_subject() fits.
   const std::scoped_lock lock{guard_};
   if (requests_.size() == requests_max)
     requests_.pop_front();
-  requests_.push_back(
-      {*what, std::string{topic.substr(0, author_bytes_max)}, author_of(who), now_ms});
+  requests_.push_back({what, std::string{subject.substr(0, subject_bytes_max)},
+                       std::string{author.substr(0, author_bytes_max)}, now_ms});
 }
 
-std::string change_authors::take(requested_change what, std::string_view topic,
+std::string change_authors::take(requested_change what, std::string_view subject,
                                  std::uint64_t now_ms) {
   const std::scoped_lock lock{guard_};
   std::erase_if(requests_, [&](const request& each) { return each.time_ms + kept_ms < now_ms; });
   const auto explains = [&](const request& each) {
-    return each.what == what && each.topic == topic;
+    return each.what == what && each.subject == subject;
   };
   std::string authors;
   for (const auto& each : requests_)

@@ -82,6 +82,8 @@ struct client_activity {
   wire::spoken_protocol protocol{};
   bool introduced = false; ///< The client has had its chance to name its library.
   bool renamed = false;    ///< The client id or the library has changed since `entry` was chosen.
+  /// The client has sent a request that Kafka's clients send only to an advertised address.
+  bool follows_metadata = false;
   std::string library;
   std::string version;
   client_entry* entry = nullptr;

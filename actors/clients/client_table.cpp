@@ -113,8 +113,7 @@ void client_table::update(client_activity& connection, const topic_names& names)
     prune(entry.writes, at);
     prune(entry.reads, at);
   }
-  if (entry.key->protocol == wire::spoken_protocol::kafka &&
-      !(connection.writes.empty() && connection.reads.empty()))
+  if (connection.follows_metadata)
     served_kafka_ = true;
   add(entry.writes, connection.writes, names, at);
   add(entry.reads, connection.reads, names, at);

@@ -77,7 +77,7 @@ class client_table {
                        std::uint64_t troubled_since_ms = 0) const;
   /// The list also has the clients that have disconnected less than `within_ms` ago.
   [[nodiscard]] std::vector<wire::client_key> connected_keys(std::uint64_t within_ms = 0) const;
-  /// Tells whether a client of Kafka's protocol has read or written here since the start.
+  /// Tells whether a client of Kafka's protocol has used the advertised address since the start.
   [[nodiscard]] bool has_served_kafka() const noexcept { return served_kafka_; }
   [[nodiscard]] change_authors& authors() noexcept { return authors_; }
   /// Returns the oldest refusal first.

@@ -62,7 +62,7 @@ void history_judge::add_idle_topics(std::vector<wire::warning>& to) {
 }
 
 // Neither sign is enough alone. Clients may just not need the node's partitions, and an address
-// that fails from here may work from outside. One client that reads or writes proves the address.
+// that fails from here may work from outside. One client that uses the address proves it.
 void history_judge::add_unreached(std::vector<wire::warning>& to) {
   if (clients_.has_served_kafka())
     return;

@@ -120,21 +120,38 @@ void cluster_watch::note_peer(const peer& now, bool in_majority) {
 }
 
 // Only the new leader notes a change. Other nodes would group the partitions differently.
+// The node that was asked for a transfer notes it too, because no other knows the author.
 void cluster_watch::note_leaders(const leader_map& leaders) {
   constexpr std::size_t named_topics_max = 5;
+  const auto head_of = [](node_id leader, node_id previous) {
+    return node_title(leader) + " replaced node " + std::to_string(previous.value) +
+           " as the leader of ";
+  };
   std::map<node_id, std::map<std::string, std::vector<std::uint32_t>>> taken;
   for (auto& [log, row] : logs_) {
     const auto* report = leaders.report_of(log);
     if (report == nullptr || !report->leads())
       continue;
     const auto before = std::exchange(row.leader, report->leader);
-    if (before && before != row.leader && row.leader == kept_.self() &&
-        row.topic != cluster::default_topic_id && topics_.contains(row.topic))
-      taken[*before][topics_.at(row.topic).name].push_back(row.partition);
+    if (!before || before == row.leader || row.topic == cluster::default_topic_id ||
+        !topics_.contains(row.topic))
+      continue;
+    const auto& name = topics_.at(row.topic).name;
+    const auto by = authors_ ? authors_(requested_change::leadership,
+                                        leadership_subject(name, row.partition, report->leader))
+                             : std::string{};
+    if (!by.empty())
+      kept_.note({.kind = change_kind::leader,
+                  .scope = change_scope::topic,
+                  .text = head_of(report->leader, *before) + "partition " +
+                          std::to_string(row.partition) + " of " + name,
+                  .topic = name,
+                  .by = by});
+    else if (row.leader == kept_.self())
+      taken[*before][name].push_back(row.partition);
   }
   for (const auto& [previous, topics] : taken) {
-    const auto head = node_title(kept_.self()) + " replaced node " +
-                      std::to_string(previous.value) + " as the leader of ";
+    const auto head = head_of(kept_.self(), previous);
     std::size_t total = 0;
     for (const auto& [name, partitions] : topics) {
       total += partitions.size();

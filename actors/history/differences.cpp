@@ -187,13 +187,16 @@ changes member_changes(const std::map<node_id, cluster::node_row>& before,
   return found;
 }
 
-changes config_changes(node_id node, std::string_view before, std::string_view now) {
+changes config_changes(node_id node, std::string_view before, std::string_view now,
+                       const std::function<std::string(std::string_view)>& author_of_key) {
   changes found;
   each_difference(values_of_config(before), values_of_config(now),
                   [&](const std::string& key, const auto* old, const auto* value) {
                     if (old != nullptr && value != nullptr)
-                      found.push_back({change_kind::setting, change_scope::config,
-                                       node_title(node) + ": " + from_to(key, old, value)});
+                      found.push_back({.kind = change_kind::setting,
+                                       .scope = change_scope::config,
+                                       .text = node_title(node) + ": " + from_to(key, old, value),
+                                       .by = author_of_key ? author_of_key(key) : std::string{}});
                   });
   return found;
 }

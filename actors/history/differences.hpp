@@ -3,6 +3,7 @@
 // duplicates.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <span>
 
@@ -34,8 +35,10 @@ inline constexpr std::string_view freeze_words = " stood still for about ";
 [[nodiscard]] changes member_changes(const std::map<node_id, cluster::node_row>& before,
                                      const std::map<node_id, cluster::node_row>& now);
 /// Both texts have the form of `lance --print-config`. Keys that only one of them has belong to
-/// another version, and are no change.
-[[nodiscard]] changes config_changes(node_id node, std::string_view before, std::string_view now);
+/// another version, and are no change. `author_of_key` returns who has changed a key.
+[[nodiscard]] changes
+config_changes(node_id node, std::string_view before, std::string_view now,
+               const std::function<std::string(std::string_view)>& author_of_key = {});
 /// Both lists are sorted. Many clients of one program, which differ only in their ids, make one
 /// change.
 [[nodiscard]] changes client_changes(node_id node, std::span<const wire::client_key> before,

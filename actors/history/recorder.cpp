@@ -172,8 +172,14 @@ std::optional<topic_meter::reading> recorder::measure_topics(double seconds) {
 
 void recorder::note_own_changes() {
   const auto config = from_.config_text().substr(0, process_state::config_bytes_max);
+  const auto author_of_key = [this](std::string_view key) {
+    return keeps_level_5() ? from_.clients.authors().take(requested_change::configuration, key,
+                                                          store_.steady_ms())
+                           : std::string{};
+  };
   if (config != state_.config)
-    for (auto& each : config_changes(store_.self(), std::exchange(state_.config, config), config))
+    for (auto& each :
+         config_changes(store_.self(), std::exchange(state_.config, config), config, author_of_key))
       store_.note(std::move(each));
   const auto previous = std::exchange(clients_, from_.clients.connected_keys());
   for (auto& each : client_changes(store_.self(), previous, clients_))

@@ -21,20 +21,28 @@ bool is_routine(error_code code) noexcept {
 
 } // namespace
 
-void session::note_error_of(std::int16_t key, error_code code, error_event details) {
+void session::note_error_of(std::int16_t key, error_code code, error_event details,
+                            std::string_view transactional_id) {
   if (is_routine(code))
     return;
+  if (!transactional_id.empty() &&
+      (code == error_code::producer_fenced || code == error_code::invalid_producer_epoch)) {
+    details.resource = to_text(wire::acl_resource::transactional_id);
+    details.name = transactional_id;
+  }
   const auto name = wire::kafka::error_name(number_of(code));
   details.code = name;
   details.request = find_request(key)->name;
   connection_.client.activity.note_error(details);
 }
 
-void session::note_error(std::int16_t code, std::string_view topic, std::string_view group) {
+void session::note_error(std::int16_t code, std::string_view topic, std::string_view group,
+                         std::string_view transactional_id) {
   const bool of_group = topic.empty() && !group.empty();
   note_error_of(head_.key, static_cast<error_code>(code),
                 {.resource = of_group ? to_text(wire::acl_resource::group) : "",
-                 .name = of_group ? group : topic});
+                 .name = of_group ? group : topic},
+                transactional_id);
 }
 
 void session::note_fetch_error() {

@@ -170,6 +170,7 @@ void session::admit_transaction(produce_calls::call& call, std::string_view id) 
         "transactions need a finished upgrade: lnc cluster upgrade --finish"};
   } else { // The coordinator refuses the hash of an id that it has not taken.
     call.transaction_refusal = {};
+    transactional_id_ = client_text(id);
     call.transactional_id_hash = id.size() <= wire::transactional_id_bytes_max
                                      ? wire::transactional_id_hash(id)
                                      : wire::transactional_id_hash(stored_transactional_id(id));
@@ -397,7 +398,7 @@ void session::complete_partition(std::uint64_t number, error_code error, std::in
   if (error != error_code::none) {
     tools_->metrics->failed(wire::kafka::produce_request::api.key, number_of(error));
     note_error_of(wire::kafka::produce_request::api.key, error,
-                  {.name = call.topics[partition.topic], .message = why});
+                  {.name = call.topics[partition.topic], .message = why}, transactional_id_);
   }
   partition.error = error;
   partition.first_record = first_record;

@@ -108,8 +108,9 @@ class request_context {
   [[nodiscard]] virtual bool client_waits(std::uint64_t age_ns_max) const = 0;
   /// Counts an error code of the response in the metrics of the current request.
   virtual void count_error(std::int16_t code) = 0;
-  /// Notes the last error of the response for the list of clients. Either name may be empty.
-  virtual void note_error(std::int16_t code, std::string_view topic, std::string_view group) = 0;
+  /// Notes the last error of the response for the list of clients. Each name may be empty.
+  virtual void note_error(std::int16_t code, std::string_view topic, std::string_view group,
+                          std::string_view transactional_id) = 0;
   virtual void note_library(std::string_view name, std::string_view version) = 0;
   [[nodiscard]] virtual std::uint64_t random() = 0;
   /// Tells whether the nodes may write what Kafka's clients bring.

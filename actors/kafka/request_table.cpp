@@ -59,6 +59,15 @@ std::string_view group_named_in(const auto& request) noexcept {
     return {};
 }
 
+std::string_view transactional_id_in(const auto& request) noexcept {
+  if constexpr (requires { std::string_view{request.transactional_id}; })
+    return request.transactional_id;
+  else if constexpr (requires { std::string_view{*request.transactional_id}; })
+    return request.transactional_id ? std::string_view{*request.transactional_id} : "";
+  else
+    return {};
+}
+
 // Other connections may run between the steps of a long request.
 template <class Request, auto Handler>
 task<encoded_response> decode_and_handle(request_context& node, request_guard& guard,
@@ -92,7 +101,8 @@ task<encoded_response> decode_and_handle(request_context& node, request_guard& g
     co_await node.share_lane(clock_check_bytes);
   finder(response);
   if (!errors.empty())
-    node.note_error(errors.back(), finder.failed_topic, group_named_in(request));
+    node.note_error(errors.back(), finder.failed_topic, group_named_in(request),
+                    transactional_id_in(request));
   const bool is_long = finder.elements >= long_response_elements;
   for (const auto code : errors) {
     node.count_error(code);
@@ -158,7 +168,7 @@ task<encoded_response> handle_at_coordinator(request_context& node, request_guar
   if (response)
     error_finder{head.version, [&errors](std::int16_t code) { errors.push_back(code); }}(*response);
   if (!errors.empty())
-    node.note_error(errors.back(), {}, group);
+    node.note_error(errors.back(), {}, group, {});
   for (const auto code : errors) {
     node.count_error(code);
     if (errors.size() >= long_response_elements)

@@ -1,6 +1,7 @@
 #include "actors/kafka/session.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <utility>
 
@@ -43,6 +44,23 @@ std::uint32_t answer_bytes_for(std::int32_t max_bytes, std::int32_t partition_by
   const auto most = std::clamp(static_cast<std::uint32_t>(std::max(partition_bytes, 0)),
                                fetched_bytes_max, long_fetched_bytes_max);
   return std::min(static_cast<std::uint32_t>(std::max(max_bytes, 1)), most);
+}
+
+// Clients send these requests to a leader, to a coordinator or to each broker, and so never to a
+// mere bootstrap address.
+bool goes_to_advertised_address(std::int16_t key) noexcept {
+  using namespace wire::kafka;
+  static constexpr std::array keys{produce_request::api.key,
+                                   wire::kafka::fetch_request::api.key,
+                                   list_offsets_request::api.key,
+                                   offset_commit_request::api.key,
+                                   offset_fetch_request::api.key,
+                                   heartbeat_response::api.key,
+                                   consumer_group_heartbeat_response::api.key,
+                                   describe_groups_request::api.key,
+                                   list_groups_request::api.key,
+                                   describe_log_dirs_request::api.key};
+  return std::ranges::find(keys, key) != keys.end();
 }
 
 } // namespace
@@ -154,6 +172,8 @@ task<> session::run() {
       co_await authenticate_raw();
     } else {
       co_await read_head();
+      if (goes_to_advertised_address(head_.key))
+        connection_.client.activity.follows_metadata = true;
       if (const auto why = refusal(); !why.empty())
         co_await end(why);
       if (api_ != nullptr && head_.key == wire::kafka::produce_request::api.key)

@@ -90,7 +90,8 @@ class session final : public client_protocol, private request_context, private c
            !has_hung_up(connection_.client.descriptor);
   }
   void count_error(std::int16_t code) override { tools_->metrics->failed(head_.key, code); }
-  void note_error(std::int16_t code, std::string_view topic, std::string_view group) override;
+  void note_error(std::int16_t code, std::string_view topic, std::string_view group,
+                  std::string_view transactional_id) override;
   void note_library(std::string_view name, std::string_view version) override {
     connection_.client.activity.introduce(name, version);
   }
@@ -136,7 +137,8 @@ class session final : public client_protocol, private request_context, private c
   }
 
   // client_errors.cpp
-  void note_error_of(std::int16_t key, error_code code, error_event details);
+  void note_error_of(std::int16_t key, error_code code, error_event details,
+                     std::string_view transactional_id = {});
   /// The fetch session must still have the topics of `fetched_`.
   void note_fetch_error();
   void note_closing(std::string_view why);
@@ -221,6 +223,7 @@ class session final : public client_protocol, private request_context, private c
 
   // Batches:
   produce_calls calls_;
+  std::string transactional_id_; ///< The last Produce request with an id had this one.
   batch_order order_;
   std::vector<std::uint64_t> half_answered_; ///< tickets of calls whose encoding a turn has ended
   outgoing_batch out_;

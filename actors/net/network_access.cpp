@@ -3,10 +3,12 @@
 #include <utility>
 #include <vector>
 
+#include "actors/clients/client_table.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/net/network_actor.hpp"
 #include "runtime/log.hpp"
+#include "wire/cluster_commands.hpp"
 #include "wire/compress.hpp"
 
 namespace lance::actors {
@@ -17,6 +19,17 @@ namespace {
 
 const caller& caller_of(const connection& which) noexcept {
   return which.client.who != nullptr ? *which.client.who : which.client.stranger;
+}
+
+void note_author(change_authors& authors, wire::command code, byte_view payload,
+                 const topic_names& names, const caller& who) {
+  const auto now_ms = runtime::real_clock{}.steady_ns() / ms_in_ns;
+  if (code != wire::command::transfer_leadership)
+    authors.note(code, topic_named_by(code, payload, names), who, now_ms);
+  else if (const auto wanted = wire::decode_transfer_leadership(payload))
+    authors.note(requested_change::leadership,
+                 leadership_subject(wanted->topic, wanted->partition, wanted->node), author_of(who),
+                 now_ms);
 }
 
 /// The gate checks these commands also after Kafka's guard. Their rights are the same in both
@@ -379,8 +392,7 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
       audit_log::allowed({caller_of(from).name(), from.client.id, from.client.stranger.address,
                           wire::name_of(code), right, checked.name, "allowed"});
     if (what != nullptr && what->asks.audited && options_.clients != nullptr)
-      options_.clients->authors().note(code, topic_named_by(code, payload, names_), caller_of(from),
-                                       runtime::real_clock{}.steady_ns() / ms_in_ns);
+      note_author(options_.clients->authors(), code, payload, names_, caller_of(from));
     return true;
   }
   if (judged == permission::no_operation) {

@@ -6,6 +6,7 @@
 #include "actors/net/network_actor.hpp"
 #include "actors/net/socket_ends.hpp"
 #include "wire/control_json.hpp"
+#include "wire/denial_text.hpp"
 #include "wire/node_reports.hpp"
 
 namespace lance::actors {
@@ -118,12 +119,18 @@ void network_actor::report_denial(connection& of, std::string_view request,
            : right->resource == acl_resource::group   ? "GROUP_AUTHORIZATION_FAILED"
            : right->resource == acl_resource::cluster ? "CLUSTER_AUTHORIZATION_FAILED"
                                                       : "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
-  of.client.activity.note_error({.code = code,
-                                 .request = request,
-                                 .resource = to_text(right->resource),
-                                 .name = name,
-                                 .operation = to_text(right->operation),
-                                 .message = "no rule or ACL allows the request"});
+  const auto& who = of.client.who != nullptr ? *of.client.who : of.client.stranger;
+  const bool by_acl =
+      book_ != nullptr &&
+      authorizer{*book_, who}.is_denied(
+          *right, right->resource == acl_resource::cluster ? wire::acl_cluster_name : name);
+  of.client.activity.note_error(
+      {.code = code,
+       .request = request,
+       .resource = to_text(right->resource),
+       .name = name,
+       .operation = to_text(right->operation),
+       .message = by_acl ? wire::denial_text::denied_by_acl : wire::denial_text::not_granted});
 }
 
 void network_actor::note_hello(connection& from, byte_view payload) {

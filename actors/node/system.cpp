@@ -283,6 +283,9 @@ http_providers server::parts::http_pages() {
   pages.admit = [this](const http_request& request, http_deed what, std::string& who,
                        std::string& why) { return settings->admit(request, what, who, why); };
   pages.change = [this](const auto& wanted, const std::string& who) {
+    for (const auto& [key, value] : wanted)
+      actors->clients().authors().note(requested_change::configuration, key, who,
+                                       clock.steady_ns() / ms_in_ns);
     return settings->change(wanted, who);
   };
   pages.uptime_secs = [this, began = clock.steady_ns()] {

@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "client/records/units.hpp"
+#include "runtime/ip_address.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/acl.hpp"
 #include "wire/control_json.hpp"
+#include "wire/denial_text.hpp"
 
 namespace lance::client {
 
@@ -196,6 +198,8 @@ void word_failure(problem& to, const wire::client_error& error) {
   }
   to.title += " " + std::string{known->title};
   to.cause += " " + std::string{known->cause};
+  if (error.resource == to_text(wire::acl_resource::transactional_id) && !error.name.empty())
+    to.cause += " The transactional id is " + error.name + ".";
   to.remedy = known->remedy;
   if (known->of_transactions)
     to.commands.insert(to.commands.begin(),
@@ -218,21 +222,75 @@ bool is_expected_error(const wire::client_error& error) noexcept {
          (error.times.count < 30 || error.times.last_ms < error.times.first_ms + 45'000);
 }
 
-void word_denial(problem& to, const wire::client_info& client) {
+std::string principal_name(const std::string& identity) {
+  return identity == "anonymous"
+             ? "User:ANONYMOUS"
+             : "User:" + identity.substr(identity.starts_with("token:") ? 6 : 0);
+}
+
+bool names_client(const wire::acl& entry, const wire::client_key& client) {
+  if (entry.host != wire::acl_wildcard && !runtime::address_matches(entry.host, client.address))
+    return false;
+  for (std::string_view rest{client.identity}; !rest.empty();) {
+    const std::string identity{rest.substr(0, rest.find(' '))};
+    if (entry.principal == principal_name(identity) || entry.principal == "User:" + identity)
+      return true;
+    rest.remove_prefix(std::min(rest.size(), identity.size() + 1));
+  }
+  return entry.principal == "User:*";
+}
+
+bool causes_denial(const wire::acl& entry, const wire::client_info& client) {
+  const auto& error = client.last_error;
+  const bool of_cluster = entry.resource == wire::acl_resource::cluster;
+  return to_text(entry.resource) == error.resource &&
+         (entry.operation == wire::acl_operation::all ||
+          to_text(entry.operation) == error.operation) &&
+         (of_cluster ||
+          matches({.pattern = wire::acl_pattern::match, .name = error.name}, entry)) &&
+         names_client(entry, client.key);
+}
+
+// A DENY comes before every ALLOW, so no grant is proposed.
+void word_denying_acls(problem& to, const wire::client_info& client,
+                       std::span<const wire::acl> denials) {
+  constexpr std::size_t commands_max = 6;
+  to.cause = "An ACL denies " + first_identity(client.key) + " the right to " +
+             client.last_error.operation + " it. Granting the right would not help.";
+  to.remedy = "If the client should have the right, delete that ACL. It may deny other clients or "
+              "names, too.";
+  for (const auto& each : denials) {
+    if (to.commands.size() == commands_max || !causes_denial(each, client))
+      continue;
+    std::string options = each.pattern == wire::acl_pattern::prefixed ? "--prefixed " : "";
+    if (each.host != wire::acl_wildcard)
+      options += runtime::lnc_option("--host", each.host) + ' ';
+    to.commands.insert(
+        to.commands.end() - 1,
+        {"Delete the ACL", runtime::lnc_command("acl delete",
+                                                {each.principal, to_text(each.operation),
+                                                 to_text(each.resource), each.name},
+                                                options + "--deny --cluster")});
+  }
+}
+
+void word_denial(problem& to, const wire::client_info& client, std::span<const wire::acl> denials) {
   const auto& error = client.last_error;
   const auto identity = first_identity(client.key);
   to.kind = "client_denied";
   to.title +=
       " is denied access" + (error.name.empty() ? "" : " to " + error.resource + " " + error.name);
   to.cause = "No rule or ACL allows " + identity + " to " +
-             (error.operation.empty() ? "send " + error.request : error.operation + " it") +
-             ", or an ACL denies it.";
-  to.remedy = "If the client should have the right, grant it, or delete the ACL that denies it.";
+             (error.operation.empty() ? "send " + error.request : error.operation + " it") + ".";
+  to.remedy = "If the client should have the right, grant it. If it stays denied, look for an ACL "
+              "that denies it.";
   to.commands = {{"Show the rules and ACLs", "lnc acl list --cluster"}};
+  if (is_denied_by_acl(client))
+    return word_denying_acls(to, client, denials);
   // The client chooses the name, and `*` in an ACL would grant the right on all names.
   if (error.operation.empty() || error.name.empty() || error.name == "*" || identity == "anonymous")
     return;
-  const auto principal = "User:" + identity.substr(identity.starts_with("token:") ? 6 : 0);
+  const auto principal = principal_name(identity);
   for (const auto& [label, operation] : grants_for(client)) {
     auto words = runtime::shell_word(operation) + " " + runtime::shell_word(error.resource);
     std::ranges::replace(words, '_', '-');
@@ -247,7 +305,7 @@ void word_denial(problem& to, const wire::client_info& client) {
 }
 
 std::optional<problem> error_problem(const wire::client_info& client, std::uint64_t now_ms,
-                                     bool degraded) {
+                                     bool degraded, std::span<const wire::acl> denials) {
   const auto& error = client.last_error;
   if (error.times.last_ms + client_trouble_secs * std::uint64_t{1000} < now_ms ||
       was_granted(client))
@@ -268,7 +326,7 @@ std::optional<problem> error_problem(const wire::client_info& client, std::uint6
   if (error.code.ends_with("AUTHORIZATION_FAILED") || error.code == "NOT_AUTHORIZED") {
     if (!lasts && (error.name.empty() || error.resource == "cluster"))
       return std::nullopt; // Tools try requests on the cluster, and do without their answers.
-    word_denial(made, client);
+    word_denial(made, client, denials);
   } else if (error.code.ends_with("TOO_LARGE") && topic) {
     made.kind = "record_too_large";
     made.title += " sends records that are too large for topic " + error.name;
@@ -351,13 +409,19 @@ std::string short_name_of(const wire::client_key& client) {
   return client.identity == "anonymous" ? client.address : client.identity;
 }
 
-std::vector<problem> client_problems(const wire::client_report& report, bool degraded) {
+bool is_denied_by_acl(const wire::client_info& client) noexcept {
+  const auto& error = client.last_error;
+  return !error.operation.empty() && error.message == wire::denial_text::denied_by_acl;
+}
+
+std::vector<problem> client_problems(const wire::client_report& report, bool degraded,
+                                     std::span<const wire::acl> denials) {
   joined_problems found;
   for (const auto& each : report.refusals)
     found.add(each.reason + " " + each.user, refusal_problem(each, report.now_ms));
   for (const auto& each : report.clients) {
     found.add(each.last_error.code + " " + each.key.identity + " " + each.last_error.name,
-              error_problem(each, report.now_ms, degraded));
+              error_problem(each, report.now_ms, degraded, denials));
     if (persists(each.throttled, report.now_ms))
       found.add(each.key.identity, throttle_problem(each));
   }

@@ -62,6 +62,15 @@ cluster_clients ask_clients(admin& servers, const wire::client_query& query, dia
   return {};
 }
 
+// Listing ACLs is audited, and needs the same right as listing the clients of other users.
+std::vector<wire::acl> ask_denials(admin& servers, const wire::client_report& troubled) {
+  if (troubled.own_only || std::ranges::none_of(troubled.clients, is_denied_by_acl))
+    return {};
+  // Without the list, the problem still names the cause and the command that lists the ACLs.
+  return servers.describe_acls({.permission = wire::acl_permission::deny})
+      .value_or(std::vector<wire::acl>{});
+}
+
 void add_affected(problem& to, const cluster_symptoms& all, const wire::client_report& report) {
   const std::set<std::string> topics{to.topics.names.begin(), to.topics.names.end()};
   const auto hits = [&](const std::string& topic) {
@@ -162,7 +171,8 @@ diagnosis diagnose(const connection_options& servers, const cluster_findings& fo
   detail_transactions(made, open);
   if (reports) {
     const auto troubled = ask_clients(server, {.troubled_secs = client_trouble_secs}, made);
-    std::ranges::move(client_problems(troubled, degraded), std::back_inserter(made.problems));
+    std::ranges::move(client_problems(troubled, degraded, ask_denials(server, troubled)),
+                      std::back_inserter(made.problems));
   }
   add_group_problems(made, open);
   std::ranges::move(share_problems(made.symptoms), std::back_inserter(made.problems));

@@ -28,6 +28,7 @@ EIGHT = ["lagging_group", "poison_record", "no_leader", "full_disk", "slow_acks"
 PATTERNS = {"killed_consumer": 1, "hot_key": 1, "slow_poll_loop": 1, "unseen_topic": 1,
             "throttled_client": 1, "two_assignors": 1, "shared_transactional_id": 1,
             "foreign_files": 1, "retention_draws_near": 1, "retention_overtakes": 1,
+            "denying_acl": 1,
             "wrong_advertised_address": 3, "crashing_node": 3, "freezing_node": 3}
 POISON = b'{"order": 41, "amount": <b>NaN</b>'
 
@@ -370,7 +371,7 @@ def shared_transactional_id(stage):
                 del producers[number, name]
 
     stage.repeat(step, 0.5)
-    return Night("client_fails", "two that share an id", "transaction list", {},
+    return Night("client_fails", "The transactional id is pay.", "transaction list", {},
                  lambda _: separate.set(), end_s=60)
 
 
@@ -419,6 +420,21 @@ def denied_client(stage):
     stage.keep_writing("public-audit", "invoices-1", sasl_username="invoices", sasl_password=stage.invoices)
     return Night("client_denied", "denied access to topic public-audit",
                  "acl add User:invoices write topic public-audit", {"clients": "invoices-1"}, stage.paste)
+
+
+@night(auth=True)
+def denying_acl(stage):
+    """An ACL allows the write, so only the deletion of the DENY helps."""
+    stage.lnc("topic", "create", "ledger")
+    stage.lnc("acl", "add", "User:invoices", "write", "topic", "ledger", "--cluster")
+    stage.lnc("acl", "add", "User:invoices", "write", "topic", "led", "--prefixed", "--deny",
+              "--cluster")
+    stage.keep_writing("ledger", "bookkeeper", sasl_username="invoices",
+                       sasl_password=stage.invoices)
+    return Night("client_denied", "An ACL denies token:invoices the right to write",
+                 "acl delete User:invoices write topic led --prefixed --deny",
+                 {"clients": "bookkeeper"}, stage.paste,
+                 wrong=("acl add User:invoices write topic ledger",), end_s=60)
 
 
 @night(auth=True)

@@ -130,6 +130,15 @@ class Applications(Incidents):
         self.assertEqual(refused.exception.status, 403)
 
 
+class Denials(Incidents):
+    def test_the_deletion_of_the_denying_acl_helps(self):
+        with Stage(1, auth=True) as stage:
+            night = nights.denying_acl(stage)
+            stage.paste(self.named(stage, night))
+            stage.lnc("consume", "-t", "ledger", "--offset", "earliest", "--count", "1")
+            self.assert_ends(stage, night)
+
+
 class ManyGroups(harness.Test):
     def test_a_flood_of_stopped_groups_is_shortened_and_says_so(self):
         with Stage(1) as stage:

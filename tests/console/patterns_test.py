@@ -2,6 +2,7 @@
 
     patterns_test.py <bindir> [TestClass[.test_name] ...]"""
 
+import itertools
 import os
 import re
 import signal
@@ -76,6 +77,13 @@ class Alone(Patterns):
 
 
 class Cluster(Patterns):
+    def transfer_has_author(self, stage, targets):
+        """An election may come between a request and its effect, so each call asks for another."""
+        harness.lnc("cluster", "transfer", "orders/0", next(targets), server=stage.cluster[1].server,
+                    env=stage.environment)
+        found = stage.api.get("history/changes", q="leader of partition 0 of orders")["changes"]
+        return any(each["by"] == "token:admin" for each in found)
+
     def test_crashes_are_a_warning_that_can_be_acknowledged(self):
         def shown(node=1, token=None):
             console = api.Api(stage.cluster[node], token=token or stage.login)
@@ -113,6 +121,11 @@ class Cluster(Patterns):
 
             stage.paste(f"lnc --server {stage.cluster[2].server} topic create orders")
             self.eventually(lambda: authors_of("Topic orders was created") == ["token:admin"])
+            targets = itertools.cycle("123")
+            self.eventually(lambda: self.transfer_has_author(stage, targets))
+            stage.cluster[2].http("/admin/config", "POST", body=b'{"quota.connections": 500}',
+                                  headers={"Authorization": f"Bearer {stage.login}"})
+            self.eventually(lambda: authors_of("quota.connections") == ["token:admin"])
 
             stage.cluster.kill()
             stage.cluster.start()

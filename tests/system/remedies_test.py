@@ -337,6 +337,12 @@ class Nodes(Operator):
                        for each in self.findings("corrupted") or [])
 
         self.assertTrue(harness.wait_until(proposes_to_empty, 30, 0.2), self.findings("corrupted"))
+
+        def may_stop():
+            return [self.lnc("cluster", "health", "--stop", node, code=None).code for node in "13"]
+
+        self.assertTrue(harness.wait_until(lambda: may_stop() == [DEGRADED, HEALTHY], 30, 0.2),
+                        may_stop())
         cluster.kill([3])
         cluster.wipe(3)
         cluster.start([3])

@@ -3,6 +3,7 @@
 #include "client/health/client_problems.hpp"
 #include "client/health/group_problems.hpp"
 #include "client/health/node_problems.hpp"
+#include "wire/denial_text.hpp"
 
 using namespace lance;
 using Catch::Contains;
@@ -79,8 +80,34 @@ TEST_CASE("remedies: a client that may not describe gets the right for its work"
   CHECK(first_command("ListOffsets", "topic") == "lnc acl add User:a read topic x");
   CHECK(first_command("FindCoordinator", "group") == "lnc acl add User:a read group x");
   CHECK(first_command("DescribeGroups", "group") == "lnc acl add User:a describe group x");
-  CHECK(first_command("FindCoordinator", "transactional_id") ==
+  CHECK(first_command("FindCoordinator", "transactional-id") ==
         "lnc acl add User:a write transactional-id x");
+}
+
+TEST_CASE("remedies: a denial by an ACL proposes to delete the ACLs that apply, and no grant") {
+  const wire::client_report report{
+      .clients = {{.key = {.address = "10.0.0.1", .identity = "token:a"},
+                   .last_error = {"TOPIC_AUTHORIZATION_FAILED", "Produce", "topic", "orders",
+                                  "write", std::string{wire::denial_text::denied_by_acl}}}}};
+  const wire::acl own{.resource = wire::acl_resource::topic,
+                      .name = "orders",
+                      .principal = "User:a",
+                      .operation = wire::acl_operation::write,
+                      .permission = wire::acl_permission::deny};
+  std::vector<wire::acl> denials(6, own);
+  denials[1].principal = "User:b";
+  denials[2].host = "10.0.0.2";
+  denials[3].operation = wire::acl_operation::read;
+  denials[4].name = "order";
+  denials[5].name = "ord";
+  denials[5].pattern = wire::acl_pattern::prefixed;
+  denials[5].operation = wire::acl_operation::all;
+  const auto commands = client::client_problems(report, false, denials).at(0).commands;
+  REQUIRE(commands.size() == 3);
+  CHECK(commands[0].command == "lnc acl delete User:a write topic orders --deny --cluster");
+  CHECK(commands[1].command == "lnc acl delete User:a all topic ord --prefixed --deny --cluster");
+  CHECK_THAT(words_of_problem(client::client_problems(report, false).at(0)),
+             Contains("An ACL denies") && !Contains("acl add"));
 }
 
 TEST_CASE("remedies: clients that fence each other get the cause of their code") {
