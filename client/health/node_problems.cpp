@@ -111,7 +111,7 @@ class node_advisor {
     for (const auto& [node, symptoms] : symptoms_)
       for (const auto& each : symptoms.warnings)
         if (added.emplace(each.kind, each.subject, each.nodes).second)
-          to.push_back(warning_problem(each, now_ms_));
+          to.push_back(from_warning(each));
   }
 
   void add_certificates(std::vector<problem>& to, bool expired) const {
@@ -186,6 +186,16 @@ class node_advisor {
   }
 
  private:
+  [[nodiscard]] problem from_warning(const wire::warning& warning) const {
+    auto made = warning_problem(warning, now_ms_);
+    if (warning.subject.empty() && !warning.nodes.empty() &&
+        wire::problem_kind_of(warning.kind).on_node == wire::node_step::check)
+      made.commands.push_back(doctor_command(warning.nodes.front()));
+    if (made.commands.empty())
+      made.commands.push_back({"Show the nodes and partitions", "lnc cluster status"});
+    return made;
+  }
+
   // A batch may wait for the flush before its own, so a disk explains several times its duration.
   void explain_slow_acks(problem& to, const wire::ack_symptoms& worst) const {
     const bool only_tail = worst.ack_us * 20 < worst.ack_p99_us;
@@ -343,11 +353,7 @@ problem warning_problem(const wire::warning& warning, std::uint64_t now_ms) {
   made.nodes = warning.nodes;
   made.topics.names = warning.topics;
   made.groups.names = warning.groups;
-  if (of_nodes && wire::problem_kind_of(warning.kind).on_node == wire::node_step::check)
-    made.commands.push_back(doctor_command(warning.nodes.front()));
   made.commands.insert(made.commands.begin(), warning.commands.begin(), warning.commands.end());
-  if (made.commands.empty())
-    made.commands.push_back({"Show the nodes and partitions", "lnc cluster status"});
   return made;
 }
 

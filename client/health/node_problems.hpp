@@ -11,6 +11,7 @@ namespace lance::client {
 [[nodiscard]] std::vector<problem> node_problems(const cluster_findings& found,
                                                  const cluster_symptoms& symptoms,
                                                  std::uint64_t now_ms);
+/// The problem has only the commands that the warning names.
 [[nodiscard]] problem warning_problem(const wire::warning& warning, std::uint64_t now_ms);
 
 } // namespace lance::client
