@@ -98,7 +98,7 @@ set_source_files_properties(${wal_tests} storage/log/append_arena_test.cpp
   storage/log/block_gatherer_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 lance_test(storage lance_sim_disk)
 if(NOT LANCE_SANITIZE MATCHES "thread") # the first three know no threads, the last runs on CAF
-  lance_test(wire nlohmann_json::nlohmann_json)
+  lance_test(wire nlohmann_json::nlohmann_json PkgConfig::LZ4)
   lance_test(cluster lance_model_cluster lance_sim_disk nlohmann_json::nlohmann_json)
   lance_test(config)
   lance_test(doctor)

@@ -32,19 +32,34 @@ struct api_range {
   std::int16_t flexible = 0;
 };
 
+/// Reverses the bytes with one instruction. GCC would move them one by one in a loop.
+template <std::size_t Bytes>
+[[nodiscard]] std::array<std::byte, Bytes> reversed(std::array<std::byte, Bytes> bytes) noexcept {
+  using array = std::array<std::byte, Bytes>;
+  static_assert(Bytes == 1 || Bytes == 2 || Bytes == 4 || Bytes == 8);
+  if constexpr (Bytes == 2)
+    return std::bit_cast<array>(__builtin_bswap16(std::bit_cast<std::uint16_t>(bytes)));
+  else if constexpr (Bytes == 4)
+    return std::bit_cast<array>(__builtin_bswap32(std::bit_cast<std::uint32_t>(bytes)));
+  else if constexpr (Bytes == 8)
+    return std::bit_cast<array>(__builtin_bswap64(std::bit_cast<std::uint64_t>(bytes)));
+  else
+    return bytes;
+}
+
 template <class T>
 requires std::is_arithmetic_v<T>
 [[nodiscard]] T load_be(const std::byte* from) noexcept {
   std::array<std::byte, sizeof(T)> bytes;
-  std::reverse_copy(from, from + sizeof(T), bytes.begin());
-  return std::bit_cast<T>(bytes);
+  std::memcpy(bytes.data(), from, sizeof(T));
+  return std::bit_cast<T>(reversed(bytes));
 }
 
 template <class T>
 requires std::is_arithmetic_v<T>
 void store_be(std::byte* to, T value) noexcept {
-  const auto bytes = std::bit_cast<std::array<std::byte, sizeof(T)>>(value);
-  std::reverse_copy(bytes.begin(), bytes.end(), to);
+  const auto bytes = reversed(std::bit_cast<std::array<std::byte, sizeof(T)>>(value));
+  std::memcpy(to, bytes.data(), sizeof(T));
 }
 
 template <int Number, class Field>

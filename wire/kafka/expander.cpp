@@ -4,6 +4,7 @@
 #include <array>
 
 #include <isa-l/igzip_lib.h>
+#include <lz4.h>
 #include <lz4frame.h>
 #include <snappy-c.h>
 #include <zstd.h>
@@ -11,6 +12,7 @@
 
 #include "runtime/types.hpp"
 #include "wire/kafka/codec.hpp"
+#include "wire/kafka/xxhash.hpp"
 
 namespace lance::wire::kafka {
 
@@ -37,6 +39,32 @@ bool is_framed(byte_view packed) noexcept {
   return packed.size() >= framed_snappy_head_bytes &&
          std::ranges::equal(packed.first(framed_snappy.size()), framed_snappy, {},
                             [](std::byte each) { return std::to_integer<std::uint8_t>(each); });
+}
+
+// The descriptor of an LZ4 frame says how to decompress it cheaply. The library validates the
+// frame.
+struct lz4_plan {
+  LZ4F_decompressOptions_t options{};
+  bool verifies_content = false; ///< The caller verifies the content checksum, not the library.
+  /// With less room than its longest block could take, the library decompresses into a buffer of
+  /// its own, and copies from there.
+  std::size_t block_bytes = 1;
+};
+
+lz4_plan plan_lz4(byte_view frame) noexcept {
+  constexpr std::uint32_t magic = 0x184D'2204;
+  lz4_plan plan;
+  if (frame.size() < LZ4F_HEADER_SIZE_MIN || load_le<std::uint32_t>(frame.data()) != magic)
+    return plan;
+  const auto size_code = (std::to_integer<unsigned>(frame[5]) >> 4U) & 7U;
+  plan.block_bytes = std::size_t{256} << (2 * size_code); // The codes 4 to 7 mean 64 KiB to 4 MiB.
+#if LZ4_VERSION_NUMBER >= 10904
+  constexpr std::byte content_checksum{0x04};
+  constexpr std::byte block_checksums{0x10}; // The option would skip them, too.
+  plan.verifies_content = (frame[4] & (content_checksum | block_checksums)) == content_checksum;
+  plan.options.skipChecksums = plan.verifies_content ? 1 : 0;
+#endif
+  return plan;
 }
 
 using packed_records = result<std::vector<std::byte>>;
@@ -210,6 +238,10 @@ result<byte_view> expander::expand_lz4(byte_view packed, std::size_t most) {
     context.reset(made);
   }
   LZ4F_resetDecompressionContext(context.get());
+  const auto frame = packed;
+  const auto plan = plan_lz4(frame);
+  // Room that no block fills is never touched, and so takes no memory.
+  (void)grow(0, std::min(plan.block_bytes, most), most);
   std::size_t made = 0;
   std::size_t awaited = 1; // 0: the frame is complete
   while (awaited != 0) {
@@ -218,7 +250,8 @@ result<byte_view> expander::expand_lz4(byte_view packed, std::size_t most) {
     const auto free = room().subspan(made);
     auto added = free.size();
     auto taken = packed.size();
-    awaited = LZ4F_decompress(context.get(), free.data(), &added, packed.data(), &taken, nullptr);
+    awaited =
+        LZ4F_decompress(context.get(), free.data(), &added, packed.data(), &taken, &plan.options);
     if (LZ4F_isError(awaited) != 0 || (awaited != 0 && added == 0 && taken == 0))
       return fail(errc::invalid_request);
     made += added;
@@ -226,7 +259,13 @@ result<byte_view> expander::expand_lz4(byte_view packed, std::size_t most) {
   }
   if (!packed.empty())
     return fail(errc::invalid_request);
-  return room().first(made);
+  if (made > most) // The room may be left from a call that allowed more.
+    return fail(errc::too_large);
+  const auto records = room().first(made);
+  if (plan.verifies_content &&
+      xxhash32(records) != load_le<std::uint32_t>(frame.last(sizeof(std::uint32_t)).data()))
+    return fail(errc::invalid_request);
+  return records;
 }
 
 // As a whole into the buffer, which is its own window then: a frame that asks for a large one takes

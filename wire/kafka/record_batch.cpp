@@ -86,6 +86,22 @@ void put_optional(std::vector<std::byte>& to, const std::optional<byte_view>& va
     to.insert(to.end(), value->begin(), value->end());
 }
 
+// Returns false unless the records are those that the head counts. With the reader inlined, the
+// compiler builds no record in memory.
+[[gnu::flatten]] bool collect_facts(const batch_head& head, record_facts& facts) noexcept {
+  auto found = facts;
+  record_reader walk{head, facts.records};
+  while (const auto each = walk.next()) {
+    found.max_timestamp = std::max(found.max_timestamp, each->timestamp);
+    if (each->timestamp != -1 &&
+        (found.min_timestamp == -1 || each->timestamp < found.min_timestamp))
+      found.min_timestamp = each->timestamp;
+    found.keyless = found.keyless || !each->key;
+  }
+  facts = found;
+  return walk.whole();
+}
+
 } // namespace
 
 batch_head read_batch_head(const std::byte* from) noexcept {
@@ -266,15 +282,7 @@ judged<record_facts> judge_records(const batch_head& head, byte_view payload, ex
   record_facts facts;
   facts.records = *records;
   facts.concatenated = with.was_concatenated();
-  record_reader walk{head, *records};
-  while (const auto each = walk.next()) {
-    facts.max_timestamp = std::max(facts.max_timestamp, each->timestamp);
-    if (each->timestamp != -1 &&
-        (facts.min_timestamp == -1 || each->timestamp < facts.min_timestamp))
-      facts.min_timestamp = each->timestamp;
-    facts.keyless = facts.keyless || !each->key;
-  }
-  if (!walk.whole())
+  if (!collect_facts(head, facts))
     return refuse(error_code::invalid_record,
                   "the record batch has other records than its head says");
   return facts;

@@ -4,10 +4,12 @@
 #include <random>
 
 #include <catch2/catch.hpp>
+#include <lz4frame.h>
 
 #include "runtime/types.hpp"
 #include "tests/wire/kafka/golden.hpp"
 #include "wire/kafka/codec.hpp"
+#include "wire/kafka/xxhash.hpp"
 
 namespace lance::wire::kafka {
 
@@ -31,6 +33,25 @@ errc error_of(codec how, byte_view packed, std::size_t most) {
   const auto expanded = with.expand(how, packed, most);
   REQUIRE_FALSE(expanded);
   return expanded.error().code;
+}
+
+test::buffer lz4_with_content_checksum(byte_view plain, LZ4F_blockChecksum_t blocks) {
+  LZ4F_preferences_t form{};
+  form.frameInfo.contentChecksumFlag = LZ4F_contentChecksumEnabled;
+  form.frameInfo.blockChecksumFlag = blocks;
+  test::buffer frame(LZ4F_compressFrameBound(plain.size(), &form));
+  const auto made =
+      LZ4F_compressFrame(frame.data(), frame.size(), plain.data(), plain.size(), &form);
+  REQUIRE(LZ4F_isError(made) == 0);
+  frame.resize(made);
+  return frame;
+}
+
+test::buffer letters_of(std::size_t bytes) {
+  std::mt19937_64 random{bytes};
+  test::buffer letters(bytes);
+  std::ranges::generate(letters, [&] { return static_cast<std::byte>('a' + random() % 4); });
+  return letters;
 }
 
 } // namespace
@@ -145,6 +166,32 @@ TEST_CASE("compress: every codec takes records that do not shrink") {
       REQUIRE(expanded);
       CHECK((as_text(*expanded) == as_text(plain)));
     }
+  }
+}
+
+TEST_CASE("xxhash32: the sum is that of the LZ4 library, for every length of the tail") {
+  CHECK(xxhash32({}) == 0x02CC'5D05U);
+  for (std::size_t bytes = 1; bytes < 100; ++bytes) {
+    const auto plain = letters_of(bytes);
+    const auto frame = lz4_with_content_checksum(plain, LZ4F_noBlockChecksum);
+    CHECK(xxhash32(plain) == load_le<std::uint32_t>(byte_view{frame}.last(4).data()));
+  }
+}
+
+TEST_CASE("expander: each checksum of an LZ4 frame is verified") {
+  const auto blocks = GENERATE(LZ4F_noBlockChecksum, LZ4F_blockChecksumEnabled);
+  const auto plain = letters_of(200'000);
+  const auto frame = lz4_with_content_checksum(plain, blocks);
+  expander with;
+  // The bytes belong to the descriptor's checksum, the last block or its checksum, and the
+  // content's checksum.
+  for (const auto at : {std::size_t{6}, frame.size() - 9, frame.size() - 1}) {
+    const auto expanded = with.expand(codec::lz4, frame, 1 * MiB);
+    REQUIRE(expanded);
+    CHECK(std::ranges::equal(*expanded, plain));
+    auto changed = frame;
+    changed[at] ^= std::byte{1};
+    CHECK_FALSE(with.expand(codec::lz4, changed, 1 * MiB));
   }
 }
 
