@@ -251,8 +251,19 @@ void topic_names::add(topic_id id, std::string name) {
 }
 
 void topic_names::add_log(log_id log, topic_id topic) {
-  topics_[log.value] = topic.value;
+  auto& row = topics_[log.value / row_logs];
+  row.known |= 1U << (log.value % row_logs);
+  row.topics[log.value % row_logs] = topic.value;
   newest_log_ = std::max(newest_log_, log.value);
+}
+
+void topic_names::remove_log(log_id log) {
+  const auto found = topics_.find(log.value / row_logs);
+  if (found == topics_.end())
+    return;
+  found->second.known &= ~(1U << (log.value % row_logs));
+  if (found->second.known == 0)
+    topics_.erase(found);
 }
 
 bool topic_names::may_be_new(std::uint32_t id) const noexcept {
@@ -268,8 +279,10 @@ std::string_view topic_names::find(std::uint32_t id) const noexcept {
 }
 
 std::uint32_t topic_names::topic_of(std::uint32_t log) const noexcept {
-  const auto found = topics_.find(log);
-  return found == topics_.end() ? log : found->second;
+  const auto found = topics_.find(log / row_logs);
+  const bool known =
+      found != topics_.end() && (found->second.known & (1U << (log % row_logs))) != 0;
+  return known ? found->second.topics[log % row_logs] : log;
 }
 
 namespace {

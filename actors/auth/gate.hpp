@@ -3,6 +3,7 @@
 // command without a row. The functions are pure; one thread uses a topic_names.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -27,7 +28,7 @@ class topic_names {
   void remove(topic_id id) { names_.erase(id.value); }
   /// A log that is not the topic's partition 0, whose number is the topic's.
   void add_log(log_id log, topic_id topic);
-  void remove_log(log_id log) { topics_.erase(log.value); }
+  void remove_log(log_id log);
   /// Of a topic or any of its logs. Empty when there is no such topic (here, yet).
   [[nodiscard]] std::string_view find(std::uint32_t id) const noexcept;
   /// Whether the number is higher than all that were ever added: numbers rise, so that this may be
@@ -37,8 +38,16 @@ class topic_names {
   [[nodiscard]] std::uint32_t topic_of(std::uint32_t log) const noexcept;
 
  private:
+  // Each batch asks for the topic of its log. Partitions have consecutive ids, and the rows of a
+  // thousand stay in the CPU's caches, which a node of the map for each log would not.
+  static constexpr std::uint32_t row_logs = 32;
+  struct log_row {
+    std::uint32_t known = 0; ///< The bit of a log is set if `topics` has its topic.
+    std::array<std::uint32_t, row_logs> topics{};
+  };
+
   std::unordered_map<std::uint32_t, std::string> names_;
-  std::unordered_map<std::uint32_t, std::uint32_t> topics_; ///< by log
+  std::unordered_map<std::uint32_t, log_row> topics_; ///< The key is a log's id / row_logs.
   std::uint32_t newest_topic_ = 0;
   std::uint32_t newest_log_ = 0;
 };

@@ -92,6 +92,7 @@ task<> session::produce() {
     if (connection_.spend(name.size()))
       co_await input_.again();
     const auto partitions = co_await input_.length(flexible, sizeof(std::int32_t));
+    std::optional<topic_id> topic_number;
     for (std::int64_t j = 0; j < partitions; ++j) {
       const auto index = wire::kafka::load_be<std::int32_t>((co_await input_.bytes(4)).data());
       const auto records = co_await input_.length(flexible, sizeof(std::int32_t));
@@ -101,12 +102,17 @@ task<> session::produce() {
       const auto number = calls_.add_partition(call, index);
       std::size_t work = 0;
 
+      // The topic may be made, deleted or replaced whenever this coroutine waits.
       const auto known = host_.view();
-      const auto topic = known.topics.find(std::string_view{call.topics.back()});
-      const auto log = topic && index >= 0
-                           ? known.topics.log_of({*topic, static_cast<std::uint32_t>(index)})
+      const auto* topic = topic_number ? known.topics.find(*topic_number) : nullptr;
+      if (topic == nullptr) {
+        topic_number = known.topics.find(std::string_view{call.topics.back()});
+        topic = topic_number ? known.topics.find(*topic_number) : nullptr;
+      }
+      const auto log = topic != nullptr && index >= 0 && index < std::ssize(topic->logs)
+                           ? std::optional{topic->logs[static_cast<std::size_t>(index)]}
                            : std::nullopt;
-      const auto rules = topic ? known.topics.find(*topic)->rules : batch_rules{};
+      const auto rules = topic != nullptr ? topic->rules : batch_rules{};
       out_ = {};
       out_.number = number;
       auto fault = !known_acks                     ? error_code::invalid_required_acks

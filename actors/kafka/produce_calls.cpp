@@ -11,6 +11,29 @@ namespace lance::actors::kafka {
 using wire::kafka::error_code;
 using wire::kafka::produce_response;
 
+namespace {
+
+struct encoded_entry {
+  std::size_t begin = 0;
+  std::size_t bytes = 0;
+};
+
+// The entries of stored batches differ only in three of their first four fields, which have the
+// same places in all versions. A copy costs a tenth of what the layout does.
+void repeat_entry(std::vector<std::byte>& frame, encoded_entry model,
+                  const produce_calls::partition& stored) {
+  constexpr std::size_t base_offset_byte = 6;
+  constexpr std::size_t append_time_byte = 14;
+  frame.resize(frame.size() + model.bytes);
+  auto* const entry = byte_span{frame}.last(model.bytes).data();
+  std::copy_n(frame.data() + model.begin, model.bytes, entry);
+  wire::kafka::store_be<std::int32_t>(entry, stored.index);
+  wire::kafka::store_be<std::int64_t>(entry + base_offset_byte, stored.first_record);
+  wire::kafka::store_be<std::int64_t>(entry + append_time_byte, stored.append_time_ms);
+}
+
+} // namespace
+
 bool produce_calls::call::failed() const noexcept {
   return std::ranges::any_of(partitions,
                              [](const auto& each) { return each.error != error_code::none; });
@@ -83,6 +106,7 @@ bool produce_calls::encode_answer(call& of, std::size_t entries) {
     io.end();
     io.begin_list(of.topics.size());
   }
+  encoded_entry plain; // The frame has the entry of a stored batch here.
   const auto in_this_topic = [&](const partition& each) { return each.topic == done.topics; };
   for (; entries > 0 && done.topics < of.topics.size(); --entries) {
     const auto rest = std::span{of.partitions}.subspan(done.partitions);
@@ -98,6 +122,12 @@ bool produce_calls::encode_answer(call& of, std::size_t entries) {
       continue;
     }
     const auto& each = of.partitions[done.partitions++];
+    const bool is_plain = each.error == error_code::none && each.why.empty() && each.faulty == 0;
+    if (is_plain && plain.bytes > 0) {
+      repeat_entry(done.frame, plain, each);
+      continue;
+    }
+    const auto begin = done.frame.size();
     produce_response::topic_produce_response::partition_produce_response one;
     one.index = each.index;
     one.error_code = static_cast<std::int16_t>(each.error);
@@ -109,6 +139,8 @@ bool produce_calls::encode_answer(call& of, std::size_t entries) {
     for (std::size_t i = 0; i < each.faulty; ++i)
       one.record_errors.push_back({of.faulty[done.faulty++], each.why});
     io(one);
+    if (is_plain)
+      plain = {begin, done.frame.size() - begin};
   }
   const bool whole = done.topics == of.topics.size();
   if (whole) {

@@ -421,6 +421,18 @@ TEST_CASE_METHOD(fixture, "a topic's rules hold for all its partitions") {
   CHECK(read() == permission::not_authorized);
 }
 
+TEST_CASE("logs with neighbouring ids keep their own topics") {
+  constexpr std::uint32_t first = 0x8000'0005;
+  topic_names names;
+  for (std::uint32_t i = 0; i < 100; ++i)
+    names.add_log(log_id{first + i}, topic_id{i % 3});
+  for (std::uint32_t i = 10; i < 80; ++i)
+    names.remove_log(log_id{first + i});
+  for (std::uint32_t i = 0; i < 200; ++i)
+    CHECK(names.topic_of(first + i) == (i < 10 || (i >= 80 && i < 100) ? i % 3 : first + i));
+  CHECK(names.topic_of(first - 1) == first - 1);
+}
+
 TEST_CASE("a number that is higher than all before may be new") {
   topic_names names;
   CHECK(names.may_be_new(1));
