@@ -7,8 +7,8 @@
 
 namespace lance::storage {
 
-/// Larger writes gain nothing that can be measured.
-inline constexpr std::uint64_t durable_write_bytes_max = 64 * 1024;
+/// The worker thread costs the same for any write, so longer ones would gain little.
+inline constexpr std::uint64_t durable_write_bytes_max = 1024 * 1024;
 
 /// `file_system`: f_type of statfs; `kernel`: the release of uname.
 [[nodiscard]] bool writes_durably(std::int64_t file_system, std::string_view kernel) noexcept;

@@ -141,7 +141,7 @@ TEST_CASE("a small write is its own flush only when all before it is durable", "
     WARN("skipped: writes are never their own flush on this file system or kernel");
     return;
   }
-  const auto pool = *runtime::buffer_pool::make({1, 128 * KiB, -1, false});
+  const auto pool = *runtime::buffer_pool::make({1, 2 * durable_write_bytes_max, -1, false});
   const auto buffer = pool->take();
   std::uint64_t position = 0;
   const auto begin = [&](whole_write& writing, std::uint64_t bytes, bool flush) {
