@@ -37,7 +37,7 @@ memory_plan plan_memory(unsigned network_lanes, unsigned shards, std::uint64_t m
                          receive_buffer_bytes, 1);
   plan.read = {reads_at_least, reply_buffer_bytes};
   plan.append = buffers(shard, chunk_bytes, 2);
-  plan.blocks = buffers(plan.append.total() / 8, staging_block_bytes, staging_blocks_min);
+  plan.blocks = buffers(plan.append.total() / 8, staging_buffer_bytes, staging_buffers_min);
   plan.largest_frame_bytes = plan.append.total() - chunk_bytes;
   plan.total =
       network_lanes * plan.receive.total() + shards * (plan.reply.total() + plan.append.total());

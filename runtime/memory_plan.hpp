@@ -19,10 +19,11 @@ inline constexpr std::uint32_t reads_at_least = 8;
 inline constexpr std::uint64_t shard_memory_min = 48 * MiB;
 /// With more, start-up pays for page faults that no load repays.
 inline constexpr std::uint64_t shard_memory_max = 192 * MiB;
-/// The device takes writes in blocks of this size.
-inline constexpr std::uint64_t staging_block_bytes = 4 * KiB;
-/// A shard has staging blocks for at least 64 commit groups, which copy their first and last block.
-inline constexpr std::uint64_t staging_blocks_min = 128;
+/// A commit group copies into buffers of this size. Each is one part of its write, and the kernel
+/// pins and maps the parts one by one.
+inline constexpr std::uint64_t staging_buffer_bytes = 16 * KiB;
+/// A shard has staging buffers for at least so many short commit groups.
+inline constexpr std::uint64_t staging_buffers_min = 32;
 /// A write-ahead log grows and shrinks in memory by buffers of this size.
 inline constexpr std::uint64_t wal_buffer_bytes = 256 * KiB;
 /// A smaller write-ahead log would be full after a few writes.
@@ -41,7 +42,7 @@ struct memory_plan {
   buffers_plan append;  ///< of each shard; the tail cache keeps some of them
   buffers_plan reply;   ///< of each shard, at least the largest batch
   buffers_plan read;    ///< of each shard: what comes from disk for a reply
-  /// Commit groups of each shard copy packed and deferred batches into these blocks.
+  /// Commit groups of each shard copy packed and deferred batches into these buffers.
   buffers_plan blocks;
   std::uint64_t largest_frame_bytes = 0; ///< fits a shard beside one chunk in flight
   std::uint64_t total = 0;               ///< of all lanes and shards

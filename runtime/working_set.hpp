@@ -10,6 +10,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 namespace lance::runtime {
@@ -34,7 +35,13 @@ class working_set {
   static constexpr std::size_t places_max = 23;
   static constexpr std::size_t lines_max = prefetch_line_bytes - 1;
 
+  static constexpr std::uint32_t uses_per_renewal = 8;
+
   void clear() noexcept { size_ = 0; }
+  /// An owner whose places seldom move asks after each use whether to list them again.
+  [[nodiscard]] bool needs_renewal() noexcept {
+    return size_ == 0 || ++uses_ % uses_per_renewal == 0;
+  }
   void add(const void* begin, std::size_t bytes) noexcept {
     if (begin == nullptr || bytes == 0 || size_ == places_max)
       return;
@@ -58,13 +65,28 @@ class working_set {
   void visit(Each each) const noexcept {
     for (std::size_t i = 0; i < size_; ++i) {
       auto lines = places_[i] % prefetch_line_bytes;
-      for (auto at = places_[i] - lines; lines > 0; --lines, at += prefetch_line_bytes)
-        each(std::bit_cast<const void*>(at));
+      auto at = places_[i] - lines;
+      // A line takes one instruction in these steps, and five in a plain loop.
+      for (; lines >= 8; lines -= 8)
+        visit_lines(at, each, std::make_index_sequence<8>{});
+      if ((lines & 4U) != 0)
+        visit_lines(at, each, std::make_index_sequence<4>{});
+      if ((lines & 2U) != 0)
+        visit_lines(at, each, std::make_index_sequence<2>{});
+      if ((lines & 1U) != 0)
+        visit_lines(at, each, std::make_index_sequence<1>{});
     }
   }
 
  private:
-  std::size_t size_ = 0;
+  template <class Each, std::size_t... Line>
+  static void visit_lines(std::uintptr_t& at, Each& each, std::index_sequence<Line...>) noexcept {
+    (each(std::bit_cast<const void*>(at + Line * prefetch_line_bytes)), ...);
+    at += sizeof...(Line) * prefetch_line_bytes;
+  }
+
+  std::uint32_t size_ = 0;
+  std::uint32_t uses_ = 0;
   // The low bits of a line's address hold the number of lines.
   std::array<std::uintptr_t, places_max> places_{};
 };

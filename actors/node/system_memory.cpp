@@ -12,7 +12,7 @@ namespace lance::actors {
 
 namespace {
 
-static_assert(runtime::staging_block_bytes == storage::block_bytes);
+static_assert(runtime::staging_buffer_bytes % storage::block_bytes == 0);
 
 result<std::unique_ptr<node_memory::shard>> make_shard_memory(const choice& chosen, int numa_node,
                                                               bool alone) {

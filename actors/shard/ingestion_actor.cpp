@@ -449,7 +449,7 @@ void ingestion_actor::seal() {
   for (auto* slot : touched_) {
     if (!seal(*slot, message))
       touched_[kept++] = slot; // no message was to be had: tried again when one is back
-    if (touched_.size() >= runtime::prefetch_from_objects)
+    if (touched_.size() >= runtime::prefetch_from_objects && slot->memory.needs_renewal())
       slot->list_memory();
   }
   touched_.resize(kept);

@@ -56,13 +56,13 @@ struct shard_context final : private catch_up_host {
     return clock_ns;
   }
   /// For Raft.
-  [[nodiscard]] cluster::moment now() { return {now_ns(), random()}; }
+  [[nodiscard]] cluster::moment now() { return {now_ns(), random() >> 16U}; }
   /// A loop over many logs calls read_clock() first, and takes the time of each log from
   /// recent_ns() or recent(). These return the newest reading, so the time of a replica never goes
   /// back.
   void read_clock() const noexcept { clock_ns = lane.time().steady_ns(); }
   [[nodiscard]] std::uint64_t recent_ns() const noexcept { return clock_ns; }
-  [[nodiscard]] cluster::moment recent() { return {clock_ns, random()}; }
+  [[nodiscard]] cluster::moment recent() { return {clock_ns, random() >> 16U}; }
   template <class What>
   void send(const caf::actor& to, What&& what) {
     actor.send(to, std::forward<What>(what));
@@ -138,7 +138,9 @@ struct shard_context final : private catch_up_host {
 
   log_finder<shard_log> finder{logs};
   mutable std::uint64_t clock_ns = 0;
-  std::mt19937_64 random{std::random_device{}()};
+  /// Each batch draws numbers, so the generator is Knuth's cheap one. Its low bits are not used.
+  std::linear_congruential_engine<std::uint64_t, 6364136223846793005U, 1442695040888963407U, 0>
+      random{std::random_device{}()};
 };
 
 } // namespace lance::actors

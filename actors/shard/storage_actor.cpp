@@ -72,7 +72,8 @@ caf::behavior storage_actor::make_behavior() {
                         .extents = options.extents,
                         .quarantine = shard_.home.quarantine(),
                         .chosen = options.storage,
-                        .formats = &shard_.home.formats()};
+                        .formats = &shard_.home.formats(),
+                        .load = &load_};
   // Other threads open logs with this environment. A log uses the WAL only after its start(), which
   // its replica calls on this thread.
   shard_.wal.start();
@@ -280,10 +281,17 @@ void storage_actor::submit(storage::sealed_run& run, term in_term, std::span<pen
   // A stalled log writes nothing, so readers need not leave the disk to it.
   if (log->unwritten_ns == 0 && !run.empty() && log->reported_state != storage::log_state::stalled)
     shard_.readers->batches_wait(*log, sealed_ns);
-  // The log is settled at once, because its state has left the CPU's caches by the turn's end.
-  log->changed = true;
+  const bool was_changed = std::exchange(log->changed, true);
+  const auto durable_next = log->files != nullptr ? log->files->durable_next() : batch_number{};
   log->replica.submit(run);
-  settle(*log);
+  // A log without other replicas needs no timer for batches that wait for the write-ahead log, and
+  // the end of that write settles it. Any other log is settled at once, because its state has left
+  // the CPU's caches by the turn's end.
+  if (!was_changed && log->files != nullptr && log->files->awaits_wal() &&
+      log->files->durable_next() == durable_next && log->replica.core().alone())
+    log->changed = false;
+  else
+    settle(*log);
 }
 
 void storage_actor::answer(const pending_ack& ack, log_id log, bool durable, errc refusal) {
@@ -389,7 +397,8 @@ void storage_actor::settle_changed() {
                             [&](std::size_t at) { return working_set_of(changed[at]); });
     if (changed[i] != nullptr && changed[i]->changed)
       settle(*changed[i]);
-    if (changed[i] != nullptr && changed.size() >= runtime::prefetch_from_objects)
+    if (changed[i] != nullptr && changed.size() >= runtime::prefetch_from_objects &&
+        changed[i]->memory.needs_renewal())
       changed[i]->list_memory();
   }
   changed.clear();

@@ -22,6 +22,7 @@
 #include "actors/shard/outcome_post.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "storage/disk/posix_disk.hpp"
+#include "storage/segments/direct_load.hpp"
 #include "storage/segments/image_cache.hpp"
 #include "storage/segments/tail_cache.hpp"
 
@@ -78,6 +79,7 @@ class storage_actor final : public runtime::resident_actor<>,
 
   std::unique_ptr<storage::disk> disk_;
   storage::image_cache images_;
+  storage::direct_load load_;
   storage::tail_cache cache_;
   shard_context shard_;
   outcome_post answers_;

@@ -50,7 +50,7 @@ struct image_chunk {
 };
 
 /// What one turn of ingestion appended to one segment of one log, in order. Kept and reused:
-/// clear() keeps the vectors' memory, and both sides pass runs by swap().
+/// clear() keeps the vectors' memory, and both sides pass long runs by swap().
 struct sealed_run {
   log_id log;
   segment_id segment;

@@ -151,7 +151,22 @@ bool appender::collect(sealed_run& into) {
   auto& next = finished_.empty() ? filling_ : finished_;
   if (next.empty())
     return false;
-  std::swap(into, next);
+  // A log with short runs keeps its vectors, so that its owner can prefetch them.
+  constexpr std::size_t short_run = 4;
+  if (next.batches.capacity() > short_run || next.chunks.capacity() > short_run) {
+    std::swap(into, next);
+    return true;
+  }
+  into.log = next.log;
+  into.segment = next.segment;
+  into.starts_segment = next.starts_segment;
+  into.begin = next.begin;
+  into.end = next.end;
+  for (auto& chunk : next.chunks)
+    into.chunks.push_back(std::move(chunk));
+  for (const auto& batch : next.batches)
+    into.batches.push_back(batch);
+  next.clear();
   return true;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <utility>
 
 #include "runtime/check.hpp"
 
@@ -12,44 +13,63 @@ void block_gatherer::begin(std::uint64_t position) {
   LANCE_CHECK(position % block_bytes == 0, position);
   parts_.clear();
   position_ = position;
+  room_ = {};
 }
 
 void block_gatherer::add(byte_view bytes, const runtime::buffer_pool* pool) {
   while (!bytes.empty()) {
-    const auto filled = position_ % block_bytes;
-    auto some = align_down(bytes.size(), block_bytes);
-    if (filled == 0 && some > 0 && std::bit_cast<std::uintptr_t>(bytes.data()) % block_bytes == 0) {
-      parts_.push_back({position_, bytes.first(some), pool});
-    } else {
-      if (filled == 0)
-        open_block();
-      some = std::min<std::uint64_t>(bytes.size(), block_bytes - filled);
-      std::memcpy(block_ + filled, bytes.data(), some);
+    const auto to_next_block = align_up(position_, block_bytes) - position_;
+    const bool has_aligned_block =
+        bytes.size() >= to_next_block + block_bytes &&
+        (std::bit_cast<std::uintptr_t>(bytes.data()) + to_next_block) % block_bytes == 0;
+    if (has_aligned_block && to_next_block == 0) {
+      const auto blocks = bytes.first(align_down(bytes.size(), block_bytes));
+      parts_.push_back({position_, blocks, pool});
+      part_is_open_ = false;
+      position_ += blocks.size();
+      bytes = bytes.subspan(blocks.size());
+      continue;
     }
-    position_ += some;
+    if (room_.empty())
+      take_room();
+    const auto some = has_aligned_block ? to_next_block : std::min(bytes.size(), room_.size());
+    std::memcpy(room_.data(), bytes.data(), some);
+    fill(some);
     bytes = bytes.subspan(some);
   }
 }
 
-void block_gatherer::open_block() {
+void block_gatherer::take_room() {
   auto lent = blocks_ != nullptr ? blocks_->take() : runtime::buffer_ref{};
-  const auto* pool = lent ? lent.home() : nullptr;
+  room_pool_ = lent ? lent.home() : nullptr;
+  part_is_open_ = false;
   if (lent) {
-    block_ = lent_.emplace_back(std::move(lent)).data();
-  } else {
-    if (own_used_ == own_.size())
-      own_.push_back(std::make_unique_for_overwrite<own_block>());
-    block_ = own_[own_used_++]->bytes.data();
+    room_ = {lent.data(), lent.size()};
+    lent_.push_back(std::move(lent));
+    return;
   }
-  parts_.push_back({position_, {block_, block_bytes}, pool});
+  if (own_used_ == own_.size())
+    own_.push_back(std::make_unique_for_overwrite<own_block>());
+  room_ = own_[own_used_++]->bytes;
+}
+
+// The first bytes of the room become a part of the write.
+void block_gatherer::fill(std::size_t bytes) {
+  if (!std::exchange(part_is_open_, true))
+    parts_.push_back({position_, room_.first(0), room_pool_});
+  auto& data = parts_.back().data;
+  data = {data.data(), data.size() + bytes};
+  room_ = room_.subspan(bytes);
+  position_ += bytes;
 }
 
 byte_view block_gatherer::finish() {
   const auto filled = position_ % block_bytes;
   if (filled == 0)
     return {};
-  std::memset(block_ + filled, 0, block_bytes - filled);
-  return {block_, filled};
+  std::memset(room_.data(), 0, block_bytes - filled);
+  fill(block_bytes - filled);
+  return parts_.back().data.last(block_bytes).first(filled);
 }
 
 void block_gatherer::release() {

@@ -18,8 +18,8 @@ namespace lance::storage {
 
 class block_gatherer {
  public:
-  /// Blocks come from `blocks`, which may be null, and from the heap when that pool is dry. A write
-  /// never waits for them: its batches bound their number.
+  /// Blocks come from `blocks`, which may be null and may have several in a buffer, and from the
+  /// heap when that pool is dry. A write never waits for them: its batches bound their number.
   block_gatherer(runtime::buffer_pool* blocks, std::vector<write_part>& parts) noexcept
       : blocks_(blocks), parts_(parts) {}
 
@@ -39,14 +39,18 @@ class block_gatherer {
   struct alignas(block_bytes) own_block {
     std::array<std::byte, block_bytes> bytes;
   };
-  void open_block();
+  void take_room();
+  void fill(std::size_t bytes);
 
   runtime::buffer_pool* blocks_;
   std::vector<write_part>& parts_;
   std::vector<runtime::buffer_ref> lent_;
   std::vector<std::unique_ptr<own_block>> own_;
   std::size_t own_used_ = 0;
-  std::byte* block_ = nullptr; // The last part is this block while position_ lies within one.
+  // The next copy goes here. The room begins as far into a block as position_ does.
+  byte_span room_;
+  const runtime::buffer_pool* room_pool_ = nullptr;
+  bool part_is_open_ = false; // The last part ends where the room begins.
   std::uint64_t position_ = 0;
 };
 

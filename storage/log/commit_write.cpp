@@ -27,8 +27,14 @@ void commit_write::start(file& to, const deferred_batches& deferred, const commi
   if (runtime::planted(runtime::plant::block_written_in_place) && !next_last_block_.empty() &&
       last.size() >= next_last_block_.size())
     if (const auto* block = last.last(next_last_block_.size()).data();
-        std::bit_cast<std::uintptr_t>(block) % block_bytes == 0)
-      parts.back() = {parts.back().position, {block, block_bytes}, nullptr};
+        std::bit_cast<std::uintptr_t>(block) % block_bytes == 0) {
+      const auto copied = parts.back();
+      const auto front = copied.data.first(copied.data.size() - block_bytes);
+      parts.pop_back();
+      if (!front.empty())
+        parts.push_back({copied.position, front, copied.pool});
+      parts.push_back({copied.position + front.size(), {block, block_bytes}, nullptr});
+    }
   flush = flushed;
   submit(to);
 }

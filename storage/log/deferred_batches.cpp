@@ -66,17 +66,25 @@ bool deferred_batches::wal_accepts(std::uint64_t now_ns) {
 }
 
 void deferred_batches::enlist() {
-  if (std::exchange(enlisted_, true))
-    return;
+  if (!std::exchange(enlisted_, true))
+    wal_->enlist(*this);
+}
+
+void deferred_batches::list_memory() noexcept {
   memory.clear();
   pieces_.list_memory(memory);
   host_.list_wal_memory(memory);
-  wal_->enlist(*this);
 }
 
+// The length up to which groups enter the WAL may have shrunk since the log enlisted. A log that
+// waits for the WAL gets no ticks, so its owner must hear that the batches need a direct group.
 std::uint64_t deferred_batches::record_bytes() {
   enlisted_ = host_.may_defer();
-  return enlisted_ ? queue_.bytes() + overhead_bytes() : 0;
+  if (enlisted_)
+    return queue_.bytes() + overhead_bytes();
+  if (!queue_.empty())
+    shared_.host.note_change();
+  return 0;
 }
 
 bool deferred_batches::append_records(std::uint64_t now_ns) {

@@ -58,6 +58,8 @@ class deferred_batches final : private wal_member {
   [[nodiscard]] bool wal_accepts(std::uint64_t now_ns);
   /// The queue's batches wait for the next write of the WAL.
   void enlist();
+  /// Lists what the log's next batch will touch, while the CPU's caches have these objects.
+  void list_memory() noexcept;
   [[nodiscard]] bool is_enlisted() const noexcept { return enlisted_; }
   /// The first batches of the queue are in a write of the WAL. No commit group begins meanwhile.
   [[nodiscard]] bool is_being_logged() const noexcept { return logging_.has_value(); }

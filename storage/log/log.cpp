@@ -152,6 +152,9 @@ bool log::has_progress() const noexcept {
 bool log::has_deferred() const noexcept {
   return core_->writer.has_deferred();
 }
+bool log::awaits_wal() const noexcept {
+  return core_->writer.awaits_wal();
+}
 log_progress log::take_progress() {
   return core_->writer.take_progress();
 }

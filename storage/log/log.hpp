@@ -126,6 +126,9 @@ class log {
   /// Returns true if the write-ahead log has batches that the segment lacks. The log_owner hears
   /// when their deferred group has ended.
   [[nodiscard]] bool has_deferred() const noexcept;
+  /// Returns true if batches wait for a write of the write-ahead log, or are in one. The log_owner
+  /// hears when that has ended, whatever the outcome is.
+  [[nodiscard]] bool awaits_wal() const noexcept;
   /// Nothing under way and nothing pending. Deferred batches are not pending: see leave_wal().
   [[nodiscard]] bool idle() const noexcept;
   /// False: idle, flushed and indexed; no tick() is needed, only pump() when due_ns() comes. Ask

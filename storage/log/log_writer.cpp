@@ -6,6 +6,7 @@
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
+#include "storage/segments/direct_load.hpp"
 #include "storage/segments/unfence_command.hpp"
 
 namespace lance::storage {
@@ -232,7 +233,10 @@ void log_writer::start_group(const commit_group& group, std::uint64_t now_ns) {
   busy_ = true;
   if (group.batches > 0) {
     linger_.group_left(now_ns, group.batches == queue_.size());
-    defers_ = !deferred_.empty();
+    auto* const load = environment_.load;
+    if (load != nullptr)
+      load->add(policy_.log, group.end - group.begin, now_ns);
+    skips_zeros_ = !deferred_.empty() || (load != nullptr && load->is_high());
   }
   deferred_.group_began();
   // record 6/9: written and synced

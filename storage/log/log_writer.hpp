@@ -67,6 +67,8 @@ class log_writer final : private writer_host, private deferral_host {
   [[nodiscard]] bool has_progress() const noexcept { return noted_ || grant() != granted_; }
   [[nodiscard]] log_progress take_progress();
   [[nodiscard]] bool has_deferred() const noexcept { return !deferred_.empty(); }
+  /// See log::awaits_wal().
+  [[nodiscard]] bool awaits_wal() const noexcept;
   /// The grant as of now; counts as taken.
   [[nodiscard]] append_grant take_grant();
 
@@ -201,7 +203,7 @@ class log_writer final : private writer_host, private deferral_host {
 
   commit_queue queue_;
   deferred_batches deferred_;
-  bool defers_ = false;                   // The last group went into the write-ahead log.
+  bool skips_zeros_ = false;              // The last group was deferred, or met a busy disk.
   std::optional<std::uint64_t> burst_ns_; // The queue was last long at this time.
   std::size_t exposed_ = 0; // leading batches of the queue that count as durable already
   accepted_end accepted_;

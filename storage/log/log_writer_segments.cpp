@@ -185,9 +185,10 @@ void log_writer::hold_space(bool held) {
 }
 
 // Zeros are written only while nothing is pending. A log that defers needs none, because no
-// producer waits for the flush of its segment.
+// producer waits for the flush of its segment. Among busy logs the disk is not idle when this log
+// is, and zeros would delay the commits of the others.
 std::uint64_t log_writer::zeros_wanted(bool going_on) const noexcept {
-  if (defers_ || busy_ || !queue_.empty() || !closer_.empty() || closing_ || !writable() ||
+  if (skips_zeros_ || busy_ || !queue_.empty() || !closer_.empty() || closing_ || !writable() ||
       space_.busy())
     return 0;
   return active_.zeros_wanted(space_.zeros_ahead(), space_.allocated(), going_on);

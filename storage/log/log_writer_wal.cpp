@@ -21,6 +21,10 @@ bool log_writer::may_defer() const noexcept {
          align_up(accepted_.position, block_bytes) <= space_.allocated();
 }
 
+bool log_writer::awaits_wal() const noexcept {
+  return (deferred_.is_enlisted() || deferred_.is_being_logged()) && !noted_;
+}
+
 // Returns false if the queue's batches are to be written directly.
 bool log_writer::offer_to_wal(std::uint64_t now_ns) {
   if (!may_defer())
@@ -34,7 +38,7 @@ bool log_writer::offer_to_wal(std::uint64_t now_ns) {
 }
 
 bool log_writer::enters_wal(const commit_group& group, std::uint64_t now_ns) {
-  defers_ = true;
+  skips_zeros_ = true;
   linger_.group_left(now_ns, true);
   linger_.stop(); // A log that was enlisted for earlier batches may have begun to linger since.
   return needs_flush(group);
@@ -46,6 +50,7 @@ void log_writer::left_wal_write(const commit_group& group, bool done) {
     queue_.pop(group, [](const image_chunk&) {});
     progress_.logged_bytes += group.end - group.begin;
     progress_.flush_ns = environment_.wal->last_times().flush_ns;
+    deferred_.list_memory();
   }
   note_change();
   go_on();

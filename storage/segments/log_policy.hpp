@@ -24,6 +24,7 @@ namespace lance::storage {
 
 class log;
 class log_extents;
+class direct_load;
 class write_ahead_log;
 
 /// Told when a log has progress to take. Called on the storage actor's thread, from within a call
@@ -48,7 +49,7 @@ struct log_environment {
   /// What dropped segments may keep of the disk to be segments again; null: nothing.
   recycle_budget* recycled = nullptr;
   disk_pulse* pulse = nullptr; ///< told of writes and flushes under way; may be null
-  /// Of block_bytes each, known to the kernel, for blocks that a write does not fill; may be null.
+  /// Writes copy unaligned bytes into these buffers, which the kernel knows; may be null.
   runtime::buffer_pool* blocks = nullptr;
   /// The files were copied while a node wrote them: a log may end before what its index vouches
   /// for.
@@ -61,6 +62,8 @@ struct log_environment {
   const runtime::formats_in_use* formats = nullptr;
   /// Small commit groups go into this write-ahead log. Without one each log writes directly.
   write_ahead_log* wal = nullptr;
+  /// The logs of a shard report their commit groups here. Without it the load counts as low.
+  direct_load* load = nullptr;
 };
 
 /// How a log is kept; from its topic.

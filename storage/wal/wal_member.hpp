@@ -26,7 +26,7 @@ class wal_member {
   /// No replay will use the member's records.
   virtual void voided() = 0;
 
-  /// The member lists here what its calls touch, before it enlists.
+  /// The member lists here what its calls touch.
   runtime::working_set memory;
 
  protected:

@@ -56,7 +56,7 @@ TEST_CASE("without memory there is still the least of everything") {
 
 TEST_CASE("staging blocks take an eighth of the append buffers, and are at least 128") {
   CHECK(plan_memory(1, 1, 128 * MiB, 256 * KiB).blocks.total() == 8 * MiB);
-  CHECK(plan_memory(1, 1, 1 * MiB, 256 * KiB).blocks.count == 128);
+  CHECK(plan_memory(1, 1, 1 * MiB, 256 * KiB).blocks.total() == 512 * KiB);
 }
 
 TEST_CASE("write-ahead logs take at most a sixteenth of the memory and a hundredth of the disk") {

@@ -35,6 +35,28 @@ TEST_CASE("a working set has each cache line that its places touch") {
   CHECK(memory.listed_in(set).empty());
 }
 
+TEST_CASE("a working set visits the lines of a place of any length once, in order") {
+  const cache_lines memory;
+  std::vector<std::size_t> expected;
+  while (expected.size() < working_set::lines_max) {
+    expected.push_back(expected.size());
+    working_set set;
+    set.add(memory.bytes.data(), expected.size() * prefetch_line_bytes);
+    REQUIRE(memory.listed_in(set) == expected);
+  }
+}
+
+TEST_CASE("a working set needs a renewal while it is empty, and then now and then") {
+  const cache_lines memory;
+  working_set set;
+  CHECK(set.needs_renewal());
+  set.add(&memory);
+  unsigned renewals = 0;
+  for (unsigned use = 0; use < 3 * working_set::uses_per_renewal; ++use)
+    renewals += set.needs_renewal() ? 1U : 0U;
+  CHECK(renewals == 3);
+}
+
 TEST_CASE("a working set ignores what it has no room for") {
   const cache_lines memory;
   working_set set;

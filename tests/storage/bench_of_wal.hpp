@@ -200,6 +200,7 @@ class wal_bench final {
 
   // -- looking -----------------------------------------------------------------------------------
   storage::log& at(std::size_t n) { return *logs_[n].stored; }
+  log_environment& environment() { return environment_; }
   write_ahead_log& wal() { return *wal_; }
   /// Returns how many batches the log has acknowledged.
   std::uint64_t durable(std::size_t n) { return at(n).durable_next().value - 1; }

@@ -32,10 +32,26 @@ TEST_CASE("the gatherer writes aligned blocks in place, and copies both ends", "
   CHECK(parts[2].pool == nullptr);
 }
 
+TEST_CASE("the gatherer makes one part of each buffer that it fills", "[block_gatherer]") {
+  const auto blocks = *runtime::buffer_pool::make({2, 4 * block_bytes, -1, false});
+  const auto piece = payload_of(1, 1000);
+  std::vector<write_part> parts;
+  block_gatherer gatherer{blocks.get(), parts};
+  gatherer.begin(0);
+  for (int i = 0; i < 21; ++i)
+    gatherer.add(piece, nullptr);
+  CHECK(gatherer.finish().size() == 21'000 % block_bytes);
+  REQUIRE(parts.size() == 2);
+  CHECK(parts[0].data.size() == 4 * block_bytes);
+  CHECK(parts[1].data.size() == 2 * block_bytes);
+  CHECK(parts[1].pool == blocks.get());
+}
+
 TEST_CASE("the gatherer makes aligned parts of any pieces, with zeros behind them",
           "[block_gatherer]") {
   const auto pool = *runtime::buffer_pool::make({1, 64 * KiB, -1, false});
-  const auto blocks = *runtime::buffer_pool::make({3, block_bytes, -1, false});
+  const auto blocks_in_buffer = GENERATE(1U, 4U);
+  const auto blocks = *runtime::buffer_pool::make({3, blocks_in_buffer * block_bytes, -1, false});
   const auto buffer = pool->take();
   std::ranges::copy(payload_of(1, 64 * KiB), buffer.data());
   std::vector<write_part> parts;

@@ -113,6 +113,22 @@ TEST_CASE("a large group is written directly, with the deferred batches in front
   here.expect_open(0, 4);
 }
 
+TEST_CASE("a log reports a change when its group has become too long for the WAL", "[wal]") {
+  wal_bench here;
+  here.prime();
+  here.append(0, 20 * KiB);
+  (void)here.at(0).take_progress();
+  CHECK(here.at(0).awaits_wal());
+
+  here.environment().chosen.wal_group_bytes = 16 * KiB; // The same follows from fewer busy logs.
+  here.wal().pump(here.clock.steady_ns());
+  CHECK_FALSE(here.at(0).awaits_wal());
+  REQUIRE(here.at(0).has_progress());
+  here.at(0).pump(here.clock.steady_ns());
+  here.settle();
+  here.expect_open(0, 3);
+}
+
 TEST_CASE("a batch waits behind a direct group, but not behind a deferred one", "[wal]") {
   wal_setup how;
   how.chosen.wal_step_bytes = 1 * KiB;
