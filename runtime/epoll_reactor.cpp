@@ -16,6 +16,7 @@
 #include "runtime/operation.hpp"
 #include "runtime/reactor.hpp"
 #include "runtime/types.hpp"
+#include "runtime/unsent_bytes.hpp"
 
 namespace lance::runtime {
 
@@ -49,13 +50,15 @@ class epoll_stream final : public socket_handle, public source {
     schedule();
   }
   void pause_receive() override { wanted_ = false; }
-  void send(byte_view data) override {
-    LANCE_CHECK(unsent_.empty() && !data.empty() && !closing_, unsent_.size(), data.size());
-    unsent_ = data;
+  void send(byte_view data) override { send_some({&data, 1}, 0); }
+  std::size_t send_some(std::span<const byte_view> pieces, std::size_t most_bytes) override {
+    LANCE_CHECK(!closing_, socket_);
+    const auto taken = unsent_.take(pieces, most_bytes);
     schedule();
+    return taken;
   }
   void end_sending() override {
-    LANCE_CHECK(unsent_.empty(), unsent_.size());
+    LANCE_CHECK(unsent_.empty(), socket_);
     ::shutdown(socket_, SHUT_WR); // of a socket that failed: receiving tells
   }
   /// The reactor could not watch the socket.
@@ -65,7 +68,7 @@ class epoll_stream final : public socket_handle, public source {
   }
   void close() override {
     closing_ = true;
-    unsent_ = {};
+    unsent_.clear();
     schedule();
   }
 
@@ -86,12 +89,12 @@ class epoll_stream final : public socket_handle, public source {
  private:
   void schedule();
   void receive_some();
-  void send_some();
+  void write_some();
 
   epoll_reactor& home_;
   int socket_;
   stream& owner_;
-  byte_view unsent_;
+  unsent_bytes unsent_;
   bool wanted_ = false;
   bool readable_ = false;
   bool writable_ = true;
@@ -323,7 +326,7 @@ bool epoll_stream::work() {
     return !closing_;
   }
   if (!closing_ && writable_ && !unsent_.empty())
-    send_some();
+    write_some();
   if (!closing_ && readable_ && wanted_ && !ended_ && !starved_)
     receive_some();
   return !closing_;
@@ -350,18 +353,21 @@ void epoll_stream::receive_some() {
   }
 }
 
-void epoll_stream::send_some() {
-  const auto size = ::send(socket_, unsent_.data(), unsent_.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+void epoll_stream::write_some() {
+  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | unsent_.flags();
+  const auto first = unsent_.front();
+  const auto size = unsent_.in_one_piece() ? ::send(socket_, first.data(), first.size(), flags)
+                                           : ::sendmsg(socket_, &unsent_.message(), flags);
   if (size < 0) {
     if (errno == EAGAIN)
       writable_ = false;
     else if (errno != EINTR) {
-      unsent_ = {};
+      unsent_.clear();
       owner_.sent(-errno);
     }
     return;
   }
-  unsent_ = unsent_.subspan(static_cast<std::size_t>(size));
+  unsent_.advance(static_cast<std::size_t>(size));
   if (unsent_.empty())
     owner_.sent(0);
 }

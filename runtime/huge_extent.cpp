@@ -29,6 +29,11 @@ huge_extent huge_extent::take() noexcept {
   return made;
 }
 
+void huge_extent::discard(std::size_t offset, std::size_t length) noexcept {
+  ::madvise(data_, bytes, MADV_NOHUGEPAGE); // Otherwise the kernel would fill the gap again.
+  ::madvise(data_ + offset, length, MADV_DONTNEED);
+}
+
 huge_extent::~huge_extent() {
   if (data_ != nullptr)
     ::munmap(data_, bytes);

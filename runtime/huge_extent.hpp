@@ -24,6 +24,9 @@ class huge_extent {
   huge_extent(const huge_extent&) = delete;
   huge_extent& operator=(const huge_extent&) = delete;
 
+  /// Returns whole pages of the extent to the system. Their content is lost.
+  void discard(std::size_t offset, std::size_t length) noexcept;
+
   [[nodiscard]] std::byte* data() const noexcept { return data_; }
   explicit operator bool() const noexcept { return data_ != nullptr; }
 

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 
 #include "runtime/buffer_pool.hpp"
 #include "runtime/bytes.hpp"
@@ -57,6 +58,12 @@ class socket_handle {
   virtual void receive_singly(bool /*on*/) {}
   /// Sends all of `data`, which stays untouched until sent(). One at a time.
   virtual void send(byte_view data) = 0;
+  /// Does the same with the first piece, and with as many of the next ones as the socket can gather
+  /// within `most_bytes`. Returns how many it took. The caller must send the others next.
+  virtual std::size_t send_some(std::span<const byte_view> pieces, std::size_t /*most_bytes*/) {
+    send(pieces.front());
+    return 1;
+  }
   /// After the last sent(): the peer reads to the end of what was sent; receiving goes on.
   virtual void end_sending() = 0;
   /// Ends both directions and closes the socket; stream_closed() follows, always later.

@@ -183,6 +183,7 @@ std::optional<std::vector<std::string>> missing_uring_operations() {
        {IORING_OP_ACCEPT, "accept"},
        {IORING_OP_RECV, "recv"},
        {IORING_OP_SEND, "send"},
+       {IORING_OP_SENDMSG, "sendmsg"},
        {IORING_OP_POLL_ADD, "poll_add"},
        {IORING_OP_ASYNC_CANCEL, "async_cancel"}}};
   auto* probe = ::io_uring_get_probe();
@@ -402,9 +403,16 @@ void uring::receive_provided(operation& done, int socket, std::uint16_t group, b
   own(entry, done);
 }
 
-void uring::send(operation& done, int socket, byte_view data) {
+void uring::send(operation& done, int socket, byte_view data, int flags) {
   auto* entry = next_entry(ring_->raw, enters_, &done);
-  ::io_uring_prep_send(entry, socket, data.data(), data.size(), MSG_NOSIGNAL | MSG_WAITALL);
+  ::io_uring_prep_send(entry, socket, data.data(), data.size(), MSG_NOSIGNAL | MSG_WAITALL | flags);
+  own(entry, done);
+}
+
+void uring::send(operation& done, int socket, const msghdr& message, int flags) {
+  auto* entry = next_entry(ring_->raw, enters_, &done);
+  ::io_uring_prep_sendmsg(entry, socket, &message,
+                          static_cast<unsigned>(MSG_NOSIGNAL | MSG_WAITALL | flags));
   own(entry, done);
 }
 

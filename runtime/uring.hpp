@@ -16,6 +16,8 @@
 #include "runtime/operation.hpp"
 #include "runtime/result.hpp"
 
+struct msghdr;
+
 namespace lance::runtime {
 
 /// What this kernel grants this process. Found by trying, once, at start.
@@ -88,7 +90,9 @@ class uring {
   /// Multishot receive into buffers the kernel picks from group `group`; complete() then finds the
   /// buffer's number in last_buffer().
   void receive_provided(operation& done, int socket, std::uint16_t group, bool multishot);
-  void send(operation& done, int socket, byte_view data);
+  void send(operation& done, int socket, byte_view data, int flags = 0);
+  /// The message and its list of pieces must stay until completion.
+  void send(operation& done, int socket, const msghdr& message, int flags);
   /// Completes when the descriptor can be read.
   void await_readable(operation& done, int descriptor);
   /// Asks for the end of `target`, which then completes with -ECANCELED (or as it would have).

@@ -11,6 +11,7 @@
 
 #include "runtime/check.hpp"
 #include "runtime/types.hpp"
+#include "runtime/unsent_bytes.hpp"
 #include "runtime/uring.hpp"
 
 namespace lance::runtime {
@@ -47,7 +48,8 @@ class uring_stream final : public socket_handle {
   }
   void pause_receive() override;
   void receive_singly(bool on) override { singly_ = on; }
-  void send(byte_view data) override;
+  void send(byte_view data) override { send_some({&data, 1}, 0); }
+  std::size_t send_some(std::span<const byte_view> pieces, std::size_t most_bytes) override;
   void end_sending() override;
   void close() override;
 
@@ -73,12 +75,14 @@ class uring_stream final : public socket_handle {
     uring_stream& owner;
   };
 
+  void submit_send();
+
   uring_reactor& home_;
   int socket_;
   stream& owner_;
   receive_operation receive_;
   send_operation send_;
-  byte_view unsent_;
+  unsent_bytes unsent_;
   bool wanted_ = false;
   bool singly_ = false;
   bool armed_ = false;
@@ -312,32 +316,40 @@ void uring_stream::received(std::int32_t result, bool more) {
   }
 }
 
-void uring_stream::send(byte_view data) {
-  LANCE_CHECK(unsent_.empty() && !data.empty() && !closing_, unsent_.size(), data.size());
-  unsent_ = data;
-  home_.ring_->send(send_, socket_, unsent_);
+std::size_t uring_stream::send_some(std::span<const byte_view> pieces, std::size_t most_bytes) {
+  LANCE_CHECK(!closing_, socket_);
+  const auto taken = unsent_.take(pieces, most_bytes);
+  submit_send();
+  return taken;
+}
+
+void uring_stream::submit_send() {
+  if (unsent_.in_one_piece())
+    home_.ring_->send(send_, socket_, unsent_.front(), unsent_.flags());
+  else
+    home_.ring_->send(send_, socket_, unsent_.message(), unsent_.flags());
 }
 
 void uring_stream::was_sent(std::int32_t result) {
   if (result == -EINTR || result == -EAGAIN)
     result = 0;
   else if (result <= 0) {
-    unsent_ = {};
+    unsent_.clear();
     if (!closing_)
       owner_.sent(result == 0 ? -EPIPE : result);
     return;
   }
-  unsent_ = unsent_.subspan(static_cast<std::size_t>(result));
+  unsent_.advance(static_cast<std::size_t>(result));
   if (closing_)
-    unsent_ = {};
+    unsent_.clear();
   else if (!unsent_.empty())
-    home_.ring_->send(send_, socket_, unsent_);
+    submit_send();
   else
     owner_.sent(0);
 }
 
 void uring_stream::end_sending() {
-  LANCE_CHECK(unsent_.empty(), unsent_.size());
+  LANCE_CHECK(unsent_.empty(), socket_);
   ::shutdown(socket_, SHUT_WR); // of a socket that failed: receiving tells
 }
 

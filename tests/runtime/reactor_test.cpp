@@ -482,6 +482,31 @@ TEST_CASE("a large send reaches a slow reader whole", "[reactor]") {
   ::close(pair.theirs);
 }
 
+TEST_CASE("gathered pieces reach a slow reader in their order", "[reactor]") {
+  ON_BOTH(io, 4, 4096);
+  random_source random{"reactor gathered send"};
+  const auto data = random.bytes(6 * MiB);
+  std::vector<byte_view> pieces;
+  for (byte_view left{data}; !left.empty(); left = left.subspan(pieces.back().size()))
+    pieces.push_back(
+        left.first(std::min<std::size_t>(left.size(), pieces.size() % 2 ? 77'777 : 64)));
+  const auto pair = tcp_pair();
+  recorder sender;
+  sender.begin(*io, pair.ours);
+  REQUIRE(sender.handle->send_some(pieces, data.size()) == pieces.size());
+  io.run_for(milliseconds{20}); // The socket fills within a piece.
+  std::vector<std::byte> got;
+  std::thread reader{[&] { got = read_exactly(pair.theirs, data.size()); }};
+  const bool whole = io.until([&] { return sender.sends == 1; }, milliseconds{60'000});
+  if (!whole)
+    ::shutdown(pair.ours, SHUT_RDWR);
+  reader.join();
+  REQUIRE(whole);
+  CHECK(got == data);
+  end(io, sender);
+  ::close(pair.theirs);
+}
+
 TEST_CASE("closing with operations under way ends once and later", "[reactor]") {
   ON_BOTH(io, 4, 4096);
   const std::vector<std::byte> data(8 * MiB);
