@@ -6,6 +6,7 @@
 
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
+#include "storage/log/block_load.hpp"
 
 namespace lance::storage {
 
@@ -27,14 +28,21 @@ struct file_range {
 // A batch takes no more of the cache than this part, nor of memory on its way there.
 constexpr std::uint64_t largest_kept_part = 16;
 
+// A load into the cache ends with the last batch that fits into so many bytes.
+constexpr std::uint64_t load_bytes_max = 1 * MiB;
+// A shorter payload costs less to copy than to send from a place of its own.
+constexpr std::uint32_t lent_payload_bytes_min = 2 * KiB;
+
 damaged_batch damaged_batch_of(batch_number number, const index_entry& entry) noexcept {
   return {number, entry.offset, entry.original_end()};
 }
 
 } // namespace
 
-// Goes batch by batch: each is copied from memory when all of it is there, else streamed through
-// the buffer. Nothing of a batch counts before all that is wanted of it is copied and verified.
+// Goes batch by batch: each is copied or lent from memory when all of it is there. Otherwise it is
+// loaded into the cache, with the next ones. A batch that is still not in memory then is streamed
+// through the buffer, and only that path decides that a batch is damaged. Nothing of a batch counts
+// before all that is wanted of it is copied and verified.
 struct read_operation::progress final : read_request {
   enum class step : std::uint8_t { more, waiting, done };
 
@@ -50,12 +58,20 @@ struct read_operation::progress final : read_request {
   [[nodiscard]] std::uint64_t room() const noexcept;
   [[nodiscard]] bool kept(const index_entry& one) const noexcept;
   bool copy_from_memory();
+  [[nodiscard]] byte_view in_memory(std::uint64_t place) noexcept;
   bool gather(std::uint64_t place, byte_span to);
+  bool lend(std::uint64_t place, byte_span to);
+  bool begin_load();
+  step load_more();
+  step after_load();
+  [[nodiscard]] std::uint64_t verify_load();
   step begin_disk_batch();
   bool wait_for_another();
   step consume();
   step read_more();
   step after_read();
+  [[nodiscard]] std::optional<batch_header> header_in(byte_view bytes,
+                                                      const located_batch& batch) const;
   bool judge_header(byte_view bytes);
   void take_slice(byte_view bytes);
   void hold_begun_batch();
@@ -90,6 +106,16 @@ struct read_operation::progress final : read_request {
   bool from_disk = false; // and it comes through the buffer
   file_range want;        // bytes of the file that go into `into`
 
+  // The last lookup found these bytes of the file. They are valid until the caches change.
+  byte_view found_bytes;
+  std::uint64_t found_at = 0;
+
+  block_load load{*this};
+  std::vector<index_entry> loading; // The load has these batches, from `at` on.
+  batch_number loaded_from;         // The last load began with this batch.
+  bool streams = false;             // A load has failed, so the operation tries no other one.
+  std::uint32_t more_slots = 0;     // The load's read counts as so many further operations.
+
   runtime::buffer_ref buffer;
   file_range have; // what of the segment's file the buffer holds
   bool slot = false;
@@ -120,11 +146,13 @@ void read_operation::progress::begin(reader& with, read_operation& wanted, log& 
   in.reset();
   have = intact = covers = {};
   head.clear();
-  packed = chosen = from_disk = slot = running = returned = waited = false;
+  packed = chosen = from_disk = slot = running = returned = waited = streams = false;
+  loaded_from = batch_number{~std::uint64_t{0}};
 }
 
 void read_operation::progress::run() {
   running = true;
+  found_bytes = {};
   auto next = std::exchange(returned, false) ? after_read() : step::more;
   while (next == step::more)
     next = advance();
@@ -144,6 +172,8 @@ read_operation::progress::step read_operation::progress::advance() {
     return packed ? find_compacted_batch() : find_batch();
   if (from_disk)
     return consume();
+  if (load.is_active())
+    return load_more();
   if (copy_from_memory()) {
     conclude_batch();
     return step::more;
@@ -167,6 +197,7 @@ read_operation::progress::step read_operation::progress::find_batch() {
     if (!found)
       return stop(found.error());
     in = std::move(*found);
+    found_bytes = {};
     have = {};
   }
   in->retry_index(); // Another lookup may have failed while this read waited.
@@ -273,10 +304,14 @@ bool read_operation::progress::copy_from_memory() {
     if ((!gather(entry.position, bytes) || !judge_header(bytes)) && index_from_disk)
       return false;
   }
-  if (operation->shape != read_shape::ahead)
-    return gather(want.begin, operation->into.subspan(copied, want.size()));
+  if (operation->shape != read_shape::ahead) {
+    const auto to = operation->into.subspan(copied, want.size());
+    const bool lends = operation->lent != nullptr && entry.record_batch &&
+                       entry.payload_length >= lent_payload_bytes_min;
+    return lends ? lend(want.begin, to) : gather(want.begin, to);
+  }
   for (std::uint64_t place = entry.position; place < entry.file_end();) {
-    const auto bytes = from->in_memory(in->facts().id, place);
+    const auto bytes = in_memory(place);
     if (bytes.empty())
       return false;
     place += bytes.size();
@@ -284,10 +319,18 @@ bool read_operation::progress::copy_from_memory() {
   return true;
 }
 
+byte_view read_operation::progress::in_memory(std::uint64_t place) noexcept {
+  if (place < found_at || place - found_at >= found_bytes.size()) {
+    found_bytes = from->in_memory(in->facts().id, place);
+    found_at = place;
+  }
+  return found_bytes.subspan(place - found_at);
+}
+
 // What is in memory from `place` on; false: not all of it.
 bool read_operation::progress::gather(std::uint64_t place, byte_span to) {
   while (!to.empty()) {
-    const auto bytes = from->in_memory(in->facts().id, place);
+    const auto bytes = in_memory(place);
     if (bytes.empty())
       return false;
     const auto some = std::min(bytes.size(), to.size());
@@ -298,7 +341,117 @@ bool read_operation::progress::gather(std::uint64_t place, byte_span to) {
   return true;
 }
 
+// Works like gather(), but copies only the batch's head, and the bytes that the cache cannot lend.
+bool read_operation::progress::lend(std::uint64_t place, byte_span to) {
+  auto& loans = *operation->lent;
+  const auto before = loans.end();
+  const auto head_end = entry.payload_position() + runtime::lent_memory::head_bytes;
+  while (!to.empty()) {
+    auto bytes = in_memory(place);
+    if (bytes.empty()) {
+      loans.cut(before);
+      return false;
+    }
+    const bool in_head = place < head_end;
+    bytes =
+        bytes.first(std::min({bytes.size(), to.size(), in_head ? head_end - place : to.size()}));
+    if (!in_head && from->images().pin(in->facts().id, place, bytes, loans.pins))
+      loans.stretches.push_back({to.data(), bytes});
+    else
+      std::memcpy(to.data(), bytes.data(), bytes.size());
+    place += bytes.size();
+    to = to.subspan(bytes.size());
+  }
+  return true;
+}
+
+// Returns false if the batch has to be streamed through the buffer.
+bool read_operation::progress::begin_load() {
+  if (!home->loads_in_place_ || streams || !kept(entry))
+    return false;
+  streams = std::exchange(loaded_from, at) == at;
+  if (streams)
+    return false;
+  const auto& facts = in->facts();
+  const auto end_number =
+      std::min({facts.end_number(), from->durable_next(), operation->limit_number});
+  const auto end_offset = std::min(
+      std::max(operation->wanted_end, byte_offset{offset.value + room()}), operation->limit);
+  loading.assign(1, entry);
+  for (auto number = at.value + 1; number < end_number.value; ++number) {
+    const auto& last = loading.back();
+    const auto next = in->index().entry(number - facts.id.first.value);
+    if (next.position != last.file_end() || next.offset >= end_offset ||
+        next.file_end() >
+            std::min(facts.file_bytes,
+                     align_down(std::uint64_t{entry.position}, block_bytes) + load_bytes_max) ||
+        !kept(next))
+      break;
+    const bool in_next_block =
+        next.position / image_cache::block_bytes != last.position / image_cache::block_bytes;
+    if (in_next_block && !from->in_memory(facts.id, next.position).empty())
+      break;
+    loading.push_back(next);
+  }
+  const auto end = loading.back().file_end();
+  streams = !load.start(from->images(), facts.id, entry.position, end);
+  if (!streams)
+    covers.end = std::max(covers.end, end);
+  return !streams;
+}
+
+read_operation::progress::step read_operation::progress::load_more() {
+  if (home->depth_ == 0) {
+    home->begun_.push(*operation);
+    return step::waiting;
+  }
+  const auto piece_bytes = home->pool_.buffer_bytes();
+  const auto pieces = (std::min(load.unread_bytes(), load_bytes_max) - 1) / piece_bytes + 1;
+  const auto free_slots = home->depth_ - std::min(home->depth_, home->under_way_);
+  more_slots = static_cast<std::uint32_t>(std::min<std::uint64_t>(pieces, free_slots + 1) - 1);
+  home->under_way_ += more_slots;
+  ++home->disk_reads_;
+  home->disk_bytes_ += load.read(in->data(), (more_slots + 1) * piece_bytes);
+  return std::exchange(returned, false) ? after_load() : step::waiting;
+}
+
+read_operation::progress::step read_operation::progress::after_load() {
+  home->under_way_ -= std::exchange(more_slots, 0);
+  if (!got || load.unread_bytes() == 0)
+    load.finish(from->images(), got ? verify_load() : 0);
+  return step::more;
+}
+
+// Returns where the leading batches of the load end that are intact.
+std::uint64_t read_operation::progress::verify_load() {
+  std::uint64_t end = 0;
+  auto number = at;
+  for (const auto& each : loading) {
+    if (each.file_end() > load.end() || from->damage().confirmed(number))
+      break;
+    std::array<std::byte, batch_header_bytes> bytes;
+    load.visit(each.position, each.payload_position(), [to = bytes.data()](byte_view some) mutable {
+      to = std::ranges::copy(some, to).out;
+    });
+    const auto stored = header_in(bytes, {number, each});
+    if (!stored || stored->has(batch_flag::lost))
+      break;
+    std::uint32_t computed = 0;
+    load.visit(each.payload_position(), each.file_end(), [&](byte_view some) {
+      computed = wire::checksum_update(stored->payload_sum(), computed, some);
+    });
+    home->summed_bytes_ += each.payload_length;
+    if (computed != stored->payload_crc && !planted(plant::rot_unseen))
+      break;
+    from->damage().heal(number);
+    end = each.file_end();
+    number = batch_number{number.value + 1};
+  }
+  return end;
+}
+
 read_operation::progress::step read_operation::progress::begin_disk_batch() {
+  found_bytes = {};
   if (from->damage().confirmed(at)) {
     operation->damaged = *from->damage().find(at);
     return stop(errc::corrupt);
@@ -317,6 +470,9 @@ read_operation::progress::step read_operation::progress::begin_disk_batch() {
   }
   if (covers.end <= entry.position)
     covers = {entry.position, entry.position + std::max(entry.file_end() - entry.position, room())};
+  only_memory = false;
+  if (begin_load())
+    return step::more;
   if (!buffer)
     buffer = home->pool_.take();
   if (!buffer)
@@ -327,7 +483,6 @@ read_operation::progress::step read_operation::progress::begin_disk_batch() {
   from_disk = true;
   keep = kept(entry);
   head.clear();
-  only_memory = false;
   fresh = false;
   consumed = verify ? entry.position : want.begin;
   sum = 0;
@@ -368,18 +523,24 @@ read_operation::progress::step read_operation::progress::consume() {
   return conclude_disk_batch();
 }
 
-// Whether this is the header that index and predecessor speak of.
-bool read_operation::progress::judge_header(byte_view bytes) {
+// Returns the header if it is the one that the index and the previous batch speak of.
+std::optional<batch_header> read_operation::progress::header_in(byte_view bytes,
+                                                                const located_batch& batch) const {
   bytes = bytes.first(batch_header_bytes);
   const auto decoded = decode(bytes);
-  if (!decoded || decoded->number != at || decoded->log != from->id() ||
-      entry_of({*decoded, in->facts().id, entry.position}) != stored_entry())
-    return false;
-  const auto place = at.value - in->facts().id.first.value;
+  if (!decoded || decoded->number != batch.number || decoded->log != from->id() ||
+      entry_of({*decoded, in->facts().id, batch.entry.position}) != batch.entry)
+    return std::nullopt;
+  const auto place = batch.number.value - in->facts().id.first.value;
   in->retry_index();
   const auto before = place == 0 ? chain_seed(from->id(), in->facts().id.first)
                                  : in->index().entry(place - 1).header_crc;
-  if (!chained(bytes, before))
+  return chained(bytes, before) ? std::optional{*decoded} : std::nullopt;
+}
+
+bool read_operation::progress::judge_header(byte_view bytes) {
+  const auto decoded = header_in(bytes, {at, stored_entry()});
+  if (!decoded)
     return false;
   header = *decoded;
   judged = true;
@@ -450,8 +611,8 @@ read_operation::progress::step read_operation::progress::read_more() {
   // As far as this operation may want; what is durable later is not in the buffer then.
   const auto first_wanted =
       operation->shape == read_shape::ahead ? entry.payload_position() : want.begin;
-  const auto wanted_end = std::max(verify ? entry.file_end() : want.end, first_wanted + room());
-  const auto end = std::min({begin + buffer.size(), align_up(wanted_end, block_bytes),
+  const auto last_wanted = std::max(verify ? entry.file_end() : want.end, first_wanted + room());
+  const auto end = std::min({begin + buffer.size(), align_up(last_wanted, block_bytes),
                              align_up(in->facts().file_bytes, block_bytes)});
   have = {begin, std::min(end, in->facts().file_bytes)};
   fresh = fresh || consumed == entry.position;
@@ -466,6 +627,8 @@ read_operation::progress::step read_operation::progress::read_more() {
 }
 
 read_operation::progress::step read_operation::progress::after_read() {
+  if (load.is_active())
+    return after_load();
   if (!got)
     return stop(got.error());
   have.end = std::min(have.end, have.begin + *got);

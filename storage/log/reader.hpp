@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "runtime/buffer_pool.hpp"
+#include "runtime/lent_memory.hpp"
 #include "storage/log/log.hpp"
 #include "wire/checksum.hpp"
 
@@ -66,6 +67,11 @@ class read_operation {
   /// The room; its size is the most that is returned. Shapes `batches` and `image` need room for
   /// the first batch, else too_large.
   byte_span into;
+  /// The owner will go on reading up to this offset, so a read of the disk may fetch that much.
+  byte_offset wanted_end;
+  /// With a list, long record batches in the image cache are lent instead of copied: `into` gets
+  /// the head of such a batch, and holes for the rest. Only for the shape `bytes`.
+  runtime::lent_memory* lent = nullptr;
   /// Filled with the batches touched, in order; its memory is kept. Entries are whole batches, of
   /// which the first and last may be returned in part only (shape bytes).
   std::vector<located_batch> batches;
@@ -116,6 +122,10 @@ class reader {
   /// When several operations want the same bytes from disk at the same time, one reads them and the
   /// others wait for it, if the log's cache keeps what was read.
   void start(read_operation& operation, log& from);
+  /// From now on the disk reads straight into the image cache where that keeps the batches. Such a
+  /// read takes up to 1 MiB at a time, and counts as one operation for each buffer that it would
+  /// fill.
+  void load_in_place() noexcept { loads_in_place_ = true; }
   /// From now on so many operations use the disk at one time, at most as many as the options say.
   /// Those under way go on, but with 0 only as far as they have asked the disk already.
   void allow(std::uint32_t operations);
@@ -144,6 +154,7 @@ class reader {
   const std::uint32_t most_;
   std::uint32_t depth_;
   std::uint32_t under_way_ = 0;
+  bool loads_in_place_ = false;
   std::uint64_t disk_bytes_ = 0;
   std::uint64_t disk_reads_ = 0;
   std::uint64_t disk_reads_done_ = 0;

@@ -32,14 +32,17 @@ constexpr int growth_pause_for_readers = 1;
 } // namespace
 
 struct image_cache::extent {
-  explicit extent(runtime::huge_extent taken) noexcept : memory(std::move(taken)) {
+  extent(runtime::huge_extent taken, std::shared_ptr<std::atomic<std::uint32_t>> pinned) noexcept
+      : memory(std::move(taken)), pinned_blocks(std::move(pinned)) {
     for (std::size_t i = 0; i < blocks.size(); ++i) {
+      blocks[i].count.pinned_blocks = pinned_blocks.get();
       blocks[i].home = this;
       blocks[i].data = memory.data() + i * block_bytes;
     }
   }
 
   runtime::huge_extent memory;
+  std::shared_ptr<std::atomic<std::uint32_t>> pinned_blocks;
   std::size_t place = 0; ///< in the cache's list
   std::array<block, extent_bytes / block_bytes> blocks;
 };
@@ -81,7 +84,8 @@ void image_cache::queue::remove(block& one) noexcept {
   --blocks;
 }
 
-image_cache::image_cache(runtime::job_runner* helper) : helper_(helper) {}
+image_cache::image_cache(runtime::job_runner* helper)
+    : helper_(helper), pinned_blocks_(std::make_shared<std::atomic<std::uint32_t>>(0)) {}
 
 // The helper has ended, or has nothing of ours.
 image_cache::~image_cache() = default;
@@ -91,7 +95,10 @@ bool image_cache::trim() {
   // filled.
   for (std::size_t i = 0; i < trim_step && extents_.size() > extents_max_; ++i) {
     const bool unused = free_.blocks >= extent_bytes / block_bytes;
-    release(unused ? *free_.newest->home : *next_to_drop().home);
+    if (unused)
+      release(*free_.newest->home);
+    else
+      release(lasting_.blocks + passing_.blocks > 0 ? *next_to_drop().home : *extents_.back());
   }
   return extents_.size() > extents_max_;
 }
@@ -108,7 +115,10 @@ void image_cache::share(cache_memory& with, std::uint64_t now_ns) {
 image_cache::block* image_cache::take(bool may_grow) {
   may_grow = may_grow || extents_.size() < extents_at_once;
   const bool at_once = helper_ == nullptr || extents_.size() < extents_at_once;
-  if (free_.blocks == 0 && !(may_grow && at_once && grow())) {
+  reclaim();
+  if (free_.blocks == 0 && may_grow && at_once)
+    grow();
+  while (free_.blocks == 0) {
     if (lasting_.blocks + passing_.blocks == 0)
       return nullptr;
     drop(next_to_drop());
@@ -118,6 +128,22 @@ image_cache::block* image_cache::take(bool may_grow) {
   if (may_grow)
     grow_ahead();
   return &one;
+}
+
+// A slow reader must not hold up the blocks behind its own, so these move to the back.
+void image_cache::reclaim() noexcept {
+  constexpr std::size_t blocks_per_call = 4;
+  for (auto left = std::min(pinned_.blocks, blocks_per_call); left > 0; --left)
+    free(*pinned_.oldest);
+}
+
+bool image_cache::may_pin() const noexcept {
+  const auto extents = std::min(extents_max_, std::max(extents_.size(), extents_at_once));
+  return pinned_bytes() < extents * extent_bytes / 2;
+}
+
+runtime::memory_pin image_cache::pin(block& one) const noexcept {
+  return runtime::memory_pin{{extents_[one.home->place], &one.count}};
 }
 
 // So that there is some when it is needed.
@@ -165,7 +191,7 @@ bool image_cache::grow() {
 }
 
 void image_cache::add(runtime::huge_extent taken) {
-  auto& made = *extents_.emplace_back(std::make_unique<extent>(std::move(taken)));
+  auto& made = *extents_.emplace_back(std::make_shared<extent>(std::move(taken), pinned_blocks_));
   made.place = extents_.size() - 1;
   for (auto& each : made.blocks)
     free_.push(each);
@@ -179,14 +205,19 @@ void image_cache::drop(block& one) {
 void image_cache::free(block& one) noexcept {
   one.in->remove(one);
   one.line = nullptr;
-  free_.push(one);
+  (one.count.is_pinned() ? pinned_ : free_).push(one);
 }
 
+// Pins keep the extent's addresses, but only the memory of their own blocks.
 void image_cache::release(extent& one) {
+  const bool pinned =
+      std::ranges::any_of(one.blocks, [](const block& each) { return each.count.is_pinned(); });
   for (auto& each : one.blocks) {
     if (each.line != nullptr)
       drop(each);
-    free_.remove(each);
+    each.in->remove(each);
+    if (pinned && !each.count.is_pinned())
+      one.memory.discard(static_cast<std::size_t>(each.data - one.memory.data()), block_bytes);
   }
   const auto place = one.place;
   std::swap(extents_[place], extents_.back());
@@ -232,21 +263,11 @@ void image_line::put(segment_id segment, std::uint64_t position, byte_view bytes
     const auto some = std::min<std::uint64_t>(image_cache::block_bytes - begin, bytes.size());
     auto* one = block_at(segment, index);
     if (one == nullptr) {
-      const bool may_grow = from == image_source::written || read_again(segment, index);
+      const bool may_grow = from == image_source::written || read_again(segment, position);
       one = home_->take(may_grow); // which may drop one of ours
       if (one == nullptr)
         return;
-      auto& blocks = segments_[segment.first];
-      if (blocks.at.size() <= index)
-        blocks.at.resize(index + 1);
-      blocks.at[index] = one;
-      ++blocks.count;
-      one->line = this;
-      one->segment = segment.first;
-      one->index = static_cast<std::uint32_t>(index);
-      one->known = {};
-      one->passes = 0;
-      (from == image_source::written ? home_->lasting_ : home_->passing_).push(*one);
+      attach(*one, segment, index, from);
     }
     one->add({begin, begin + static_cast<std::uint32_t>(some)}, bytes.first(some));
     position += some;
@@ -254,7 +275,63 @@ void image_line::put(segment_id segment, std::uint64_t position, byte_view bytes
   }
 }
 
-bool image_line::read_again(segment_id segment, std::uint64_t index) {
+void image_line::attach(image_cache::block& one, segment_id segment, std::uint64_t index,
+                        image_source from) {
+  auto& blocks = segments_[segment.first];
+  if (blocks.at.size() <= index)
+    blocks.at.resize(index + 1);
+  blocks.at[index] = &one;
+  ++blocks.count;
+  one.line = this;
+  one.segment = segment.first;
+  one.index = static_cast<std::uint32_t>(index);
+  one.known = {};
+  one.passes = 0;
+  (from == image_source::written ? home_->lasting_ : home_->passing_).push(one);
+}
+
+bool image_line::pin(segment_id segment, std::uint64_t position, byte_view bytes,
+                     std::vector<runtime::memory_pin>& pins) {
+  auto* const one = block_at(segment, position / image_cache::block_bytes);
+  if (one == nullptr || bytes.data() != one->data + position % image_cache::block_bytes)
+    return false;
+  if (!pins.empty() && pins.back().holds(one->count))
+    return true;
+  if (!one->count.is_pinned() && !home_->may_pin())
+    return false;
+  pins.push_back(home_->pin(*one));
+  return true;
+}
+
+std::optional<image_line::spare_block> image_line::take_spare(segment_id segment,
+                                                              std::uint64_t position) {
+  if (!keeps() || segment.first <= dropped_ || !home_->may_pin())
+    return std::nullopt;
+  const bool is_missing = block_at(segment, position / image_cache::block_bytes) == nullptr;
+  auto* const one = home_->take(is_missing && read_again(segment, position));
+  if (one == nullptr)
+    return std::nullopt;
+  home_->pinned_.push(*one);
+  return spare_block{{one->data, image_cache::block_bytes}, one, home_->pin(*one)};
+}
+
+void image_line::adopt(const spare_block& spare, segment_id segment, std::uint64_t position,
+                       byte_view bytes) {
+  const auto index = position / image_cache::block_bytes;
+  auto& one = *spare.block;
+  if (one.in == nullptr || segment.first <= dropped_ || block_at(segment, index) != nullptr)
+    return put(segment, position, bytes, image_source::disk);
+  home_->read_bytes_ += bytes.size();
+  one.in->remove(one);
+  attach(one, segment, index, image_source::disk);
+  const auto begin = static_cast<std::uint32_t>(position % image_cache::block_bytes);
+  one.known.front() = {begin, begin + static_cast<std::uint32_t>(bytes.size())};
+}
+
+bool image_line::read_again(segment_id segment, std::uint64_t position) {
+  if (position % image_cache::block_bytes != 0)
+    return false;
+  const auto index = position / image_cache::block_bytes;
   auto& known = read_[segment.first];
   if (known.size() <= index)
     known.resize(index + 1);

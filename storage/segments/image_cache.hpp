@@ -13,6 +13,10 @@
 // Full, it drops what is oldest. Data that was read from disk only once takes no more than a
 // quarter then, so that a reader of old data leaves the recent data where it is.
 //
+// The disk may read straight into a block, and replies may send from it. A pin keeps such a block
+// unchanged, even when the cache drops it. At most half of the blocks are pinned: beyond that,
+// readers copy.
+//
 // One per shard, on the storage actor's thread. A log has a line of it, which goes before the
 // cache.
 #pragma once
@@ -23,10 +27,12 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "runtime/bytes.hpp"
 #include "runtime/huge_extent.hpp"
+#include "runtime/lent_memory.hpp"
 #include "runtime/types.hpp"
 #include "storage/disk/cold_job.hpp"
 #include "storage/format/segment_facts.hpp"
@@ -69,6 +75,9 @@ class image_cache {
 
   [[nodiscard]] std::uint64_t bound_bytes() const noexcept { return extents_max_ * extent_bytes; }
   [[nodiscard]] std::uint64_t held_bytes() const noexcept { return extents_.size() * extent_bytes; }
+  [[nodiscard]] std::uint64_t pinned_bytes() const noexcept {
+    return pinned_blocks_->load(std::memory_order_relaxed) * block_bytes;
+  }
 
  private:
   friend class image_line;
@@ -86,6 +95,7 @@ class image_cache {
   };
   struct block {
     void add(range more, byte_view bytes) noexcept;
+    runtime::pin_count count;
     extent* home = nullptr;
     std::byte* data = nullptr;
     image_line* line = nullptr; ///< whose it is; null: free
@@ -94,7 +104,7 @@ class image_cache {
     /// What is known. Two, since what lies between two reads of the disk often comes last.
     std::array<range, 2> known;
     std::uint32_t passes = 0; ///< readers that came by its first byte
-    queue* in = nullptr;
+    queue* in = nullptr;      ///< The pointer is null once the extent has left the cache.
     block* older = nullptr;
     block* newer = nullptr;
   };
@@ -109,6 +119,10 @@ class image_cache {
 
   /// One that is in no queue; null: there is no memory. `may_grow`: what comes is worth more of it.
   block* take(bool may_grow);
+  /// Frees some of the dropped blocks whose pins are gone.
+  void reclaim() noexcept;
+  [[nodiscard]] bool may_pin() const noexcept;
+  [[nodiscard]] runtime::memory_pin pin(block& one) const noexcept;
   bool grow();
   void grow_ahead();
   void add(runtime::huge_extent taken);
@@ -127,14 +141,16 @@ class image_cache {
   bool found_reader_ = false;    ///< since share()
   std::uint64_t reader_ns_ = 0;  ///< when the last one was noticed
   // Since memory was taken last:
-  bool read_ = false;    ///< a reader wanted what the tail cache had not
-  bool written_ = false; ///< producers brought more
-  std::vector<std::unique_ptr<extent>> extents_;
+  bool read_ = false;                            ///< a reader wanted what the tail cache had not
+  bool written_ = false;                         ///< producers brought more
+  std::vector<std::shared_ptr<extent>> extents_; // Pins share the ownership.
+  std::shared_ptr<std::atomic<std::uint32_t>> pinned_blocks_;
   std::size_t extents_max_ = 0;
   std::uint64_t shown_bytes_ = 0; ///< held, as the other shards know
   queue free_;
   queue lasting_; // written, or read from disk again and again
   queue passing_; // read from disk
+  queue pinned_;  // These blocks belong to no line, and become free when their pins are gone.
 };
 
 /// One log's part of the cache.
@@ -155,6 +171,24 @@ class image_line {
   /// What is known from `position` on, up to the end of its block at most; empty when nothing is.
   /// The view holds until the next put() of any line, or trim().
   [[nodiscard]] byte_view find(segment_id segment, std::uint64_t position) noexcept;
+  /// Pins the block of `bytes`, which the log has in memory at `position`, unless the last of
+  /// `pins` does so already. Returns false if the bytes lie elsewhere, or if too many blocks are
+  /// pinned.
+  [[nodiscard]] bool pin(segment_id segment, std::uint64_t position, byte_view bytes,
+                         std::vector<runtime::memory_pin>& pins);
+
+  /// The disk reads into a spare block, which no reader can find yet.
+  struct spare_block {
+    byte_span memory;
+    image_cache::block* block = nullptr;
+    runtime::memory_pin pin;
+  };
+  /// Returns a block for the bytes from `position` on, or nothing if the cache has none.
+  [[nodiscard]] std::optional<spare_block> take_spare(segment_id segment, std::uint64_t position);
+  /// Works like put() for bytes from disk that lie in `spare`, at their place within the block. The
+  /// bytes are copied only if the line has a block for this place already.
+  void adopt(const spare_block& spare, segment_id segment, std::uint64_t position, byte_view bytes);
+
   /// The segment, the log's first, has left it. What comes of it later is not kept.
   void drop(segment_id gone);
   void clear();
@@ -166,10 +200,12 @@ class image_line {
     std::size_t count = 0;
   };
   [[nodiscard]] image_cache::block* block_at(segment_id segment, std::uint64_t index) noexcept;
+  void attach(image_cache::block& one, segment_id segment, std::uint64_t index, image_source from);
   void free(const segment_blocks& blocks) noexcept;
   void forget(const image_cache::block& one);
-  /// Notes that the disk had to be read for the block; whether that is not the first time.
-  bool read_again(segment_id segment, std::uint64_t index);
+  /// Notes that the disk is read from `position` on, and returns whether the block has been read
+  /// before. Only its first byte counts, because two reads of one consumer share a block.
+  bool read_again(segment_id segment, std::uint64_t position);
 
   image_cache* home_;
   std::map<batch_number, segment_blocks> segments_; // by their first batch

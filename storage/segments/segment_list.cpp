@@ -62,6 +62,7 @@ std::vector<segment_list::pointer> segment_list::replace(std::size_t from, std::
   const auto first = begin() + static_cast<std::ptrdiff_t>(from);
   const auto last = begin() + static_cast<std::ptrdiff_t>(to);
   std::vector<pointer> removed(first, last);
+  recent_ = {};
   for (const auto& each : removed)
     kept_open_.forget(*each);
   segments_.insert(segments_.erase(first, last), others.begin(), others.end());
@@ -110,24 +111,42 @@ result<located_batch> segment_list::find_number(batch_number number) {
   return located(**in, number.value - (*in)->facts().id.first.value);
 }
 
+bool segment_list::has_recent() const noexcept {
+  const auto* const index = back()->growing();
+  const auto& facts = back()->facts();
+  return index != nullptr && recent_.number >= facts.id.first &&
+         recent_.number < facts.end_number() &&
+         index->holds(recent_.number.value - facts.id.first.value);
+}
+
+result<located_batch> segment_list::remember(const pointer& in, result<located_batch> found) {
+  if (found && in->growing() != nullptr)
+    recent_ = *found;
+  return found;
+}
+
 result<located_batch> segment_list::find_offset(byte_offset offset) {
+  if (recent_.entry.offset <= offset && offset < recent_.entry.end_offset() && has_recent())
+    return recent_;
   const auto* in =
       last_that(*this, [=](const auto& facts) { return facts.first_offset <= offset; });
   if (in == nullptr)
     return fail(errc::offset_out_of_range);
   if (const auto opened = open(*in); !opened)
     return tl::unexpected(opened.error());
-  return located(**in, (*in)->index().find_offset(offset));
+  return remember(*in, located(**in, (*in)->index().find_offset(offset)));
 }
 
 result<located_batch> segment_list::find_record(record_number record) {
+  if (recent_.entry.first_record <= record && record < recent_.entry.end_record() && has_recent())
+    return recent_;
   const auto* in =
       last_that(*this, [=](const auto& facts) { return facts.first_record <= record; });
   if (in == nullptr)
     return fail(errc::offset_out_of_range);
   if (const auto opened = open(*in); !opened)
     return tl::unexpected(opened.error());
-  return located(**in, (*in)->index().find_record(record));
+  return remember(*in, located(**in, (*in)->index().find_record(record)));
 }
 
 // Gaps are legal here, so a reader would not notice if a corrupted entry had led the search past

@@ -68,7 +68,13 @@ class segment_list {
   template <class Place>
   result<located_batch> first_from(Place place, Place segment_facts::*file_end);
 
+  /// Returns true if `recent_` is still an entry in the memory of the active segment.
+  [[nodiscard]] bool has_recent() const noexcept;
+  result<located_batch> remember(const pointer& in, result<located_batch> found);
+
   std::vector<pointer> segments_;
+  /// A fetch looks its first batch up several times, and consumers without lag want the same one.
+  located_batch recent_{};
   open_segments& kept_open_;
   const log_environment& environment_;
   damage_list& damage_;

@@ -272,3 +272,41 @@ TEST_CASE("whatever comes in whatever order, only the right bytes are found", "[
     }
   }
 }
+
+TEST_CASE("pins keep blocks unchanged, and never more than half of them", "[image_cache]") {
+  image_cache cache;
+  cache.keep_written();
+  cache.set_bound(extent);
+  image_line line{&cache};
+  put(line, first_segment, 0, extent);
+  std::vector<runtime::memory_pin> pins;
+  std::vector<byte_view> lent;
+  for (std::uint64_t at = 0; at < extent; at += block)
+    if (const auto found = line.find(first_segment, at); line.pin(first_segment, at, found, pins))
+      lent.push_back(found);
+  REQUIRE(lent.size() == blocks_of_extent / 2);
+  CHECK_FALSE(line.take_spare(second_segment, 0));
+
+  put(line, second_segment, 0, 3 * extent);
+  CHECK(has(line, second_segment, 3 * extent - 1));
+  for (std::size_t i = 0; i < lent.size(); ++i)
+    CHECK(std::ranges::equal(lent[i], image(first_segment, i * block, block)));
+
+  pins.clear();
+  CHECK(cache.pinned_bytes() == 0);
+  put(line, second_segment, 3 * extent, 2 * extent);
+  CHECK(has(line, second_segment, 4 * extent)); // All blocks are in use again.
+}
+
+TEST_CASE("a consumer whose reads end within blocks does not make the cache grow",
+          "[image_cache]") {
+  image_cache cache;
+  cache.set_bound(100 * extent);
+  image_line line{&cache};
+  put(line, first_segment, 0, 100, image_source::disk);
+  put(line, second_segment, 0, 33 * extent, image_source::disk);
+  const auto held = cache.held_bytes();
+  REQUIRE_FALSE(has(line, first_segment, 0));
+  put(line, first_segment, 100, 100, image_source::disk);
+  CHECK(cache.held_bytes() == held);
+}
