@@ -1,8 +1,11 @@
 #include "actors/kafka/fetch_answer.hpp"
 
 #include <algorithm>
+#include <array>
+#include <functional>
 #include <utility>
 
+#include "runtime/check.hpp"
 #include "wire/error_reply.hpp"
 
 namespace lance::actors::kafka {
@@ -16,6 +19,11 @@ namespace {
 constexpr std::size_t piece_bytes = 256 * KiB;
 /// Fewer bytes cost more to send than to copy.
 constexpr std::size_t copied_bytes = 4 * KiB;
+/// Bytes are lent only to sockets that gather many pieces into one send.
+constexpr std::size_t copied_gathered_bytes = 512;
+/// A lane keeps the lists of so many answers, unless they have grown beyond so many bytes.
+constexpr std::size_t spare_lists_max = 8;
+constexpr std::size_t spare_lists_bytes = 128 * KiB;
 /// One call of write_some() writes at most so many partitions.
 constexpr std::size_t partitions_per_step = 512;
 
@@ -31,14 +39,15 @@ std::int64_t record_as_offset(record_number record) noexcept {
 } // namespace
 
 fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
-                           fetched_partitions&& from)
-    : asked_(asked), by_number_(true), both_ends_(from.both_ends),
+                           fetched_partitions&& from, std::shared_ptr<spare_lists> spares)
+    : asked_(asked), spares_(std::move(spares)), lists_(take_lists(spares_.get())),
+      by_number_(true), both_ends_(from.both_ends),
       uncommitted_(from.isolation == wire::isolation::uncommitted) {
-  sources_.reserve(list.partitions().size());
-  sources_.resize(list.asked_count());
+  lists_->sources.reserve(list.partitions().size());
+  lists_->sources.resize(list.asked_count());
   for (auto& each : from.shards) {
     add_shard(each);
-    replies_.push_back(std::move(each.reply));
+    lists_->replies.push_back(std::move(each.reply));
   }
   for (auto& each : from.nodes) {
     auto& frame = frames_.emplace_back(std::move(each.frame));
@@ -51,11 +60,12 @@ fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session
 
 fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
                            error_code why)
-    : asked_(asked), sources_(list.partitions().size()) {
+    : asked_(asked), lists_(take_lists(nullptr)) {
+  lists_->sources.resize(list.partitions().size());
   const bool session = why == error_code::fetch_session_id_not_found ||
                        why == error_code::invalid_fetch_session_epoch;
   if (!session)
-    for (auto& each : sources_) {
+    for (auto& each : lists_->sources) {
       each.came = true;
       each.error = why;
     }
@@ -63,10 +73,57 @@ fetch_answer::fetch_answer(const wire::kafka::request_head& asked, fetch_session
   write_unless_wide(list);
 }
 
+fetch_answer::~fetch_answer() {
+  if (spares_ == nullptr || spares_->size() == spare_lists_max ||
+      lists_->kept_bytes() > spare_lists_bytes)
+    return;
+  lists_->clear();
+  spares_->push_back(std::move(lists_));
+}
+
+std::unique_ptr<fetch_answer::lists> fetch_answer::take_lists(spare_lists* spares) {
+  if (spares == nullptr || spares->empty())
+    return std::make_unique<lists>();
+  auto taken = std::move(spares->back());
+  spares->pop_back();
+  return taken;
+}
+
+void fetch_answer::lists::clear() noexcept {
+  [](auto&... each) { (each.clear(), ...); }(replies, sources, spans, named, topic_positions,
+                                             records, made, parts, pieces, taken);
+}
+
+std::size_t fetch_answer::lists::kept_bytes() const noexcept {
+  return records.kept_bytes() + [](const auto&... each) {
+    return ((each.capacity() * sizeof(each.front())) + ...);
+  }(replies, sources, spans, named, topic_positions, made, parts, pieces, taken);
+}
+
+// The head of a batch is never lent, and outgoing_records writes into nothing else.
+void fetch_answer::add_spans(byte_span data, std::span<const runtime::lent_memory::stretch>& lent) {
+  static_assert(wire::kafka::batch_head_bytes <= runtime::lent_memory::head_bytes);
+  const std::less<const std::byte*> before;
+  while (!lent.empty() && !before(lent.front().hole, data.data()) &&
+         before(lent.front().hole, data.data() + data.size())) {
+    const auto& [hole, bytes] = lent.front();
+    const auto copied = static_cast<std::size_t>(hole - data.data());
+    if (copied > 0)
+      lists_->spans.push_back(data.first(copied));
+    lists_->spans.emplace_back(const_cast<std::byte*>(bytes.data()), bytes.size());
+    data = data.subspan(copied + bytes.size());
+    lent = lent.subspan(1);
+  }
+  if (!data.empty())
+    lists_->spans.push_back(data);
+}
+
 void fetch_answer::add_shard(const fetched_partitions::shard_answer& from) {
   auto& reply = *from.reply;
+  std::span<const runtime::lent_memory::stretch> lent{reply.lent.stretches};
+  borrows_ = borrows_ || !lent.empty();
   for (const auto& part : reply.parts) {
-    auto& to = sources_[from.parts[part.at]];
+    auto& to = lists_->sources[from.parts[part.at]];
     to.came = part.became != read_part::outcome::nothing;
     if (part.became == read_part::outcome::refused)
       to.error = wire::kafka::code_of_fetch(part.refusal);
@@ -79,17 +136,18 @@ void fetch_answer::add_shard(const fetched_partitions::shard_answer& from) {
       continue;
     to.batches = part.batch_count;
     to.in_term = part.records.in_term;
-    to.first_span = spans_.size();
+    to.first_span = lists_->spans.size();
     std::size_t skip = part.begin + wire::partition_front_bytes(both_ends_);
     auto left = part.bytes - wire::partition_front_bytes(both_ends_);
     for (std::size_t i = part.buffer; i < reply.buffers.size() && left > 0; ++i, skip = 0) {
       const auto some = std::min<std::size_t>(reply.sizes[i] - skip, left);
       auto* const data = reply.buffers[i].data() + (i == 0 ? reply_headroom : 0);
-      spans_.push_back({data + skip, some});
+      add_spans({data + skip, some}, lent);
       left -= some;
     }
-    to.spans = spans_.size() - to.first_span;
+    to.spans = lists_->spans.size() - to.first_span;
   }
+  LANCE_CHECK(lent.empty(), lent.size()); // A hole would leave with the bytes of an earlier reply.
 }
 
 void fetch_answer::add_node(const fetched_partitions::node_answer& from,
@@ -100,7 +158,7 @@ void fetch_answer::add_node(const fetched_partitions::node_answer& from,
     return;
   for (std::uint32_t at = 0; at < reply->size(); ++at) {
     const auto answer = (*reply)[at];
-    auto& to = sources_[from.parts[answer.partition]];
+    auto& to = lists_->sources[from.parts[answer.partition]];
     to.came = true;
     if (answer.outcome == wire::partition_outcome::refused) {
       to.error = wire::kafka::code_of_fetch(wire::parse_error(as_text(answer.payload)).code);
@@ -117,17 +175,17 @@ void fetch_answer::add_node(const fetched_partitions::node_answer& from,
     to.log_start = record_as_offset(head.start_record);
     to.batches = head.batch_count;
     to.in_term = term{head.leader_epoch};
-    to.first_span = spans_.size();
+    to.first_span = lists_->spans.size();
     to.spans = 1;
     const auto begin = static_cast<std::size_t>(read->data.data() - frame.data());
-    spans_.push_back(byte_span{frame}.subspan(begin, read->data.size()));
+    lists_->spans.push_back(byte_span{frame}.subspan(begin, read->data.size()));
   }
 }
 
 // Clients believe the high watermark of every partition, also of those that were not read.
 void fetch_answer::add_ends(const fetched_partitions& from) {
   for (std::size_t number = 0; number < from.ends.size(); ++number) {
-    auto& to = sources_[number];
+    auto& to = lists_->sources[number];
     if (to.came || !from.ends[number])
       continue;
     to.came = true;
@@ -141,21 +199,21 @@ void fetch_answer::add_refused(const fetched_partitions& from) {
   for (const auto number : from.refused) {
     const auto why = wire::parse_error(from.asked[number].refusal).code;
     // A topic that is over its quota has nothing now.
-    sources_[number].came = why != errc::throttled;
-    if (sources_[number].came)
-      sources_[number].error = wire::kafka::code_of_fetch(why);
+    lists_->sources[number].came = why != errc::throttled;
+    if (lists_->sources[number].came)
+      lists_->sources[number].error = wire::kafka::code_of_fetch(why);
   }
 }
 
 // Places ascend with numbers and are never lower, so each source moves to a place that is free.
 void fetch_answer::place_sources(fetch_session& list) {
-  const auto asked = sources_.size();
-  sources_.resize(list.partitions().size());
-  if (asked < sources_.size())
+  const auto asked = lists_->sources.size();
+  lists_->sources.resize(list.partitions().size());
+  if (asked < lists_->sources.size())
     for (auto number = asked; number-- > 0;)
-      std::swap(sources_[number], sources_[list.place_of(number)]);
-  for (std::size_t place = 0; place < sources_.size(); ++place) {
-    auto& to = sources_[place];
+      std::swap(lists_->sources[number], lists_->sources[list.place_of(number)]);
+  for (std::size_t place = 0; place < lists_->sources.size(); ++place) {
+    auto& to = lists_->sources[place];
     auto& one = list.partitions()[place];
     if (!one.log) {
       to.came = true;
@@ -180,32 +238,33 @@ void fetch_answer::choose_partitions(fetch_session& list) {
   const auto& partitions = list.partitions();
   for (std::size_t place = 0; refusal_ == error_code::none && place < partitions.size(); ++place) {
     const auto& to = partitions[place];
-    const auto& from = sources_[place];
+    const auto& from = lists_->sources[place];
     const bool news =
         from.came && (from.batches > 0 || from.error != error_code::none ||
                       from.high_watermark != to.high_watermark ||
                       from.last_stable != to.last_stable || from.log_start != to.log_start);
     if (!list.incremental() || news || !to.told)
-      named_.push_back(place);
+      lists_->named.push_back(place);
   }
   // The order is that of the request, but a topic is named only once.
-  std::vector<std::uint64_t> topic_positions(list.topics().size(), ~std::uint64_t{0});
-  for (const auto place : named_) {
+  auto& topic_positions = lists_->topic_positions;
+  topic_positions.assign(list.topics().size(), ~std::uint64_t{0});
+  for (const auto place : lists_->named) {
     auto& first = topic_positions[partitions[place].topic];
     first = std::min(first, partitions[place].position);
   }
   const auto rank_of = [&](std::size_t place) {
     return std::pair{topic_positions[partitions[place].topic], partitions[place].position};
   };
-  if (!std::ranges::is_sorted(named_, {}, rank_of))
-    std::ranges::sort(named_, {}, rank_of);
+  if (!std::ranges::is_sorted(lists_->named, {}, rank_of))
+    std::ranges::sort(lists_->named, {}, rank_of);
 }
 
 void fetch_answer::write_head(wire::kafka::writer& io, fetch_session& list) {
-  made_.resize(wire::kafka::length_bytes);
+  lists_->made.resize(wire::kafka::length_bytes);
   io(asked_.correlation);
   io.end();
-  throttle_at_ = made_.size();
+  throttle_at_ = lists_->made.size();
   io(std::int32_t{0});
   if (asked_.version >= has_session) {
     if (refusal_ != error_code::none)
@@ -213,9 +272,9 @@ void fetch_answer::write_head(wire::kafka::writer& io, fetch_session& list) {
     io(static_cast<std::int16_t>(refusal_));
     io(refusal_ == error_code::none ? list.session() : std::int32_t{0});
   }
-  const auto topic_of = [&](std::size_t at) { return list.partitions()[named_[at]].topic; };
+  const auto topic_of = [&](std::size_t at) { return list.partitions()[lists_->named[at]].topic; };
   std::size_t topics = 0;
-  for (std::size_t at = 0; at < named_.size(); ++at)
+  for (std::size_t at = 0; at < lists_->named.size(); ++at)
     topics += at == 0 || topic_of(at) != topic_of(at - 1) ? 1 : 0;
   io.begin_list(topics);
 }
@@ -223,18 +282,20 @@ void fetch_answer::write_head(wire::kafka::writer& io, fetch_session& list) {
 void fetch_answer::write_some(fetch_session& list) {
   if (std::exchange(by_number_, false))
     return place_sources(list);
-  wire::kafka::writer io{made_, asked_.version, asked_.version >= fetch_response::api.flexible};
-  if (made_.empty()) {
+  wire::kafka::writer io{lists_->made, asked_.version,
+                         asked_.version >= fetch_response::api.flexible};
+  if (lists_->made.empty()) {
     choose_partitions(list);
     write_head(io, list);
   }
   auto& partitions = list.partitions();
-  const auto step_end = std::min(named_.size(), written_ + partitions_per_step);
+  const auto step_end = std::min(lists_->named.size(), written_ + partitions_per_step);
   while (written_ < step_end) {
-    const auto place = named_[written_];
+    const auto place = lists_->named[written_];
     if (written_ == topic_end_) {
       const auto which = partitions[place].topic;
-      while (topic_end_ < named_.size() && partitions[named_[topic_end_]].topic == which)
+      while (topic_end_ < lists_->named.size() &&
+             partitions[lists_->named[topic_end_]].topic == which)
         ++topic_end_;
       if (asked_.version < has_topic_ids)
         io(std::string_view{list.topics()[which].name});
@@ -242,14 +303,15 @@ void fetch_answer::write_some(fetch_session& list) {
         io(list.topics()[which].id);
       io.begin_list(topic_end_ - written_);
     }
-    write_partition(io, partitions[place], sources_[place]);
+    write_partition(io, partitions[place], lists_->sources[place]);
     if (++written_ == topic_end_)
       io.end();
   }
-  if (written_ < named_.size())
+  if (written_ < lists_->named.size())
     return;
   io.end();
-  named_ = std::vector<std::size_t>{};
+  if (list.is_wide())
+    lists_->named = std::vector<std::size_t>{};
   cut_pieces();
 }
 
@@ -263,58 +325,70 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
     to.log_start = from.log_start;
   }
   to.told = true;
-  records_.take(std::span{spans_}.subspan(from.first_span, from.spans), from.batches, from.in_term);
-  const auto bytes = records_.bytes();
-  if (bytes > 0)
-    taken_.push_back({*to.log, bytes});
+  lists_->records.take(std::span{lists_->spans}.subspan(from.first_span, from.spans), from.batches,
+                       from.in_term);
+  const auto bytes = lists_->records.bytes();
+  if (bytes > 0) {
+    if (std::exchange(taken_topic_, to.topic) != to.topic)
+      lists_->taken.push_back({*to.log, 0});
+    lists_->taken.back().bytes += bytes;
+  }
   if (from.error != error_code::none) {
     errors_.push_back(from.error);
     last_failed_ = {to.topic, to.log};
   }
-  io(to.index);
-  io(static_cast<std::int16_t>(from.error));
+  std::array<std::byte, sizeof to.index + sizeof(std::int16_t) + 3 * sizeof(std::int64_t)> numbers;
+  auto* end = numbers.data();
+  const auto add = [&end](auto number) {
+    wire::kafka::store_be(end, number);
+    end += sizeof number;
+  };
+  add(to.index);
+  add(static_cast<std::int16_t>(from.error));
   const bool failed = from.error != error_code::none; // Kafka has no offsets beside an error.
-  io(failed ? std::int64_t{-1} : to.high_watermark);
-  io(failed ? std::int64_t{-1} : to.last_stable);
+  add(failed ? std::int64_t{-1} : to.high_watermark);
+  add(failed ? std::int64_t{-1} : to.last_stable);
   if (io.version >= has_log_start)
-    io(failed ? std::int64_t{-1} : to.log_start);
+    add(failed ? std::int64_t{-1} : to.log_start);
+  lists_->made.insert(lists_->made.end(), numbers.data(), end);
   io.begin_list(0); // No aborted transactions are listed: their records have been removed.
   if (io.version >= has_read_replica)
     io(std::int32_t{-1});
   io.begin_bytes(bytes);
-  for (const auto& each : records_.pieces())
+  for (const auto& each : lists_->records.pieces())
     put(each);
   io.end();
 }
 
 void fetch_answer::put(byte_view records) {
-  if (records.size() < copied_bytes)
-    made_.insert(made_.end(), records.begin(), records.end());
+  if (records.size() < (borrows_ ? copied_gathered_bytes : copied_bytes))
+    lists_->made.insert(lists_->made.end(), records.begin(), records.end());
   else
-    parts_.push_back({made_.size(), records});
+    lists_->parts.push_back({lists_->made.size(), records});
 }
 
 void fetch_answer::cut_pieces() {
-  parts_.push_back({made_.size(), {}});
-  auto total = std::uint64_t{made_.size()};
-  for (const auto& each : parts_)
+  lists_->parts.push_back({lists_->made.size(), {}});
+  auto total = std::uint64_t{lists_->made.size()};
+  for (const auto& each : lists_->parts)
     total += each.records.size();
-  wire::kafka::store_be(made_.data(),
+  wire::kafka::store_be(lists_->made.data(),
                         static_cast<std::uint32_t>(total - wire::kafka::length_bytes));
   const auto add = [this](byte_view some) {
-    for (; !some.empty(); some = some.subspan(pieces_.back().size()))
-      pieces_.push_back(some.first(std::min(some.size(), piece_bytes)));
+    for (; !some.empty(); some = some.subspan(lists_->pieces.back().size()))
+      lists_->pieces.push_back(some.first(std::min(some.size(), piece_bytes)));
   };
   std::size_t sent = 0;
-  for (const auto& each : parts_) {
-    add(byte_view{made_}.subspan(sent, each.made_to - sent));
+  for (const auto& each : lists_->parts) {
+    add(byte_view{lists_->made}.subspan(sent, each.made_to - sent));
     sent = each.made_to;
     add(each.records);
   }
 }
 
 bool fetch_answer::lends() const noexcept {
-  return std::ranges::any_of(replies_, [](const auto& each) { return !each->buffers.empty(); });
+  return std::ranges::any_of(lists_->replies,
+                             [](const auto& each) { return !each->buffers.empty(); });
 }
 
 } // namespace lance::actors::kafka

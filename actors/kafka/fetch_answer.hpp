@@ -5,7 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -17,36 +17,42 @@
 namespace lance::actors::kafka {
 
 class fetch_answer {
+  struct lists;
+
  public:
+  /// The answers of a lane pass the memory of their lists on to each other.
+  using spare_lists = std::vector<std::unique_ptr<lists>>;
+
   /// `from` was read with positions of records, with formats, and with room for the heads in
   /// front of each partition's batches. The list learns where its partitions end.
   fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
-               fetched_partitions&& from);
+               fetched_partitions&& from, std::shared_ptr<spare_lists> spares = nullptr);
   /// Without any records.
   fetch_answer(const wire::kafka::request_head& asked, fetch_session& list)
       : fetch_answer(asked, list, fetched_partitions{}) {}
   /// Refused: the session, or else each partition.
   fetch_answer(const wire::kafka::request_head& asked, fetch_session& list,
                wire::kafka::error_code why);
+  ~fetch_answer();
   fetch_answer(const fetch_answer&) = delete;
   fetch_answer& operator=(const fetch_answer&) = delete;
 
   /// The constructors do not write the answer of a wide session. Until this is true, the owner
   /// calls only write_some().
-  [[nodiscard]] bool is_written() const noexcept { return !pieces_.empty(); }
+  [[nodiscard]] bool is_written() const noexcept { return !lists_->pieces.empty(); }
   /// Writes the next few partitions. `list` must not change between the calls.
   void write_some(fetch_session& list);
 
-  /// The pieces leave in this order, in a send each. They live as long as this answer.
-  [[nodiscard]] const std::vector<byte_view>& pieces() const noexcept { return pieces_; }
+  /// The pieces leave in this order. They live as long as this answer.
+  [[nodiscard]] const std::vector<byte_view>& pieces() const noexcept { return lists_->pieces; }
   /// It lies in buffers that other readers may wait for.
   [[nodiscard]] bool lends() const noexcept;
   struct taken_bytes {
     log_id log;
     std::uint64_t bytes = 0;
   };
-  /// What counts against quotas.
-  [[nodiscard]] const std::vector<taken_bytes>& taken() const noexcept { return taken_; }
+  /// These bytes count against quotas. One log stands for adjacent partitions of its topic.
+  [[nodiscard]] const std::vector<taken_bytes>& taken() const noexcept { return lists_->taken; }
   /// Returns the error codes that the response has, for the metrics.
   [[nodiscard]] const std::vector<wire::kafka::error_code>& errors() const noexcept {
     return errors_;
@@ -60,7 +66,7 @@ class fetch_answer {
   }
   /// How long the client is to pause; before the answer leaves.
   void set_throttle(std::int32_t ms) noexcept {
-    wire::kafka::store_be(made_.data() + throttle_at_, ms);
+    wire::kafka::store_be(lists_->made.data() + throttle_at_, ms);
   }
 
  private:
@@ -73,15 +79,34 @@ class fetch_answer {
     std::int64_t log_start = -1;
     std::uint32_t batches = 0;
     term in_term{};             ///< of all of them
-    std::size_t first_span = 0; ///< where their entries and payloads lie, in spans_
+    std::size_t first_span = 0; ///< where their entries and payloads lie, in lists::spans
     std::size_t spans = 0;
   };
-  /// A stretch of the answer consists of bytes in made_, and of the records behind them.
+  /// A stretch of the answer consists of bytes in lists::made, and of the records behind them.
   struct stretch {
     std::size_t made_to = 0; ///< all that was made up to here goes before
     byte_view records{};
   };
 
+  struct lists {
+    void clear() noexcept;
+    [[nodiscard]] std::size_t kept_bytes() const noexcept;
+
+    std::vector<runtime::message_ref<read_reply>> replies;
+    std::vector<source> sources; ///< by partition of the list
+    std::vector<byte_span> spans;
+    std::vector<std::size_t> named; ///< The response names the partitions at these places.
+    std::vector<std::uint64_t> topic_positions;
+    outgoing_records records; ///< of the partition that is being written, and what was converted
+    std::vector<std::byte> made;
+    std::vector<stretch> parts;
+    std::vector<byte_view> pieces;
+    std::vector<taken_bytes> taken;
+  };
+
+  [[nodiscard]] static std::unique_ptr<lists> take_lists(spare_lists* spares);
+  /// Adds data of a reply, and puts the lent bytes in the place of its holes.
+  void add_spans(byte_span data, std::span<const runtime::lent_memory::stretch>& lent);
   void add_shard(const fetched_partitions::shard_answer& from);
   void add_node(const fetched_partitions::node_answer& from, std::vector<std::byte>& frame);
   void add_ends(const fetched_partitions& from);
@@ -95,23 +120,18 @@ class fetch_answer {
   void cut_pieces();
 
   wire::kafka::request_head asked_;
+  std::shared_ptr<spare_lists> spares_;
+  std::unique_ptr<lists> lists_;
   wire::kafka::error_code refusal_{}; ///< The whole fetch is refused with this error.
-  std::vector<std::size_t> named_;    ///< The response names the partitions at these places.
-  std::size_t written_ = 0;           ///< So many entries of named_ are written.
-  std::size_t topic_end_ = 0;         ///< The topic that is being written ends here in named_.
-  std::vector<runtime::message_ref<read_reply>> replies_;
-  std::deque<std::vector<std::byte>> frames_; ///< of other nodes
-  std::vector<source> sources_;               ///< by partition of the list
-  bool by_number_ = false; ///< Until place_sources(), sources_ are in the order of the node.
+  std::size_t written_ = 0;           ///< So many entries of lists::named are written.
+  std::size_t topic_end_ = 0;         ///< The topic that is being written ends here in that list.
+  std::vector<std::vector<std::byte>> frames_; ///< of other nodes
+  bool by_number_ = false; ///< Until place_sources(), the sources are in the order of the node.
   bool both_ends_ = false; ///< as in fetched_partitions
   bool uncommitted_ = false;
-  std::vector<byte_span> spans_;
-  outgoing_records records_; ///< of the partition that is being written, and what was converted
-  std::vector<std::byte> made_;
-  std::size_t throttle_at_ = 0; ///< in made_
-  std::vector<stretch> parts_;
-  std::vector<byte_view> pieces_;
-  std::vector<taken_bytes> taken_;
+  bool borrows_ = false;                     ///< Some records lie in the cache of a shard.
+  std::size_t throttle_at_ = 0;              ///< in lists::made
+  std::optional<std::uint32_t> taken_topic_; ///< The last entry of lists::taken counts this topic.
   std::vector<wire::kafka::error_code> errors_;
   std::optional<failed_partition> last_failed_;
 };

@@ -198,16 +198,27 @@ std::uint32_t fetch_session::topic_at(topic wanted) {
   return at->second;
 }
 
+std::pair<std::size_t, bool> fetch_session::find_or_add(std::uint32_t which, std::int32_t index) {
+  constexpr std::uint32_t topic_stride = 41;
+  auto& guess = guessed_places_[(which * topic_stride + static_cast<std::uint32_t>(index)) %
+                                guessed_places_.size()];
+  if (guess < partitions_.size() && partitions_[guess].topic == which &&
+      partitions_[guess].index == index)
+    return {guess, false};
+  const auto [at, fresh] = places_.try_emplace({which, index}, partitions_.size());
+  if (fresh) { // its turn comes after that of the partitions that were passed over
+    partitions_.push_back({.topic = which, .index = index, .served_in = 2 * requests_ - 1});
+    known_ = false;
+  }
+  guess = static_cast<std::uint16_t>(at->second);
+  return {at->second, fresh};
+}
+
 void fetch_session::put(std::uint32_t which,
                         std::span<const fetch_request::fetch_topic::fetch_partition> wanted) {
   for (const auto& each : wanted) {
-    const auto [at, fresh] = places_.try_emplace({which, each.partition}, partitions_.size());
-    if (fresh) { // its turn comes after that of the partitions that were passed over
-      partitions_.push_back(
-          {.topic = which, .index = each.partition, .served_in = 2 * requests_ - 1});
-      known_ = false;
-    }
-    auto& one = partitions_[at->second];
+    const auto [place, fresh] = find_or_add(which, each.partition);
+    auto& one = partitions_[place];
     if (std::exchange(one.dropped, false) || fresh)
       one.position = positions_++;
     const auto max_bytes = static_cast<std::uint32_t>(std::max(each.partition_max_bytes, 0));
@@ -305,6 +316,9 @@ std::optional<wire::fetch_partitions_request> fetch_session::next(std::uint32_t 
   request.gaps = format_level >= runtime::compaction_level;
   request.goes_on = known_;
   if (known_) {
+    constexpr std::size_t usual_moves = 40; // So many still fit into a small allocation.
+    if (asked_.size() > 1)
+      request.partitions.reserve(std::min(asked_.size(), usual_moves));
     for (std::size_t number = 0; number < asked_.size(); ++number)
       if (auto& one = partitions_[asked_[number]]; std::exchange(one.moved, false))
         request.partitions.push_back(wanted_from(one, log_id{static_cast<std::uint32_t>(number)}));

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory_resource>
@@ -136,6 +137,8 @@ class fetch_session {
   /// Returns false if the request is refused, and the caller has to clear the session.
   [[nodiscard]] bool end_request();
   [[nodiscard]] std::uint32_t topic_at(topic wanted);
+  /// Returns the place of a partition in partitions_, and adds the partition if it is new.
+  [[nodiscard]] std::pair<std::size_t, bool> find_or_add(std::uint32_t which, std::int32_t index);
   /// Counts the memory of the partitions against the share. False: it does not fit.
   [[nodiscard]] bool reserve();
   /// The number of the partition that the node is to read first.
@@ -156,6 +159,8 @@ class fetch_session {
   std::vector<partition> partitions_;
   std::pmr::monotonic_buffer_resource places_memory_;
   std::pmr::map<std::pair<std::uint32_t, std::int32_t>, std::size_t> places_{&places_memory_};
+  /// A partition was last found at this place, by a hash of its name. A right guess saves a search.
+  std::array<std::uint16_t, 256> guessed_places_{};
   std::vector<std::size_t> asked_; ///< the partitions that the node knows, in its order
   /// The edition of the leaders by which no partition is fenced.
   std::optional<std::uint64_t> unfenced_in_;

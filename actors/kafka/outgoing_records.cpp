@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "actors/kafka/epochs.hpp"
+#include "wire/batch_commands.hpp"
 #include "wire/byte_layout.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/lwp_records.hpp"
@@ -46,7 +47,11 @@ class span_cursor {
 };
 
 // Writes into the bytes that begin at `at` of what the spans hold together.
-void overwrite(std::span<const byte_span> spans, std::size_t at, byte_view what) noexcept {
+inline void overwrite(std::span<const byte_span> spans, std::size_t at, byte_view what) noexcept {
+  if (!spans.empty() && spans.front().size() >= at + what.size()) {
+    std::memcpy(spans.front().data() + at, what.data(), what.size());
+    return;
+  }
   for (const auto& each : spans) {
     if (what.empty())
       return;
@@ -91,7 +96,7 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
   cursor.take(batches * wire::batch_entry_bytes, [&](byte_span some) { entries = some; });
   std::array<std::byte, sizeof no_epoch> epoch;
   wire::kafka::store_be(epoch.data(), epoch_of(in_term));
-  std::vector<byte_span> payload;
+  auto& payload = payload_;
   std::optional<wire::kafka::batch_head> last_blank;
   // A copy of a compacted log has blank batches for its gaps. The next batch takes the consumer
   // past them, and kafka-go would deliver a marker as a record of a topic without transactions.
@@ -144,15 +149,6 @@ void outgoing_records::add_abort_marker(const wire::kafka::batch_head& blank) {
   wire::kafka::store_be(made.data(), blank.last_offset());
   wire::kafka::store_be(made.data() + epoch_at, blank.leader_epoch);
   add(made);
-}
-
-void outgoing_records::take(const read_reply& read) {
-  std::vector<byte_span> all;
-  for (std::size_t i = 0; i < read.buffers.size(); ++i)
-    all.push_back({read.buffers[i].data() + (i == 0 ? reply_headroom : 0), read.sizes[i]});
-  if (read.compacted)
-    all.front() = all.front().subspan(wire::compaction_bounds_bytes);
-  take(all, read.batch_count, read.records.in_term);
 }
 
 std::uint64_t outgoing_records::bytes() const noexcept {

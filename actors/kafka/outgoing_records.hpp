@@ -8,12 +8,11 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <span>
 #include <vector>
 
-#include "actors/messages/read_messages.hpp"
 #include "runtime/bytes.hpp"
+#include "runtime/types.hpp"
 #include "wire/kafka/record_batch.hpp"
 
 namespace lance::actors::kafka {
@@ -22,10 +21,15 @@ class outgoing_records {
  public:
   /// What lies in `from` are so many entries in one piece, and behind them the payloads, both as of
   /// a batches_head. The records are what came last, until the next call; what is converted stays.
-  /// All batches are of one term.
+  /// All batches are of one term. Only the first 16 bytes of a batch are changed.
   void take(std::span<const byte_span> from, std::uint32_t batches, term in_term);
-  /// The same of a whole read.
-  void take(const read_reply& read);
+  /// Frees what was converted.
+  void clear() noexcept { converted_.clear(); }
+  /// Returns the memory that clear() keeps.
+  [[nodiscard]] std::size_t kept_bytes() const noexcept {
+    return (pieces_.capacity() + payload_.capacity()) * sizeof(byte_span) +
+           converted_.capacity() * sizeof(std::vector<std::byte>);
+  }
 
   [[nodiscard]] std::span<const byte_span> pieces() const noexcept { return pieces_; }
   [[nodiscard]] std::uint64_t bytes() const noexcept;
@@ -35,7 +39,8 @@ class outgoing_records {
   void add_abort_marker(const wire::kafka::batch_head& blank);
 
   std::vector<byte_span> pieces_;
-  std::deque<std::vector<std::byte>> converted_;
+  std::vector<byte_span> payload_; ///< The batch in work lies here.
+  std::vector<std::vector<std::byte>> converted_;
 };
 
 } // namespace lance::actors::kafka

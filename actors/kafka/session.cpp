@@ -11,6 +11,7 @@
 #include "actors/net/partitions_body.hpp"
 #include "actors/net/socket_ends.hpp"
 #include "cluster/security/quota.hpp"
+#include "runtime/block_cache.hpp"
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "wire/error_reply.hpp"
@@ -374,7 +375,9 @@ void session::answer(fetched_partitions what) {
       relayed += each.frame.size();
     if (relayed > send_buffer_bytes && !connection_.keep_answer(relayed))
       what.nodes.clear(); // too many lie there for slow clients: asked again, they come again
-    fetched_ = std::make_shared<fetch_answer>(head_, fetch_session_, std::move(what));
+    fetched_ =
+        std::allocate_shared<fetch_answer>(runtime::block_allocator<fetch_answer>{}, head_,
+                                           fetch_session_, std::move(what), tools_->answer_lists);
     if (fetched_->is_written())
       charge_fetched();
   } else {
@@ -511,20 +514,15 @@ void session::charge_fetched() {
 }
 
 task<> session::fetch_from_node(wire::fetch_partitions_request wanted) {
-  const auto payload = encode(wanted);
-  const byte_view piece{payload};
-  const auto header =
-      wire::seal(wire::control_header(wire::command::fetch_partitions), sums, payload);
-  const client_frame frame{header, sums, {&piece, 1}};
   for (;;) {
-    const auto quota_ns = host_.quota_wait(connection_, frame);
+    const auto quota_ns = host_.fetch_quota_wait(connection_, wanted);
     if (quota_ns == 0 || !host_.hold_for_quota(connection_, quota_ns))
       break; // partitions that are over their quota have nothing then
     co_await input_.again();
   }
   resumes_fetch_ = wanted.goes_on;
   fetching_ = true;
-  while (!host_.request(connection_, frame)) {
+  while (!host_.fetch(connection_, wanted)) {
     host_.wants_memory(connection_);
     co_await input_.again();
   }
@@ -540,8 +538,7 @@ void session::send_fetched() {
   for (const auto code : answer->errors())
     count_error(number_of(code));
   auto& body = connection_.body();
-  for (const auto piece : answer->pieces())
-    body.add(piece);
+  body.add(std::span{answer->pieces()});
   body.hold(answer, answer->lends());
   connection_.send_body();
 }

@@ -1,7 +1,7 @@
 // Kafka's protocol on a client connection. One coroutine reads requests in their order: batches of
-// Produce go on their way as they arrive, a Fetch becomes one of LWP's, and every other request has
-// a handler in request_table.hpp. Responses leave in the order of the requests; only produce
-// requests are carried out side by side.
+// Produce go on their way as they arrive, a Fetch goes to the node's fetches, and every other
+// request has a handler in request_table.hpp. Responses leave in the order of the requests; only
+// produce requests are carried out side by side.
 #pragma once
 
 #include <algorithm>
@@ -38,6 +38,8 @@ struct lane_tools {
   options chosen;
   event_limit refusals;
   lane_request_metrics* metrics = nullptr;
+  std::shared_ptr<fetch_answer::spare_lists> answer_lists =
+      std::make_shared<fetch_answer::spare_lists>();
   std::mt19937_64 random{std::random_device{}()};
 };
 

@@ -10,9 +10,17 @@
 #include <optional>
 #include <utility>
 
+#include "runtime/block_cache.hpp"
+
 namespace lance::actors::kafka {
 
 struct task_promise_base {
+  // Each request makes several frames.
+  static void* operator new(std::size_t bytes) { return runtime::take_block(bytes); }
+  static void operator delete(void* frame, std::size_t bytes) noexcept {
+    runtime::return_block(frame, bytes);
+  }
+
   struct back_to_caller {
     [[nodiscard]] bool await_ready() const noexcept { return false; }
     template <class Promise>

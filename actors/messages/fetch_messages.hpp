@@ -91,6 +91,7 @@ struct read_logs {
   bool whole_first = false;      ///< the first batch of all is read even above the limits
   bool formats = false;          ///< as in data_fetch
   bool gaps = false;
+  bool lends = false;
   bool waits_for_buffers = true; ///< as in read_request
   std::vector<log> logs;
 };

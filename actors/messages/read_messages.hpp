@@ -11,6 +11,7 @@
 
 #include "actors/messages/reply_address.hpp"
 #include "runtime/buffer_pool.hpp"
+#include "runtime/lent_memory.hpp"
 #include "runtime/owned_message.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
@@ -40,6 +41,7 @@ struct data_fetch {
   bool whole_first = true;       ///< The first batch is read even above max_bytes.
   bool formats = false;          ///< Batch entries say which payloads are record batches.
   bool gaps = false;             ///< The client reads compacted parts and sparse batches.
+  bool lends = false;            ///< The reply may have holes: see read_reply::lent.
 
   void start_at(const wire::read_position& position) noexcept {
     if (const auto* number = std::get_if<record_number>(&position))
@@ -164,8 +166,10 @@ struct read_reply {
       buffers; ///< data from `reply_headroom` in the first, from 0 in the others
   std::vector<std::uint32_t> sizes; ///< bytes of data in each
   std::vector<summed_stretch> sums; ///< in order; places in the data of all buffers together
-  std::vector<read_part> parts;     ///< of kind `partitions`
-  std::uint16_t shard = 0;          ///< the same
+  /// The cache has lent these bytes of the data, and the buffers have holes in their place.
+  runtime::lent_memory lent;
+  std::vector<read_part> parts; ///< of kind `partitions`
+  std::uint16_t shard = 0;      ///< the same
   std::uint64_t received_ns = 0;
 
   read_reply() {
@@ -176,6 +180,7 @@ struct read_reply {
     buffers.clear();
     sizes.clear();
     sums.clear();
+    lent.cut({});
     parts.clear();
     batch_count = 0;
     catching_up = compacted = false;

@@ -229,9 +229,11 @@ void connection::send(byte_view bytes) {
 }
 
 void connection::send_piece() {
-  const auto piece = body_.next();
-  if (!piece.empty())
-    return send(piece);
+  if (const auto pieces = body_.unsent(); !pieces.empty()) {
+    sending_ = true;
+    send_began_ns_ = host_.now_ns();
+    return body_.advance(handle_->send_some(pieces, long_reply::send_bytes_max));
+  }
   replied();
   drop_body();
   sending_body_ = false;

@@ -1,9 +1,10 @@
-// A reply that no send buffer takes, on its way out: pieces that leave in a send each, from where
+// A reply that no send buffer takes, on its way out: pieces that leave from where
 // they lie, and what keeps them there.
 #pragma once
 
 #include <algorithm>
 #include <memory>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -14,13 +15,22 @@ namespace lance::actors {
 /// Owned by one connection and used for one reply after the other; one thread.
 class long_reply {
  public:
-  void add(byte_view piece) { pieces_.push_back(piece); }
+  /// No send takes more than this, unless a piece is longer: each send has its own time to leave.
+  static constexpr std::size_t send_bytes_max = 256 * KiB;
+
+  void add(byte_view piece) {
+    if (!piece.empty())
+      pieces_.push_back(piece);
+  }
+  /// None of the pieces is empty.
+  void add(std::span<const byte_view> pieces) {
+    pieces_.insert(pieces_.end(), pieces.begin(), pieces.end());
+  }
   /// A whole reply. Each part of it has its own time to leave.
   void add(std::vector<std::byte> frame) {
-    constexpr std::size_t part_bytes = 256 * KiB;
     frame_ = std::move(frame);
     for (byte_view left{frame_}; !left.empty(); left = left.subspan(pieces_.back().size()))
-      add(left.first(std::min(part_bytes, left.size())));
+      add(left.first(std::min(send_bytes_max, left.size())));
   }
   /// The pieces lie in the buffers of this read, and others may wait for them.
   void hold(runtime::message_ref<read_reply> read) {
@@ -33,14 +43,18 @@ class long_reply {
     lends_ = lends;
   }
 
-  /// The piece that leaves next; empty: all have left.
-  [[nodiscard]] byte_view next() noexcept {
-    return next_ < pieces_.size() ? pieces_[next_++] : byte_view{};
+  [[nodiscard]] std::span<const byte_view> unsent() const noexcept {
+    return std::span{pieces_}.subspan(next_);
   }
+  /// The socket has taken so many of the unsent pieces.
+  void advance(std::size_t pieces) noexcept { next_ += pieces; }
   [[nodiscard]] bool lends() const noexcept { return lends_; }
   /// Memory of a reply that was added whole.
   [[nodiscard]] std::size_t frame_bytes() const noexcept { return frame_.capacity(); }
   void clear() noexcept {
+    constexpr std::size_t kept_pieces = 256; // An idle connection keeps 4 KiB at most.
+    if (pieces_.capacity() > kept_pieces)
+      pieces_ = std::vector<byte_view>{};
     pieces_.clear();
     frame_ = std::vector<std::byte>{}; // frees its memory, which `= {}` does not
     read_.reset();

@@ -124,6 +124,9 @@ class network_actor final : public runtime::resident_actor<>,
   std::uint64_t quota_debt_ns(connection& of, bool batches) override;
   void count_fetched(connection& by, log_id log, std::uint64_t bytes) override;
   bool request(connection& from, const client_frame& frame) override;
+  std::uint64_t fetch_quota_wait(connection& from,
+                                 const wire::fetch_partitions_request& wanted) override;
+  bool fetch(connection& from, const wire::fetch_partitions_request& wanted) override;
   void wants_memory(connection& which) override;
   void wants_assembly(connection& which) override;
   [[nodiscard]] node_view view() const override {
@@ -222,6 +225,7 @@ class network_actor final : public runtime::resident_actor<>,
 
   // network_fetches.cpp
   bool fetch_partitions(connection& from, byte_view payload);
+  void begin_fetch(connection& from, const wire::fetch_partitions_request& request, bool lends);
   /// The pools that connections wait for at this moment.
   [[nodiscard]] connection::scarcity scarce_pools();
   /// `reads`: records, not only where the partitions begin and end.
@@ -231,6 +235,8 @@ class network_actor final : public runtime::resident_actor<>,
                                              bool reads = true);
   [[nodiscard]] std::uint64_t fetch_wait_ns(connection& from, std::uint32_t topic);
   [[nodiscard]] std::uint64_t least_fetch_wait_ns(connection& from, byte_view payload);
+  [[nodiscard]] std::uint64_t least_fetch_wait_ns(connection& from,
+                                                  const wire::fetch_partitions_request& request);
 
   // network_stalls.cpp
   /// Notes the command, and how long it may wait before that is a stall.
@@ -354,6 +360,7 @@ class network_actor final : public runtime::resident_actor<>,
   quota_timer quota_timer_{*this};
   std::vector<connection*> over_quota_; // wait until their time
   partition_fetches fetches_;
+  std::vector<partition_fetches::move> moved_; // Each continued fetch uses this memory.
   fetch_timer fetch_timer_{*this};
   event_limit fetch_lines_;
   event_limit quota_lines_;

@@ -34,50 +34,71 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                     : "invalid FetchPartitions request: the payload does not match the command");
     return true;
   }
-  from.expect_wait(request->max_wait_ms * ms_in_ns);
-  from.client.activity.fetches = request->max_bytes > 0;
+  begin_fetch(from, *request, false);
+  return true;
+}
+
+bool network_actor::fetch(connection& from, const wire::fetch_partitions_request& wanted) {
+  constexpr auto code = wire::command::fetch_partitions;
+  if (!knows(from)) { // The client's token has just ended, and the gate judges only frames.
+    const auto payload = wire::encode(wanted);
+    const byte_view piece{payload};
+    constexpr auto kind = wire::checksum_kind::castagnoli;
+    return request(from, {wire::seal(wire::control_header(code), kind, piece), kind, {&piece, 1}});
+  }
+  note_request(from, code);
+  // TLS makes a record and a send of each piece, so it is faster with long ones that were copied.
+  begin_fetch(from, wanted, !from.client.encrypted);
+  return true;
+}
+
+void network_actor::begin_fetch(connection& from, const wire::fetch_partitions_request& request,
+                                bool lends) {
+  from.expect_wait(request.max_wait_ms * ms_in_ns);
+  from.client.activity.fetches = request.max_bytes > 0;
   const auto most = from.client.wide_fetches ? long_fetched_bytes_max : fetched_bytes_max;
-  fetch_limits limits{.max_bytes = std::min(request->max_bytes, most),
-                      .min_bytes = request->min_bytes,
-                      .until_ns = now_ns_ + request->max_wait_ms * ms_in_ns,
-                      .first = request->first,
-                      .stays = request->max_bytes > 0,
-                      .formats = request->formats,
-                      .by_record = request->by_record,
-                      .ends = request->ends,
-                      .both_ends = request->both_ends,
-                      .gaps = request->gaps,
-                      .isolation = wire::isolation_of(request->uncommitted),
+  fetch_limits limits{.max_bytes = std::min(request.max_bytes, most),
+                      .min_bytes = request.min_bytes,
+                      .until_ns = now_ns_ + request.max_wait_ms * ms_in_ns,
+                      .first = request.first,
+                      .stays = request.max_bytes > 0,
+                      .formats = request.formats,
+                      .by_record = request.by_record,
+                      .ends = request.ends,
+                      .both_ends = request.both_ends,
+                      .gaps = request.gaps,
+                      .isolation = wire::isolation_of(request.uncommitted),
                       .remembered = from.client.wide_fetches,
-                      .only_waits = request->only_waits};
-  if (request->goes_on)
+                      .only_waits = request.only_waits,
+                      .lends = lends};
+  if (request.goes_on)
     limits = fetches_.limits_after(from.client.fetch, limits);
   std::vector<asked_partition> wanted;
-  if (!request->goes_on) {
-    wanted.reserve(request->partitions.size());
-    for (const auto& each : request->partitions)
+  if (!request.goes_on) {
+    wanted.reserve(request.partitions.size());
+    for (const auto& each : request.partitions)
       wanted.push_back(
           {.log = each.log, .start = each.position(limits.by_record), .max_bytes = each.max_bytes});
   } else {
     const auto before = fetches_.asked(from.client.fetch);
-    if (std::ranges::any_of(request->partitions,
+    if (std::ranges::any_of(request.partitions,
                             [&](const auto& each) { return each.log.value >= before.size(); }) ||
         before.empty()) {
       if (!limits.remembered) // else the fetch was evicted, and the protocol repeats it
         metrics_.add(counter::errors_protocol);
       from.refuse(errc::invalid_request,
                   "this connection has asked for no such partition: name all partitions");
-      return true;
+      return;
     }
     if (may_go_on(from)) {
-      std::vector<partition_fetches::move> moved;
-      for (const auto& each : request->partitions)
-        moved.push_back({each.log.value, each.max_bytes, each.position(limits.by_record)});
-      fetches_.go_on(from.client.fetch, from.body_address(), moved, limits, now_ns_);
-      return true;
+      moved_.clear();
+      for (const auto& each : request.partitions)
+        moved_.push_back({each.log.value, each.max_bytes, each.position(limits.by_record)});
+      fetches_.go_on(from.client.fetch, from.body_address(), moved_, limits, now_ns_);
+      return;
     }
     wanted.assign(before.begin(), before.end());
-    for (const auto& each : request->partitions) {
+    for (const auto& each : request.partitions) {
       wanted[each.log.value].start = each.position(limits.by_record);
       wanted[each.log.value].max_bytes = each.max_bytes;
     }
@@ -99,10 +120,9 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                 wire::with_retry_after("clients of this node read too many partitions: more than " +
                                            std::to_string(fetched_partitions_max) + " at a time",
                                        fetch_refusal_ms));
-    return true;
+    return;
   }
   fetches_.start(from.client.fetch, now_ns_);
-  return true;
 }
 
 // Says of each partition whether the client may have it, and where it is led.
@@ -177,12 +197,22 @@ std::uint64_t network_actor::fetch_wait_ns(connection& from, std::uint32_t topic
 // One topic over its quota holds up no other: the request waits while none may be read.
 std::uint64_t network_actor::least_fetch_wait_ns(connection& from, byte_view payload) {
   const auto request = wire::decode_fetch_partitions(payload, fetch_partitions_max_of(from));
-  if (!request)
-    return 0; // refused by who reads it
+  return request ? least_fetch_wait_ns(from, *request) : 0; // fetch_partitions() refuses the rest.
+}
+
+std::uint64_t network_actor::fetch_quota_wait(connection& from,
+                                              const wire::fetch_partitions_request& wanted) {
+  const bool limited =
+      counts(from) && !draining_ && options_.quotas->limits(quota_book::way::fetch);
+  return limited ? least_fetch_wait_ns(from, wanted) : 0;
+}
+
+std::uint64_t network_actor::least_fetch_wait_ns(connection& from,
+                                                 const wire::fetch_partitions_request& request) {
   auto logs = from.client.fetched_topics;
-  if (!request->goes_on) {
+  if (!request.goes_on) {
     logs.clear();
-    for (const auto& each : request->partitions)
+    for (const auto& each : request.partitions)
       logs.push_back(each.log);
   }
   auto least = logs.empty() ? 0 : ~std::uint64_t{0};

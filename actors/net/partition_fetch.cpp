@@ -219,13 +219,13 @@ std::uint32_t partition_fetch::rank_of(std::uint32_t number) const noexcept {
   return (number + size - limits_.first % size) % size;
 }
 
-// Numbers of partitions, in the order in which they are read.
-std::vector<std::uint32_t> partition_fetch::to_be_read(std::size_t from) const {
-  auto numbers = all_ ? sources_[from].parts : states_[from].news;
-  if (!all_)
-    std::erase_if(numbers, [this](auto each) { return !parts_[each].has_news(); });
-  std::ranges::sort(numbers, {}, [this](auto each) { return rank_of(each); });
-  return numbers;
+// Passes the numbers of the source's partitions that are read to `each`, in no order.
+template <class Each>
+void partition_fetch::visit_to_be_read(std::size_t from, Each each) const {
+  const bool all = all_ || sources_[from].node;
+  for (const auto number : all ? sources_[from].parts : states_[from].news)
+    if (all || parts_[number].has_news())
+      each(number);
 }
 
 // The source of the first partition that has something goes first.
@@ -233,14 +233,13 @@ void partition_fetch::plan() {
   all_ = limits_.max_bytes == 0 || !enough();
   std::vector<std::pair<std::uint32_t, std::size_t>> ranks;
   for (std::size_t i = 0; i < sources_.size(); ++i) {
-    const auto& from = sources_[i];
-    const auto parts = from.node ? from.parts : to_be_read(i);
-    if (from.node ? !states_[i].heard : parts.empty())
+    if (sources_[i].node && !states_[i].heard)
       continue;
-    auto rank = rank_of(parts.front());
-    for (const auto each : parts)
-      rank = std::min(rank, rank_of(each));
-    ranks.emplace_back(rank, i);
+    constexpr auto no_rank = ~std::uint32_t{0};
+    auto rank = no_rank;
+    visit_to_be_read(i, [&](std::uint32_t number) { rank = std::min(rank, rank_of(number)); });
+    if (rank != no_rank)
+      ranks.emplace_back(rank, i);
   }
   std::ranges::sort(ranks, std::greater{});
   for (const auto& [rank, at] : ranks)
@@ -334,8 +333,17 @@ void partition_fetch::wanted_of(std::size_t from, read_logs& to) const {
   to.max_bytes = static_cast<std::uint32_t>(std::min<std::uint64_t>(
       left, std::max<std::uint64_t>(left - std::min(left, beside), share())));
   to.whole_first = taken_ == 0;
-  for (const auto number : to_be_read(from))
+  to.logs.reserve(all_ ? sources_[from].parts.size() : states_[from].news.size());
+  visit_to_be_read(from, [&](std::uint32_t number) {
     to.logs.push_back({parts_[number].lies.at, parts_[number].max_bytes});
+  });
+  // A source lists its partitions by ascending number, so the ranks are a rotation of that list.
+  const auto& numbers = sources_[from].parts;
+  const auto first = limits_.first % static_cast<std::uint32_t>(parts_.size());
+  std::ranges::sort(to.logs, {}, &read_logs::log::at);
+  std::ranges::rotate(to.logs, std::ranges::partition_point(to.logs, [&](const auto& each) {
+                        return numbers[each.at] < first;
+                      }));
 }
 
 } // namespace lance::actors

@@ -48,6 +48,7 @@ struct fetch_limits {
   /// The client's protocol remembers the partitions itself, so an eviction need not keep them.
   bool remembered = false;
   bool only_waits = false; ///< The flag means the same as in wire::fetch_partitions_request.
+  bool lends = false;      ///< The flag means the same as in data_fetch.
 
   /// Returns whether a leader needs a round of heartbeats before it tells where a partition ends.
   [[nodiscard]] bool confirms_end() const noexcept { return !ends && !only_waits; }
@@ -166,7 +167,8 @@ class partition_fetch {
   std::optional<step> count_nodes();
   void want_more();
   [[nodiscard]] std::uint32_t rank_of(std::uint32_t number) const noexcept;
-  [[nodiscard]] std::vector<std::uint32_t> to_be_read(std::size_t from) const;
+  template <class Each>
+  void visit_to_be_read(std::size_t from, Each each) const;
   void plan();
 
   fetch_limits limits_;

@@ -146,7 +146,8 @@ read_request partition_fetches::request_for(const open_fetch& one) const {
                   .min_bytes = std::min(limits.min_bytes, std::max(most, 1U)),
                   .front_bytes = front_bytes_for(limits),
                   .formats = limits.formats,
-                  .gaps = limits.gaps};
+                  .gaps = limits.gaps,
+                  .lends = limits.lends};
   data.start_at(asked.start);
   request.what = data;
   return request;
@@ -213,6 +214,8 @@ void partition_fetches::go_on(std::uint64_t fetch, const reply_address& client,
   }
   if (one.core) {
     one.moved.resize(one.core->sources().size());
+    for (auto& each : one.moved)
+      each.reserve(moved.size() / one.moved.size());
     for (const auto& each : moved) {
       const auto lies = one.core->moved(each.number, each.max_bytes);
       one.moved[lies.from].push_back({lies.at, each.start});
@@ -251,6 +254,7 @@ void partition_fetches::carry_out(std::uint64_t fetch, open_fetch& one,
     wanted.front_bytes = front_bytes_for(one.limits_asked);
     wanted.formats = one.limits_asked.formats;
     wanted.gaps = one.limits_asked.gaps;
+    wanted.lends = one.limits_asked.lends;
     wanted.waits_for_buffers = !one.gave_up;
     one.core->wanted_of(step.from, wanted);
     return host_.tell(source.shard, std::move(wanted));

@@ -83,6 +83,10 @@ class secure_stream final : public runtime::stream, public runtime::socket_handl
   void pause_receive() override;
   void receive_singly(bool on) override { socket_->receive_singly(on); }
   void send(byte_view data) override;
+  std::size_t send_some(std::span<const byte_view> pieces, std::size_t most_bytes) override {
+    return plaintext_ ? socket_->send_some(pieces, most_bytes)
+                      : socket_handle::send_some(pieces, most_bytes);
+  }
   void end_sending() override;
   void close() override;
 

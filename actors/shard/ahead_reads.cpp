@@ -46,9 +46,13 @@ ahead_reads::ahead_reads(ahead_host& host, storage::reader& reader) : host_(host
 ahead_reads::~ahead_reads() = default;
 
 void ahead_reads::follow(storage::log& log, byte_offset begin, byte_offset end, bool from_memory) {
+  if (from_memory && (used_ == 0 || end >= log.durable_end()))
+    return; // No consumer has needed the disk yet, or this one has no lag.
   const auto known = std::ranges::find_if(
       trails_, [&](const auto& one) { return one.log == log.id() && one.at == begin; });
   if (known == trails_.end()) {
+    if (from_memory)
+      return; // A trail begins with the first read that needs the disk.
     auto& oldest = *std::ranges::min_element(trails_, {}, &trail::used);
     oldest = {log.id(), end, end, ++used_};
     return;

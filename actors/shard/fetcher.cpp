@@ -66,15 +66,16 @@ bool fetcher::should_wait(const read_request& request, const storage::log& log,
 
 bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>& reply,
                     storage::log& log, const visible_part& visible, std::uint32_t buffers,
-                    buffer_claim claim) {
+                    buffer_claim claim, std::optional<storage::moment> now) {
   LANCE_CHECK(!request_);
   log_ = &log;
   visible_ = visible.seen_by(effective_isolation(wanted), log);
   committed_ = visible.end_for(wire::isolation::uncommitted);
-  now_ = log.now();
+  now_ = now ? *now : log.now();
   auto& answer = *reply;
   held_ = first_ = answer.buffers.size();
   held_bytes_ = held_ == 0 ? 0 : answer.sizes.back();
+  held_lent_ = answer.lent.end();
   first_byte_ = 0;
   const auto held = std::accumulate(answer.sizes.begin(), answer.sizes.end(), std::uint64_t{0});
   most_ = buffers * replies_.buffer_bytes() - reply_headroom;
@@ -152,6 +153,7 @@ void fetcher::begin_filling() {
   data_at_ = std::accumulate(sizes.begin(), sizes.begin() + static_cast<std::ptrdiff_t>(first_),
                              std::uint64_t{filled_});
   sums_known_.clear();
+  reply_->lent.cut(held_lent_);
   if (at_ == end_) // Only a blank plan reads nothing.
     return end_with_blank_batch(data + filled_);
   read_on();
@@ -325,12 +327,13 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
   auto end = begin;
   reply_->start_record = std::max(found->entry.first_record, visible_.first);
   const auto in_term = reply_->records.in_term = found->entry.in_term;
+  std::shared_ptr<storage::segment> in;
   while (entries_.size() < batches_max) {
     const auto& entry = found->entry;
     if (entry.in_term != in_term && wanted.formats) // a reply tells one term
       break;
     if (entry.control) { // our own, not the client's
-      found = log_->find_number(batch_number{found->number.value + 1});
+      found = next_batch(found->number, in);
       if (!found)
         break;
       continue;
@@ -348,13 +351,29 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
     end = byte_offset{entry.offset.value + entry.payload_length};
     if (end >= visible)
       break;
-    found = log_->find_number(batch_number{found->number.value + 1});
+    found = next_batch(found->number, in);
     if (!found || found->entry.offset != end) // an index that does not add up: the reader will see
       break;
   }
   reply_->next = std::max(from, end);
   reply_->batch_count = static_cast<std::uint32_t>(entries_.size());
   return plan{begin, end, static_cast<std::uint32_t>(entries_.size() * wire::batch_entry_bytes)};
+}
+
+result<storage::located_batch> fetcher::next_batch(batch_number previous,
+                                                   std::shared_ptr<storage::segment>& in) {
+  const batch_number number{previous.value + 1};
+  if (in == nullptr || number >= in->facts().end_number()) {
+    in.reset(); // The log may have to close this segment to open the next one.
+    auto opened = log_->segment_of(number);
+    if (!opened)
+      return tl::unexpected{opened.error()};
+    in = *std::move(opened);
+  }
+  const auto entry = in->index().entry(number.value - in->facts().id.first.value);
+  if (in->index_failed())
+    return fail(errc::io_failed);
+  return storage::located_batch{number, entry};
 }
 
 // Refuses a sparse or transactional batch that the client cannot read, and notes an aborted one.
@@ -433,7 +452,10 @@ void fetcher::read_on() {
   shape = storage::read_shape::bytes;
   storage::read_operation::start = at_;
   into = {buffer.data() + front, room};
-  sums_from_bytes = sums_from;
+  wanted_end = end_;
+  // Aborted batches are blanked in the reply's buffers. A reply with holes gets no LWP checksum.
+  lent = fetch().lends && aborted_.empty() ? &reply_->lent : nullptr;
+  sums_from_bytes = fetch().lends ? ~std::uint32_t{0} : sums_from;
   reader_.start(*this, *log_);
 }
 
@@ -543,6 +565,7 @@ void fetcher::end(bool done, errc refusal) {
   reply_->refusal = refusal;
   auto& sizes = reply_->sizes;
   if (!done) {
+    reply_->lent.cut(held_lent_);
     sizes.resize(held_);
     auto& buffers = reply_->buffers;
     buffers.erase(buffers.begin() + static_cast<std::ptrdiff_t>(held_), buffers.end());

@@ -52,10 +52,10 @@ class fetcher final : public storage::read_operation {
   /// Starts, from an offset that find_start() has found where the fetch is by record. `log` stays
   /// until fetched(). The reply fills at most `buffers`, more only for a single
   /// batch that is larger. What an earlier read has put into the reply stays in front. False: not
-  /// enough reply buffers now; nothing was begun.
+  /// enough reply buffers now; nothing was begun. Without `now` the fetcher reads the log's clock.
   bool begin(const read_request& request, runtime::message_ref<read_reply>& reply,
              storage::log& log, const visible_part& visible, std::uint32_t buffers,
-             buffer_claim claim = {});
+             buffer_claim claim = {}, std::optional<storage::moment> now = {});
 
   [[nodiscard]] runtime::message_ref<read_reply>& reply() noexcept { return reply_; }
   [[nodiscard]] const read_request& request() const noexcept { return *request_; }
@@ -101,6 +101,9 @@ class fetcher final : public storage::read_operation {
   result<plan> plan_bytes();
   result<plan> plan_batches();
   result<plan> plan_segments(byte_offset from);
+  /// `in` keeps the segment between the calls of one plan.
+  [[nodiscard]] result<storage::located_batch> next_batch(batch_number previous,
+                                                          std::shared_ptr<storage::segment>& in);
   /// Returns whether the reply takes the batch behind so many bytes of entries and payloads.
   [[nodiscard]] bool has_room(std::uint64_t bytes, const storage::index_entry& batch) const {
     return (entries_.empty() && fetch().whole_first) ||
@@ -154,13 +157,14 @@ class fetcher final : public storage::read_operation {
   byte_offset at_;
   byte_offset end_;
   bool from_memory_ = true;
-  std::size_t held_ = 0;         ///< buffers that earlier reads have filled
-  std::uint32_t held_bytes_ = 0; ///< of the last of them
-  std::size_t first_ = 0;        ///< buffer in which this read begins
-  std::uint32_t first_byte_ = 0; ///< and where in its data
-  std::size_t filling_ = 0;      ///< reply buffer being filled
-  std::uint32_t filled_ = 0;     ///< of it, from its data's beginning
-  std::uint64_t data_at_ = 0;    ///< where the reply's data begins with `begin_`
+  std::size_t held_ = 0;                 ///< buffers that earlier reads have filled
+  std::uint32_t held_bytes_ = 0;         ///< of the last of them
+  runtime::lent_memory::mark held_lent_; ///< Earlier reads have borrowed this much.
+  std::size_t first_ = 0;                ///< buffer in which this read begins
+  std::uint32_t first_byte_ = 0;         ///< and where in its data
+  std::size_t filling_ = 0;              ///< reply buffer being filled
+  std::uint32_t filled_ = 0;             ///< of it, from its data's beginning
+  std::uint64_t data_at_ = 0;            ///< where the reply's data begins with `begin_`
   std::vector<storage::payload_sum> sums_known_;
 };
 

@@ -43,6 +43,7 @@ log_readers::log_readers(shard_context& shard)
       pace_({.piece_bytes = shard.memory.reads->buffer_bytes(),
              .most_bytes = shard.options.storage.read_depth * shard.memory.reads->buffer_bytes()}),
       ahead_(std::make_unique<ahead_reads>(static_cast<ahead_host&>(*this), *reader_)) {
+  reader_->load_in_place();
   for (std::uint32_t i = 0; i < 2 * shard.options.storage.read_depth; ++i)
     idle_fetchers_.push_back(
         fetchers_.emplace_back(new fetcher(*this, *reader_, *shard.memory.replies)).get());
@@ -60,6 +61,7 @@ void log_readers::abandon_reads(bool others) {
 void log_readers::serve_waiting() {
   pace_.begin_turn();
   turn_reads_ = 0;
+  turn_now_.reset();
   while (!starved_.empty() && may_serve() && serve(starved_.front().request, true))
     starved_.pop_front();
   while (!reads_.empty() && may_serve()) {
@@ -159,8 +161,10 @@ bool log_readers::begin_read(shard_log& log, read_request& request, log_watches:
   ++log.reads;
   const auto claim =
       is_internal_read(request) ? buffer_claim{} : buffer_claim{is_next, internal_reply_buffers};
+  if (!turn_now_)
+    turn_now_ = log.files->now();
   if (by.begin(request, reply, *log.files, log.replica.visible(), buffers_for(request, *reply),
-               claim))
+               claim, turn_now_))
     return true;
   --log.reads;
   idle_fetchers_.push_back(&by);

@@ -120,10 +120,11 @@ class log_readers final : private fetch_owner, private ahead_host {
   std::uint64_t reads_shown_ = 0; // of the reader's counts, in the metrics already
   std::uint64_t reads_done_shown_ = 0;
   read_pace pace_;
-  storage::ring<read_request> reads_; // wait for a fetcher, in order
-  std::deque<starved_read> starved_;  // wait for reply buffers: internal logs, then in order
-  std::uint64_t next_ask_ns_ = 0;     // when the network actors hear again that reads wait
-  std::uint32_t turn_reads_ = 0;      // requests that this turn of the lane has looked at
+  storage::ring<read_request> reads_;       // wait for a fetcher, in order
+  std::deque<starved_read> starved_;        // wait for reply buffers: internal logs, then in order
+  std::uint64_t next_ask_ns_ = 0;           // when the network actors hear again that reads wait
+  std::uint32_t turn_reads_ = 0;            // requests that this turn of the lane has looked at
+  std::optional<storage::moment> turn_now_; // The reads of one turn share this time.
   std::vector<std::unique_ptr<fetcher>> fetchers_;
   std::vector<fetcher*> idle_fetchers_;
   std::unique_ptr<ahead_reads> ahead_;

@@ -51,6 +51,15 @@ void prepare_lookup(shard_context& shard, log_watches::entry& one) {
     (void)log->replica.led_at(asked.received_ns);
 }
 
+// A loop over some logs of a fetch calls this before it works on the one at `at`.
+void prefetch_logs(shard_context& shard, const log_watches::watch& fetch, const auto& logs,
+                   std::size_t at) {
+  runtime::prefetch_ahead(at, logs.size(), [&](std::size_t later) -> const runtime::working_set* {
+    const auto* const log = shard.find(fetch.logs[logs[later].at].log);
+    return log != nullptr ? &log->memory : nullptr;
+  });
+}
+
 } // namespace
 
 void log_readers::watch(const watch_logs& what) {
@@ -68,7 +77,9 @@ void log_readers::watch(const watch_on& what) {
     return;
   watches_.go_on(*fetch, what.since_ns);
   fetch->confirms_end = what.confirms_end;
-  for (const auto& moved : what.logs) {
+  for (std::size_t i = 0; i < what.logs.size(); ++i) {
+    prefetch_logs(shard_, *fetch, what.logs, i);
+    const auto& moved = what.logs[i];
     auto& each = fetch->logs[moved.at];
     log_watches::move(each, moved.start);
     watch(each);
@@ -127,9 +138,9 @@ void log_readers::read(read_logs& wanted) {
   // turn comes.
   for (const auto& each : fetch->now.wanted.logs) {
     const auto& place = fetch->logs[each.at];
-    auto* log = shard_.find(place.log);
-    if (place.bytes == 0 && (fetch->confirms_end || place.wrong) && log != nullptr &&
-        log->replica.leads())
+    if (place.bytes > 0 || !(fetch->confirms_end || place.wrong))
+      continue;
+    if (auto* log = shard_.find(place.log); log != nullptr && log->replica.leads())
       (void)log->replica.led_at(place.looked_in == fetch->fetches ? fetch->since_ns
                                                                   : fetch->now.began_ns);
   }
@@ -143,6 +154,7 @@ void log_readers::read_on(log_watches::watch& fetch) {
   const bool full = now.bytes > 0 && now.bytes + wanted.max_bytes / room_part >= wanted.max_bytes;
   if (now.next == wanted.logs.size() || full || now.deadline.has_passed(now.bytes, shard_.now_ns()))
     return send_parts(fetch);
+  prefetch_logs(shard_, fetch, wanted.logs, now.next);
   const auto& log = wanted.logs[now.next++];
   const auto& place = fetch.logs[log.at];
   const auto left = wanted.max_bytes - std::min<std::uint64_t>(wanted.max_bytes, now.bytes);
@@ -167,7 +179,8 @@ void log_readers::read_on(log_watches::watch& fetch) {
         .front_bytes = wanted.front_bytes,
         .whole_first = wanted.whole_first && now.bytes == 0,
         .formats = wanted.formats,
-        .gaps = wanted.gaps};
+        .gaps = wanted.gaps,
+        .lends = wanted.lends};
   reads_.push(request);
 }
 

@@ -46,7 +46,7 @@ lance_system_test("addresses" SCRIPT addresses_test.py)
 lance_system_test("fetch" SCRIPT fetch_test.py)
 lance_system_test("more readers than buffers" SCRIPT readers_test.py ARGS Pools Forwarded)
 lance_system_test("wide fetches, lookups by time" SCRIPT readers_test.py
-  ARGS Fetches IdleReaders Times)
+  ARGS Fetches IdleReaders Times SharedMemory)
 lance_system_test("stalls in health" SCRIPT readers_test.py ARGS Stalls)
 lance_system_test("many partitions" SCRIPT many_partitions_test.py)
 lance_system_test("bookkeeping" SCRIPT bookkeeping_test.py)

@@ -7,6 +7,7 @@ import collections
 import concurrent.futures
 import json
 import os
+import random
 import selectors
 import signal
 import socket
@@ -314,6 +315,70 @@ def hold_all_reply_buffers(test, node, readers):
         each.socket.sendall(lwp.control(lwp.FETCH_BATCHES, lwp.fetch_batches_payload(topics[at % 2], 0, 1)))
     test.assertTrue(node.wait_metric("lance_consumer_throttled_total", 2 * readers - 2))
     return stuck
+
+
+class SharedMemory(Test):
+    """Long record batches leave from the read cache, and short ones between them are copied."""
+
+    def given(self, backend="auto"):
+        """Returns a node whose batches are only on disk, and the batches as consumers get them."""
+        node = self.node(harness.SMALL_SEGMENTS + f'backend = "{backend}"\nscrub_bytes_per_s = 0\n')
+        writer = self.line(node)
+        writer.create("t")
+        draw = random.Random(harness.seed())
+        sizes = 3 * (10, 2500, 70_000, 900, 300_000, 9000)
+        batches = [batch(draw.randbytes(size)) for size in sizes]
+        for each in batches:
+            writer.produce("t", [0], each)
+        node.restart()
+        return node, [(offset, each[16:]) for offset, each in enumerate(batches)]
+
+    def batches_from(self, line, offset):
+        """Returns the error of a fetch, and each batch with its offset."""
+        line.ask_fetch({"t": {0: offset}}, each=4 * MIB)
+        told = line.answer()
+        told.take("ihi")
+        _, error, _, _, _, _, length = told.one_partition("ihqqqii")
+        records, found = told.read(max(length, 0)), []
+        while records:
+            first, rest = struct.unpack_from(">qi", records)
+            found.append((first, records[16:12 + rest]))
+            records = records[12 + rest:]
+        return error, found
+
+    def read_until(self, line, offset, end):
+        found = []
+
+        def has_all():
+            found.extend(self.batches_from(line, offset + len(found))[1])
+            return offset + len(found) >= end
+        self.assertTrue(harness.wait_until(has_all, SECONDS, 0.01), len(found))
+        return found
+
+    def test_readers_get_the_bytes_that_were_written(self):
+        for backend in ("auto", "pwritev"):
+            node, batches = self.given(backend)
+            for offset in (4, 0, 0, 7):
+                found = self.read_until(self.line(node), offset, len(batches))
+                self.assertTrue(found == batches[offset:], (backend, offset))
+            self.assert_buffers_return(node)
+            node.kill()
+
+    def test_no_byte_of_a_corrupted_batch_leaves(self):
+        node, batches = self.given()
+        (path,) = (each for each in node.segments(".lnc")
+                   if "/t/" in each and os.path.getsize(each))
+        with open(path, "r+b") as file:
+            file.seek(file.read(2 * MIB).index(batches[10][1][-100:]))
+            file.write(bytes(100))
+            file.flush()
+            os.fsync(file.fileno())
+        line = self.line(node)
+        for _ in range(2):
+            self.assertTrue(self.read_until(line, 0, 10) == batches[:10])
+            error, found = self.batches_from(line, 10)
+            self.assertEqual((error != 0, len(found)), (True, 0))
+            self.assertTrue(self.read_until(line, 11, len(batches)) == batches[11:])
 
 
 class Stalls(Test):

@@ -163,6 +163,15 @@ class connection_bench final : public connection_host, public protocol_host {
     requests.push_back(std::move(taken));
     return true;
   }
+  std::uint64_t fetch_quota_wait(connection&, const wire::fetch_partitions_request&) override {
+    ++quota_asked;
+    return quota_wait_ns;
+  }
+  bool fetch(connection& from, const wire::fetch_partitions_request& wanted) override {
+    if (!refuse_messages)
+      requests.push_back({wire::command::fetch_partitions, encode(wanted), from.body_address()});
+    return !refuse_messages;
+  }
   node_view view() const override {
     return {node_id{1}, topics, nodes, leaders, group_logs, tables};
   }

@@ -100,7 +100,13 @@ struct transactional_log final : fetch_owner {
   /// or "c" behind that of a marker.
   std::string for_kafka() {
     kafka::outgoing_records records;
-    records.take(*by->reply());
+    const auto& read = *by->reply();
+    std::vector<byte_span> all;
+    for (std::size_t i = 0; i < read.buffers.size(); ++i)
+      all.emplace_back(read.buffers[i].data() + (i == 0 ? reply_headroom : 0), read.sizes[i]);
+    if (read.compacted)
+      all.front() = all.front().subspan(wire::compaction_bounds_bytes);
+    records.take(all, read.batch_count, read.records.in_term);
     std::vector<std::byte> outgoing;
     for (const auto piece : records.pieces())
       outgoing.insert(outgoing.end(), piece.begin(), piece.end());
