@@ -173,7 +173,7 @@ uring_capabilities probe_uring() noexcept {
 }
 
 std::optional<std::vector<std::string>> missing_uring_operations() {
-  constexpr std::array<std::pair<int, const char*>, 11> used{
+  constexpr std::array<std::pair<int, const char*>, 12> used{
       {{IORING_OP_NOP, "nop"},
        {IORING_OP_READ, "read"},
        {IORING_OP_WRITE, "write"},
