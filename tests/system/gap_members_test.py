@@ -114,19 +114,21 @@ class Members(gaps_test.GapsTest):
         self.produce(0, 1)
         self.await_lags(groups, 1)
 
-        self.lnc("topic", "set", "orders", "--partitions", "3", "--yes")
+        self.lnc("topic", "set", "orders", "--partitions", "3")
         self.produce(1, 20)
         self.produce(2, 5, aborted=True)
         self.assertEqual(self.consume("early", "earliest", partitions=3), 21)
-        # The coordinator starts these two groups at the first record of a new partition.
-        self.assertEqual(self.consume("modern", "latest", partitions=3, protocol="consumer"), 21)
+        self.assertEqual(self.consume("modern", "latest", partitions=3, protocol="consumer"), 1)
+        # The coordinator starts LWP's members at the first record of a new partition.
         self.assertEqual(self.consume_with_lwp("native", "latest"), 21)
         self.assertEqual(self.consume("late", "latest", partitions=3), 1)
 
         self.wait_for(lambda: len(self.warnings_on_page("late")), 1)
         self.assertIn("It has missed 20 records.", self.warnings_on_page("late")[0])
+        jumped = [(0, 20, "latest")]
+        self.wait_for(lambda: self.gaps("modern"), jumped)
         self.assertEqual({each: self.gaps(each) for each in groups},
-                         {"early": [], "modern": [], "native": [], "late": [(0, 20, "latest")]})
+                         {"early": [], "modern": jumped, "native": [], "late": jumped})
 
     def test_overtaken_members_miss_only_what_they_have_not_read(self):
         self.produce(0, 100)
