@@ -113,6 +113,7 @@ struct read_operation::progress final : read_request {
   block_load load{*this};
   std::vector<index_entry> loading; // The load has these batches, from `at` on.
   batch_number loaded_from;         // The last load began with this batch.
+  batch_number loaded_end;          // That load has verified the batches below this one.
   bool streams = false;             // A load has failed, so the operation tries no other one.
   std::uint32_t more_slots = 0;     // The load's read counts as so many further operations.
 
@@ -148,6 +149,7 @@ void read_operation::progress::begin(reader& with, read_operation& wanted, log& 
   head.clear();
   packed = chosen = from_disk = slot = running = returned = waited = streams = false;
   loaded_from = batch_number{~std::uint64_t{0}};
+  loaded_end = {};
 }
 
 void read_operation::progress::run() {
@@ -296,6 +298,9 @@ bool read_operation::progress::kept(const index_entry& one) const noexcept {
 }
 
 bool read_operation::progress::copy_from_memory() {
+  // The cache counts each lookup as a reader, and would take what was read ahead for popular data.
+  if (operation->shape == read_shape::ahead && at >= loaded_from && at < loaded_end)
+    return true;
   const bool index_from_disk = in->growing() == nullptr;
   if (index_from_disk && packed) // The caches know the segment that had the file's first number.
     return false;
@@ -447,6 +452,7 @@ std::uint64_t read_operation::progress::verify_load() {
     end = each.file_end();
     number = batch_number{number.value + 1};
   }
+  loaded_end = number;
   return end;
 }
 
