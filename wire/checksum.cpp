@@ -72,9 +72,20 @@ std::uint32_t sliced_raw(checksum_kind kind, std::uint32_t crc, byte_view bytes)
   const auto* at = bytes.data();
   auto left = bytes.size();
   std::uint64_t wide = crc;
+  for (; left >= 32; left -= 32, at += 32) {
+    wide = _mm_crc32_u64(wide, load_le<std::uint64_t>(at));
+    wide = _mm_crc32_u64(wide, load_le<std::uint64_t>(at + 8));
+    wide = _mm_crc32_u64(wide, load_le<std::uint64_t>(at + 16));
+    wide = _mm_crc32_u64(wide, load_le<std::uint64_t>(at + 24));
+  }
   for (; left >= 8; left -= 8, at += 8)
     wide = _mm_crc32_u64(wide, load_le<std::uint64_t>(at));
   auto narrow = static_cast<std::uint32_t>(wide);
+  if (left >= 4) {
+    narrow = _mm_crc32_u32(narrow, load_le<std::uint32_t>(at));
+    left -= 4;
+    at += 4;
+  }
   for (; left > 0; --left, ++at)
     narrow = _mm_crc32_u8(narrow, std::to_integer<std::uint8_t>(*at));
   return narrow;
@@ -153,12 +164,20 @@ std::uint32_t fastest_product(checksum_kind kind, std::uint32_t a, std::uint32_t
   return product(polynomial_of(kind), a, b);
 }
 
-// [k] is x^(8 * 2^k): what appending 2^k zero bytes multiplies a sum by.
-constexpr std::array<std::uint32_t, 64> make_shifts(checksum_kind kind) {
-  std::array<std::uint32_t, 64> shifts{};
-  shifts[0] = 0x00800000U; // x^8
-  for (std::size_t k = 1; k < shifts.size(); ++k)
-    shifts[k] = product(polynomial_of(kind), shifts[k - 1], shifts[k - 1]);
+// Appending n = digit * 16^k zero bytes multiplies a sum by entry [k][digit], which is x^(8 * n).
+using shift_tables = std::array<std::array<std::uint32_t, 16>, 16>;
+
+constexpr shift_tables make_shifts(checksum_kind kind) {
+  shift_tables shifts{};
+  std::uint32_t unit = 0x00800000U; // x^8
+  for (auto& by_digit : shifts) {
+    std::uint32_t power = 0x80000000U; // x^0
+    for (auto& shift : by_digit) {
+      shift = power;
+      power = product(polynomial_of(kind), power, unit);
+    }
+    unit = power;
+  }
   return shifts;
 }
 
@@ -199,9 +218,9 @@ std::uint32_t checksum(checksum_kind kind, byte_view bytes) noexcept {
 std::uint32_t combine(checksum_kind kind, std::uint32_t sum_a, std::uint32_t sum_b,
                       std::uint64_t length_b) noexcept {
   const auto& shifts = shifts_of[static_cast<std::size_t>(kind)];
-  for (std::size_t k = 0; length_b != 0; ++k, length_b >>= 1)
-    if ((length_b & 1U) != 0)
-      sum_a = fastest_product(kind, shifts[k], sum_a);
+  for (std::size_t k = 0; length_b != 0; ++k, length_b /= 16)
+    if (const auto digit = length_b % 16; digit != 0)
+      sum_a = fastest_product(kind, shifts[k][digit], sum_a);
   return sum_a ^ sum_b;
 }
 

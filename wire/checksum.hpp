@@ -31,7 +31,7 @@ inline constexpr std::size_t checksum_bytes = sizeof(std::uint32_t);
                                             byte_view bytes) noexcept;
 
 /// The sum of A followed by B, from their sums and B's length in bytes, without touching either.
-/// Costs one multiplication per bit set in `length_b`, whatever the length.
+/// Costs one multiplication per hexadecimal digit of `length_b` that is not 0.
 [[nodiscard]] std::uint32_t combine(checksum_kind kind, std::uint32_t sum_a, std::uint32_t sum_b,
                                     std::uint64_t length_b) noexcept;
 
