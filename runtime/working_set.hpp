@@ -10,6 +10,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -28,6 +29,11 @@ inline void prefetch(const void* begin, std::size_t bytes) noexcept {
   for (auto at = first - first % prefetch_line_bytes; at < first + bytes; at += prefetch_line_bytes)
     prefetch_line(std::bit_cast<const void*>(at));
 }
+
+/// All loops visit with this one type, so the program has the unrolled functions only once.
+struct line_prefetcher {
+  void operator()(const void* line) const noexcept { prefetch_line(line); }
+};
 
 class working_set {
  public:
@@ -50,6 +56,10 @@ class working_set {
     const auto lines = (skipped + bytes + prefetch_line_bytes - 1) / prefetch_line_bytes;
     places_[size_++] = first - skipped + std::min(lines, lines_max);
   }
+  /// Adds the bytes [begin, end) of an object whose other members are seldom used.
+  void add_between(const void* begin, const void* end) noexcept {
+    add(begin, std::bit_cast<std::uintptr_t>(end) - std::bit_cast<std::uintptr_t>(begin));
+  }
   template <class Object>
   void add(const Object* object) noexcept {
     add(object, sizeof(Object));
@@ -60,29 +70,36 @@ class working_set {
     add(values.data(), std::max<std::size_t>(values.size(), 1) * sizeof(Value));
   }
 
-  /// Calls `each(address)` for every line of the set.
+  /// Prefetches the set itself, so that a later visit() does not wait for it.
+  void prefetch_list() const noexcept {
+    const auto first = std::bit_cast<std::uintptr_t>(this);
+    visit_place<line_prefetcher, sizeof(working_set) / prefetch_line_bytes>(first, {});
+    prefetch_line(&places_.back()); // A set may begin anywhere in a line.
+  }
+
+  /// Calls `each(address)` with an address within every line of the set.
   template <class Each>
   void visit(Each each) const noexcept {
-    for (std::size_t i = 0; i < size_; ++i) {
-      auto lines = places_[i] % prefetch_line_bytes;
-      auto at = places_[i] - lines;
-      // A line takes one instruction in these steps, and five in a plain loop.
-      for (; lines >= 8; lines -= 8)
-        visit_lines(at, each, std::make_index_sequence<8>{});
-      if ((lines & 4U) != 0)
-        visit_lines(at, each, std::make_index_sequence<4>{});
-      if ((lines & 2U) != 0)
-        visit_lines(at, each, std::make_index_sequence<2>{});
-      if ((lines & 1U) != 0)
-        visit_lines(at, each, std::make_index_sequence<1>{});
-    }
+    // Each length has its own unrolled function, so a line takes one instruction and no branch.
+    static constexpr auto by_length = visitors<Each>(std::make_index_sequence<lines_max + 1>{});
+    for (const auto place : std::span{places_}.first(size_))
+      by_length[place % prefetch_line_bytes](place, each);
   }
 
  private:
   template <class Each, std::size_t... Line>
-  static void visit_lines(std::uintptr_t& at, Each& each, std::index_sequence<Line...>) noexcept {
-    (each(std::bit_cast<const void*>(at + Line * prefetch_line_bytes)), ...);
-    at += sizeof...(Line) * prefetch_line_bytes;
+  static void visit_lines([[maybe_unused]] std::uintptr_t first, [[maybe_unused]] Each each,
+                          std::index_sequence<Line...>) noexcept {
+    (each(std::bit_cast<const void*>(first + Line * prefetch_line_bytes)), ...);
+  }
+  template <class Each, std::size_t Lines>
+  [[gnu::flatten]] static void visit_place(std::uintptr_t first, Each each) noexcept {
+    visit_lines(first, each, std::make_index_sequence<Lines>{});
+  }
+  template <class Each, std::size_t... Lines>
+  static constexpr auto visitors(std::index_sequence<Lines...>) noexcept {
+    using visitor = void (*)(std::uintptr_t, Each) noexcept;
+    return std::array<visitor, sizeof...(Lines)>{&visit_place<Each, Lines>...};
   }
 
   std::uint32_t size_ = 0;
@@ -101,9 +118,9 @@ void prefetch_ahead(std::size_t at, std::size_t count, SetOf set_of) noexcept {
   if (count < prefetch_from_objects)
     return;
   if (const working_set* later = at + 3 < count ? set_of(at + 3) : nullptr)
-    prefetch(later, sizeof(working_set));
+    later->prefetch_list();
   if (const working_set* next = at + 1 < count ? set_of(at + 1) : nullptr)
-    next->visit([](const void* line) { prefetch_line(line); });
+    next->visit(line_prefetcher{});
 }
 
 } // namespace lance::runtime

@@ -68,7 +68,7 @@ class ingestion_actor final : public runtime::resident_actor<>, private runtime:
     /// Brings `memory` up to date.
     void list_memory() noexcept {
       memory.clear();
-      memory.add(this);
+      memory.add_between(&appender, this + 1);
       acks.list_front(memory);
       appender.list_memory(memory);
     }

@@ -73,7 +73,7 @@ struct shard_log {
   /// Brings `memory` up to date.
   void list_memory() noexcept {
     memory.clear();
-    memory.add(this);
+    memory.add_between(&id, this + 1);
     memory.add(config.group.wanted);
     acks.list_memory(memory);
     replica.list_memory(memory);

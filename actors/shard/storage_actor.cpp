@@ -444,7 +444,7 @@ std::uint64_t storage_actor::next_due_ns(const shard_log& log, std::uint64_t now
   const auto soon_ns = now_ns + step_ns();
   auto due_ns = std::max(log.replica.due_ns(), soon_ns);
   if (const auto every_ns = shard_.options.groups.raft.heartbeat_ns;
-      log.replica.idle() && due_ns != never_ns) // at a time that idle logs have in common
+      due_ns != never_ns && log.replica.idle()) // at a time that idle logs have in common
     due_ns = (due_ns + every_ns - 1) / every_ns * every_ns;
   if (log.files != nullptr)
     due_ns = std::min(due_ns, log.files->due_ns());

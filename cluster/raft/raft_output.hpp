@@ -110,6 +110,10 @@ struct raft_output {
   /// raft::appended(). Dropped when leadership ends before.
   std::optional<control_batch> append;
 
+  /// Returns true if the output has none of the deeds 0 to 5.
+  [[nodiscard]] bool begins_with_telling() const noexcept {
+    return resignations.empty() && !persist && !begin_at && !truncate_to && !write && !changed;
+  }
   void clear() noexcept {
     resignations.clear();
     persist.reset();

@@ -93,7 +93,8 @@ batch_number replicator::majority_durable(const replica_log& own) const {
 
 void replicator::appended(batch_number from, batch_number end, std::uint64_t bytes) {
   if (views_.empty()) { // the first follower is fed from segments
-    tail_.clear();
+    if (!tail_.empty()) // Even an empty deque takes time to clear.
+      tail_.clear();
     tail_bytes_ = 0;
     return;
   }

@@ -65,7 +65,8 @@ bool replica::idle() const noexcept {
 }
 
 void replica::list_memory(runtime::working_set& into) const noexcept {
-  into.add(this);
+  into.add_between(this, &job_opened_); // A batch uses no member between these two places.
+  into.add_between(&broken_, this + 1);
   appended_.list_front(into);
   into.add(core_.get());
   core_->log().terms.list_memory(into);
@@ -270,10 +271,16 @@ void replica::submit(moment at, term in_term, storage::sealed_run& run) {
 // Control batches by themselves, what lies between them together: as much as one append takes, for
 // followers get whole runs.
 void replica::tell_appended(const storage::sealed_run& run) {
-  appended_run some{};
+  struct {
+    batch_number from;
+    batch_number end;
+    term in_term;
+    std::uint64_t bytes = 0;
+  } some{};
   const auto flush = [&] {
     if (some.bytes > 0)
-      appended_.push(std::exchange(some, {}));
+      appended_.push({some.from, some.end, some.in_term, some.bytes, std::nullopt});
+    some.bytes = 0;
   };
   for (const auto& each : run.batches) {
     const auto& header = each.header;
@@ -289,7 +296,7 @@ void replica::tell_appended(const storage::sealed_run& run) {
         !planted(plant::turn_in_one_frame))
       flush();
     if (some.bytes == 0)
-      some = {header.number, end, header.in_term, 0, std::nullopt};
+      some = {header.number, end, header.in_term, 0};
     some.end = end;
     some.bytes += header.image_bytes();
   }
@@ -368,7 +375,8 @@ result<> replica::resume_fetch(moment at, node_id to) {
 
 void replica::go_on() {
   do {
-    finish_job();
+    if (job_ != deed::none || ending_ || broken_) [[unlikely]]
+      finish_job();
     if (at_step_ != step::none && !perform())
       return;
   } while (next_input());
@@ -391,7 +399,9 @@ bool replica::next_input() {
     begin_output();
     return true;
   }
-  return take_progress() || take_read() || take_message() || (compaction_ && tend_compaction());
+  return take_progress() || (feed_.has_reads() && take_read()) ||
+         ((!waiting_.empty() || incoming_.beside.capacity() > 0) && take_message()) ||
+         (compaction_ && tend_compaction());
 }
 
 storage::log_progress replica::look_at_progress() {

@@ -41,7 +41,10 @@ class replica_feed {
   void appended(const storage::sealed_run& run);
   void durable(batch_number end);
   /// Forgets the places of batches that are not durable, because the next run may not follow them.
-  void begin() { pending_.clear(); }
+  void begin() {
+    if (!pending_.empty()) // Even an empty deque takes time to clear.
+      pending_.clear();
+  }
 
   /// Batches [from, end) as pieces of memory, headers included, valid until the log or this is
   /// used otherwise. False: not all of them are in memory.
@@ -60,6 +63,8 @@ class replica_feed {
     byte_view bytes;
   };
   [[nodiscard]] bool take(outcome& into);
+  /// Returns false if take() has nothing to return and nothing to free.
+  [[nodiscard]] bool has_reads() const noexcept { return !reads_.empty() || taken_ != nullptr; }
   /// Returns whether the last take() has brought the batches of a fetch.
   [[nodiscard]] bool has_fetched() const noexcept { return taken_ != nullptr; }
   /// Nothing is under way: the log may go.

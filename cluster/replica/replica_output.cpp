@@ -14,6 +14,9 @@ using runtime::planted;
 
 // False: the step waits for something, and goes on when that is there.
 bool replica::perform() {
+  // Most outputs of a leader have nothing for the steps before `tell`.
+  if (at_step_ == step::persist && out_.begins_with_telling() && !job_log_)
+    at_step_ = step::tell;
   switch (at_step_) {
   case step::none:
     break;
@@ -40,7 +43,8 @@ bool replica::perform() {
     at_step_ = step::send;
     [[fallthrough]];
   case step::send:
-    do_send();
+    if (!out_.send.empty() || !out_.fetch.empty() || !out_.events.empty())
+      do_send();
     at_step_ = step::append;
     [[fallthrough]];
   case step::append:
@@ -49,7 +53,8 @@ bool replica::perform() {
     at_step_ = step::lead;
     [[fallthrough]];
   case step::lead:
-    do_lead();
+    if (out_.changed && out_.changed->now == role::leader)
+      do_lead();
     at_step_ = step::none;
   }
   return true;
@@ -296,8 +301,6 @@ bool replica::append_here(const control_batch& what) {
 }
 
 void replica::do_lead() {
-  if (!out_.changed || out_.changed->now != role::leader)
-    return;
   const auto start = copies_->hand_over();
   copies_.reset();
   owner_.lead(*this, start, out_.changed->in_term);

@@ -56,14 +56,16 @@ struct appender::place {
 
 appender::appender(const append_start& start, const options& chosen, runtime::buffer_pool& pool,
                    stamp_identity identity, append_arena* shared)
-    : at_(start), options_(chosen), identity_(identity),
-      keys_(identity.node, identity.actor, start.last_key), term_(start.last_term),
-      grant_(start.grant), own_(pool), shared_(shared), producers_(start.producers) {}
+    : at_(start), limits_{chosen.payload_bytes_max, chosen.producer_bytes_max,
+                          chosen.segment_bytes},
+      identity_(identity), keys_(identity.node, identity.actor, start.last_key),
+      term_(start.last_term), grant_(start.grant), own_(pool), shared_(shared),
+      producers_(start.producers) {}
 
 result<sealed_batch> appender::append(const append_request& request) {
   const auto length = length_of(request.payload);
   const bool control = (request.flags & batch_flag::control) != 0;
-  if (length > options_.payload_bytes_max)
+  if (length > limits_.payload_bytes_max)
     return fail(errc::too_large);
   if ((length == 0 && !control) || !flags_hold(request))
     return fail(errc::invalid_request);
@@ -126,7 +128,7 @@ producer_judgement appender::judge(const producer_stamp& stamp, std::uint64_t el
                             formats < 2 ? producer_table::rows_max_v1 : producer_table::rows_max))
     judged.verdict = producer_verdict::no_room;
   if (judged.verdict == producer_verdict::fresh && stamp.producer != 0 &&
-      !producers_.fits_in(options_.producer_bytes_max) && !producers_.knows(stamp.producer))
+      !producers_.fits_in(limits_.producer_bytes_max) && !producers_.knows(stamp.producer))
     judged.verdict = producer_verdict::no_room;
   if (judged.verdict == producer_verdict::duplicate && planted(plant::duplicate_appended))
     judged.verdict = producer_verdict::fresh;
@@ -210,7 +212,7 @@ result<appender::place> appender::find_place(std::uint64_t image_bytes, rolling 
   const bool rolls = wish == rolling::now ||
                      (wish == rolling::when_ready && next_ready && at_.position >= grant_.roll_at);
   // Where another node began its segments, its option decides how long they are, not ours.
-  const auto longest = wish == rolling::never ? max_segment_bytes : options_.segment_bytes;
+  const auto longest = wish == rolling::never ? max_segment_bytes : limits_.segment_bytes;
   if (at_.in_segment && !rolls && at_.position + image_bytes <= longest) {
     const auto limit = ahead ? grant_.next_limit : grant_.limit;
     if (at_.position + image_bytes > limit && !urgent)

@@ -141,8 +141,15 @@ class appender {
     return shared_ != nullptr && !grant_.own_buffers ? *shared_ : own_;
   }
 
+  /// An appender copies only the options that it needs, because each batch loads all its members.
+  struct limits {
+    std::uint64_t payload_bytes_max = 0;
+    std::uint64_t producer_bytes_max = 0;
+    std::uint64_t segment_bytes = 0;
+  };
+
   append_start at_;
-  options options_;
+  limits limits_;
   stamp_identity identity_;
   wire::sort_key_source keys_;
   term term_;

@@ -18,8 +18,9 @@ using runtime::planted;
 
 struct log::core {
   core(const log_environment& around, const log_policy& policy, opened_log&& opened)
-      : environment(around), report(opened.report), recovered_term(opened.start.last_term),
-        start(std::make_unique<append_start>(opened.start)), kept_open(around.chosen.open_segments),
+      : report(opened.report), recovered_term(opened.start.last_term),
+        start(std::make_unique<append_start>(opened.start)), environment(around),
+        kept_open(around.chosen.open_segments),
         segments(environment, policy, damage, kept_open, std::move(opened.segments)),
         writer(environment, policy, opened, segments, [this] { changed(); }) {
     for (const auto& each : opened.unreadable)
@@ -74,11 +75,12 @@ struct log::core {
     return kept_open.size() == 0 ? ~std::uint64_t{0} : released_ns + segment_idle_ns / 2;
   }
 
-  log_environment environment;
   recovery_report report;
   term recovered_term;
   std::unique_ptr<append_start> start; // until it is taken
   damage_list damage;
+  // list_memory() relies on the order of the members from here on.
+  log_environment environment;
   open_segments kept_open;
   segment_list segments;
   std::uint64_t released_ns = 0; // The open segments were checked at this time.
@@ -130,8 +132,9 @@ void log::submit(sealed_run& run) {
 }
 void log::list_memory(runtime::working_set& into) const noexcept {
   into.add(this);
+  into.add_between(&core_->environment, &core_->segments);
   core_->segments.list_memory(into);
-  into.add(&core_->writer);
+  into.add_between(&core_->released_ns, &core_->part);
   core_->writer.list_memory(into);
 }
 void log::pump(std::uint64_t now_ns) {

@@ -87,15 +87,15 @@ bool log_space::next_lacks(const space_needs& needs) const noexcept {
   return needs.next_end > 0 && !has_spare();
 }
 
-bool log_space::wants_longer(const space_needs& needs) const noexcept {
+bool log_space::wants_longer(const space_needs& needs, std::uint64_t more) const noexcept {
   return needs.appending && allocated_ < longest_ &&
-         allocated_ < align_up(needs.end, block_bytes) + ahead() / 2;
+         allocated_ < align_up(needs.end, block_bytes) + more / 2;
 }
 
-bool log_space::wants_spare(const space_needs& needs) const noexcept {
+bool log_space::wants_spare(const space_needs& needs, std::uint64_t more) const noexcept {
   const auto& chosen = shared_.environment.chosen;
   const auto roll_at = roll_position(shared_.policy, chosen);
-  const bool near_end = active_ == nullptr || needs.end + 2 * ahead() > chosen.segment_bytes ||
+  const bool near_end = active_ == nullptr || needs.end + 2 * more > chosen.segment_bytes ||
                         (roll_at < chosen.segment_bytes && needs.end >= roll_at / 2);
   return !has_spare() && near_end && needs.spare_is_free;
 }
@@ -184,9 +184,9 @@ void log_space::keep(const space_needs& needs) {
       shared_.host.note_change();
     return;
   }
-  if (wants_longer(needs))
+  if (wants_longer(needs, more))
     return extend(std::min(longest_, end + more), true);
-  if (wants_spare(needs))
+  if (wants_spare(needs, more))
     return prepare(more, false, true);
   if (std::exchange(short_, false)) // what was to be had is not wanted any more
     shared_.host.note_change();

@@ -96,9 +96,9 @@ class log_space {
   /// Accepted batches need space in the active segment, or the segment behind it.
   [[nodiscard]] bool active_lacks(const space_needs& needs) const noexcept;
   [[nodiscard]] bool next_lacks(const space_needs& needs) const noexcept;
-  /// A log that gets batches had better have more soon.
-  [[nodiscard]] bool wants_longer(const space_needs& needs) const noexcept;
-  [[nodiscard]] bool wants_spare(const space_needs& needs) const noexcept;
+  /// A log that gets batches had better have more soon. `more` is ahead().
+  [[nodiscard]] bool wants_longer(const space_needs& needs, std::uint64_t more) const noexcept;
+  [[nodiscard]] bool wants_spare(const space_needs& needs, std::uint64_t more) const noexcept;
   void promise(std::uint64_t end) noexcept;
   void extend(std::uint64_t bytes, bool generous);
   void prepare(std::uint64_t bytes, bool awaited, bool generous);

@@ -158,7 +158,7 @@ void log_writer::expose_next() {
 void log_writer::pump(std::uint64_t now_ns) {
   if (!stalled_)
     start_next(now_ns);
-  if (may_quiesce() && now_ns >= last_flush_ns_ + environment_.chosen.quiesce_after_ns)
+  if (now_ns >= last_flush_ns_ + environment_.chosen.quiesce_after_ns && may_quiesce())
     quiesce();
 }
 

@@ -78,7 +78,8 @@ void log_writer::try_end_segment() {
 
 // Zeros may still be on their way into its file, and the segment behind it gets its name first.
 void log_writer::close_next(bool again) {
-  if (!active_.writes_zeros() && !active_.is_being_named() && !fence_.is_raised())
+  if (!closer_.empty() && !active_.writes_zeros() && !active_.is_being_named() &&
+      !fence_.is_raised())
     closer_.go_on(again);
 }
 
@@ -198,7 +199,7 @@ std::uint64_t log_writer::zeros_wanted(bool going_on) const noexcept {
 
 // All is done, and something is held that only a log needs that gets batches.
 bool log_writer::may_quiesce() const noexcept {
-  const bool settled = idle() && deferred_.empty() && writable() && !closing_ && !ending() &&
+  const bool settled = deferred_.empty() && idle() && writable() && !closing_ && !ending() &&
                        !stalled_ && !active_.has_failed() && !descriptors_short_ &&
                        !space_.is_short() && !closer_.owes_producers() && active_.is_flushed() &&
                        !active_.index_lags();

@@ -58,6 +58,7 @@ void log_writer::left_wal_write(const commit_group& group, bool done) {
 
 void log_writer::list_wal_memory(runtime::working_set& into) const noexcept {
   into.add(this);
+  into.add(&environment_); // Each log has its own copy.
   list_memory(into);
   active_.get()->growing()->list_memory(into);
   closer_.producers().list_memory(into);

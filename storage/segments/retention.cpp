@@ -15,12 +15,6 @@ retention_policy retention_of(std::uint64_t max_age_s, std::uint64_t max_bytes) 
   return {beyond ? 0 : max_age_s * s_in_ns, max_bytes};
 }
 
-std::uint64_t roll_position(const retention_policy& policy, const options& chosen) noexcept {
-  if (policy.max_bytes == 0)
-    return chosen.segment_bytes;
-  return std::min(std::max(policy.max_bytes / 4, min_roll_bytes), chosen.segment_bytes);
-}
-
 std::uint64_t age_or_seen(const moment& then, std::uint64_t seen_ns, const moment& now) noexcept {
   return age_ns(then, now).value_or(now.elapsed_ns - std::min(seen_ns, now.elapsed_ns));
 }

@@ -9,6 +9,7 @@
 // next look, whether or not anybody appends.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -37,8 +38,12 @@ struct retention_policy {
 inline constexpr std::uint64_t min_roll_bytes = 4 * MiB;
 
 /// Position behind which a log with this policy goes on in a new segment as soon as one is ready.
-[[nodiscard]] std::uint64_t roll_position(const retention_policy& policy,
-                                          const options& chosen) noexcept;
+[[nodiscard]] inline std::uint64_t roll_position(const retention_policy& policy,
+                                                 const options& chosen) noexcept {
+  if (policy.max_bytes == 0)
+    return chosen.segment_bytes;
+  return std::min(std::max(policy.max_bytes / 4, min_roll_bytes), chosen.segment_bytes);
+}
 
 /// A segment and what retention has seen of it.
 struct aging_segment {

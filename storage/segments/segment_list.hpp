@@ -60,7 +60,6 @@ class segment_list {
   /// Adds the memory that a batch touches.
   void list_memory(runtime::working_set& into) const noexcept {
     into.add(&segments_);
-    into.add(&kept_open_);
     into.add(segments_.data());
   }
 

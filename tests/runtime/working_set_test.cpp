@@ -46,6 +46,14 @@ TEST_CASE("a working set visits the lines of a place of any length once, in orde
   }
 }
 
+TEST_CASE("a working set has the lines between two members, without the second member") {
+  const cache_lines memory;
+  working_set set;
+  set.add_between(&memory.bytes[127], &memory.bytes[256]);
+  set.add_between(&memory.bytes[640], &memory.bytes[640]);
+  CHECK(memory.listed_in(set) == std::vector<std::size_t>{1, 2, 3});
+}
+
 TEST_CASE("a working set needs a renewal while it is empty, and then now and then") {
   const cache_lines memory;
   working_set set;
