@@ -22,6 +22,9 @@ constexpr std::size_t growth_max = 4;
 constexpr std::size_t growth_part = 8;
 // The first 64 MiB are taken when they are needed.
 constexpr std::size_t extents_at_once = 32;
+// The helper takes more memory when fewer blocks are free.
+constexpr std::size_t enough_free_blocks =
+    growth_max * image_cache::extent_bytes / image_cache::block_bytes;
 // How many times as long as it took memory the helper takes none: an eighth of a CPU, which
 // producers hardly miss. Where memory costs what it should, that is still more than any disk
 // writes. Consumers with lag need the memory now: half of a CPU beside producers, and without any
@@ -118,6 +121,12 @@ image_cache::block* image_cache::take(bool may_grow) {
   reclaim();
   if (free_.blocks == 0 && may_grow && at_once)
     grow();
+  // The helper's memory is meant for data that is worth growth. If data that is read once used it
+  // up, each single block of the other kind would order several extents, and one consumer's replay
+  // would grow the cache without end. For such data the cache is therefore full a little earlier.
+  if (!may_grow && !at_once && extents_.size() < extents_max_ &&
+      free_.blocks <= 2 * enough_free_blocks && lasting_.blocks + passing_.blocks > 0)
+    drop(next_to_drop());
   while (free_.blocks == 0) {
     if (lasting_.blocks + passing_.blocks == 0)
       return nullptr;
@@ -148,11 +157,10 @@ runtime::memory_pin image_cache::pin(block& one) const noexcept {
 
 // So that there is some when it is needed.
 void image_cache::grow_ahead() {
-  constexpr auto enough = growth_max * extent_bytes / block_bytes;
   const auto wanted = std::min({extents_.size() / growth_part, growth_max,
                                 extents_max_ - std::min(extents_max_, extents_.size())});
   using clock = std::chrono::steady_clock;
-  if (helper_ == nullptr || growth_.busy() || free_.blocks >= enough || wanted == 0 ||
+  if (helper_ == nullptr || growth_.busy() || free_.blocks >= enough_free_blocks || wanted == 0 ||
       clock::now() < next_growth_)
     return;
   struct growth {

@@ -232,6 +232,22 @@ TEST_CASE("the helper takes memory from the system before it is needed", "[image
   }
 }
 
+TEST_CASE("a few written blocks do not make the cache grow for a whole replay", "[image_cache]") {
+  patient_helper helper;
+  image_cache cache{&helper};
+  cache.set_bound(200 * extent);
+  image_line line{&cache};
+  const std::vector<std::byte> bytes(extent);
+  for (std::uint64_t i = 0; i < 100; ++i) {
+    line.put(first_segment, i * extent, bytes, image_source::disk);
+    put(line, second_segment, i * block, block);
+    while (helper.run_next()) {
+    }
+  }
+  CHECK(cache.held_bytes() <= 44 * extent);
+  CHECK(has(line, second_segment, 99 * block));
+}
+
 TEST_CASE("whatever comes in whatever order, only the right bytes are found", "[image_cache]") {
   const auto seed = Catch::rngSeed() + 9;
   INFO("seed " << seed);
