@@ -13,6 +13,22 @@ constexpr std::size_t ahead_max = 4;
 constexpr std::uint64_t window_bytes = ahead_max * ahead_bytes;
 constexpr std::uint64_t window_part = 16;
 
+// Returns where one read ahead from `begin` ends, or `begin` if that batch is in memory. The read
+// leaves out a batch that crosses its limit, because the consumer's fetch will leave it out, too.
+byte_offset end_of_first_read(storage::log& log, byte_offset begin) {
+  const auto first = log.find_in_segments(begin);
+  if (!first)
+    return begin;
+  const auto segment = log.segment_of(first->number);
+  if (!segment || !log.in_memory((*segment)->facts().id, first->entry.position).empty())
+    return begin;
+  const byte_offset limit{begin.value + ahead_bytes};
+  if (limit >= log.durable_end())
+    return log.durable_end();
+  const auto last = log.find_in_segments(limit);
+  return last && last->entry.offset > begin ? last->entry.offset : limit;
+}
+
 } // namespace
 
 class ahead_reads::one_read final : public storage::read_operation {
@@ -45,11 +61,25 @@ ahead_reads::ahead_reads(ahead_host& host, storage::reader& reader) : host_(host
 
 ahead_reads::~ahead_reads() = default;
 
+// An empty range says that a consumer is about to read at `begin`, and starts one read there.
 void ahead_reads::follow(storage::log& log, byte_offset begin, byte_offset end, bool from_memory) {
   if (from_memory && (used_ == 0 || end >= log.durable_end()))
     return; // No consumer has needed the disk yet, or this one has no lag.
   const auto known = std::ranges::find_if(
       trails_, [&](const auto& one) { return one.log == log.id() && one.at == begin; });
+  if (begin == end) {
+    if (known != trails_.end() || idle_.empty() || begin < log.start_offset() ||
+        begin >= log.durable_end() || log.images().bound_bytes() / window_part < window_bytes)
+      return;
+    const auto limit = end_of_first_read(log, begin);
+    *std::ranges::min_element(trails_, {}, &trail::used) = {log.id(), begin, limit, ++used_};
+    if (limit > begin) {
+      auto& by = *idle_.back();
+      idle_.pop_back();
+      by.begin(log, begin, limit);
+    }
+    return;
+  }
   if (known == trails_.end()) {
     if (from_memory)
       return; // A trail begins with the first read that needs the disk.

@@ -35,6 +35,41 @@ bool comes_from(const read_request& request, const reply_address& from) noexcept
   return request.from.network == from.network && request.from.ticket == from.ticket;
 }
 
+/// A fetch looks at so many logs behind the one that it has read, for backlogs to read ahead.
+constexpr std::size_t next_logs_max = 8;
+/// A consumer has a backlog in a log from this lag on.
+constexpr std::uint64_t backlog_bytes_min = 64 * KiB;
+/// One read ahead in another log brings at most so many bytes.
+constexpr std::uint64_t next_log_bytes_max = 1 * MiB;
+
+// A consumer with backlogs in many logs reads them in turns. Data behind its position in one log
+// would leave the cache before that log's next turn, and would be read twice.
+bool has_many_backlogs(const log_watches::watch& fetch) noexcept {
+  const auto& logs = fetch.now.wanted.logs;
+  std::size_t backlogs = 0;
+  for (std::size_t i = 0; i < next_logs_max && i + 1 < logs.size(); ++i)
+    if (fetch.logs[logs[(fetch.now.next + i) % logs.size()].at].bytes >= backlog_bytes_min)
+      ++backlogs;
+  return backlogs >= next_logs_max / 2;
+}
+
+// A log for which this answer has no room comes first in the consumer's next fetch.
+void read_ahead_in_next_logs(shard_context& shard, ahead_reads& ahead,
+                             const log_watches::watch& fetch) {
+  const auto& logs = fetch.now.wanted.logs;
+  const auto end = std::min(logs.size(), fetch.now.next + next_logs_max);
+  for (auto i = fetch.now.next; i < end; ++i) {
+    const auto& place = fetch.logs[logs[i].at];
+    const auto taken = std::min(logs[i].max_bytes, fetch.now.wanted.max_bytes);
+    // A fetch that takes only a small part of the read would leave the rest to be evicted.
+    if (place.bytes < backlog_bytes_min ||
+        taken < std::min(place.bytes, next_log_bytes_max) * 7 / 8)
+      continue;
+    if (auto* const log = shard.find(place.log); log != nullptr && log->is<shard_log::serving>())
+      ahead.follow(*log->files, place.start, place.start, false);
+  }
+}
+
 } // namespace
 
 log_readers::log_readers(shard_context& shard)
@@ -292,8 +327,14 @@ void log_readers::fetched(fetcher& by) {
   }
   if (by.log()->damage().has_news())
     shard_.damage->damage_changed(*by.log());
-  if (by.begin_offset() < by.end_offset() && !by.compacted && log->is<shard_log::serving>())
-    ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
+  if (by.begin_offset() < by.end_offset() && !by.compacted && log->is<shard_log::serving>()) {
+    const auto& from = by.request().from;
+    const auto* const fetch = of_many ? watches_.find({from.network, from.ticket}) : nullptr;
+    if (fetch != nullptr && has_many_backlogs(*fetch))
+      read_ahead_in_next_logs(shard_, *ahead_, *fetch);
+    else
+      ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
+  }
   if (of_many) {
     part_fetched(by);
   } else if (!reply.done && reply.refusal == errc::incomplete && reply.kind == read_kind::lookup) {

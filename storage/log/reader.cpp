@@ -28,8 +28,9 @@ struct file_range {
 // A batch takes no more of the cache than this part, nor of memory on its way there.
 constexpr std::uint64_t largest_kept_part = 16;
 
-// A load into the cache ends with the last batch that fits into so many bytes.
-constexpr std::uint64_t load_bytes_max = 1 * MiB;
+// A load into the cache ends with the last batch that fits into so many bytes. Consumers ask
+// for 1 MiB of a partition, and one load also has room for the headers of these batches.
+constexpr std::uint64_t load_bytes_max = 1 * MiB + 128 * KiB;
 // A shorter payload costs less to copy than to send from a place of its own.
 constexpr std::uint32_t lent_payload_bytes_min = 2 * KiB;
 

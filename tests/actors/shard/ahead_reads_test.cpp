@@ -78,6 +78,18 @@ TEST_CASE("nothing is read ahead of what is recent, nor of reads here and there"
   CHECK(here.under_way == 0);
 }
 
+TEST_CASE("an announced read is in memory when the consumer comes", "[ahead_reads]") {
+  ahead_world here;
+  here.bench.forget_memory();
+  const byte_offset start{3 * piece};
+  for (int i = 0; i < 2; ++i)
+    here.ahead->follow(here.bench.log(), start, start, false);
+  CHECK(here.under_way == 1);
+  here.door.settle();
+  CHECK(here.bench.reads().summed_bytes() == piece); // The next batch crosses the limit of 1 MiB.
+  CHECK(here.read(start.value));
+}
+
 TEST_CASE("a log without a cache is not read ahead", "[ahead_reads]") {
   ahead_world here;
   here.bench.forget_memory();
