@@ -25,6 +25,9 @@ class ahead_host {
 
 class ahead_reads {
  public:
+  /// One read brings at most so many bytes.
+  static constexpr std::uint64_t ahead_bytes = 1 * MiB;
+
   ahead_reads(ahead_host& host, storage::reader& reader);
   ~ahead_reads();
   ahead_reads(const ahead_reads&) = delete;
@@ -33,6 +36,8 @@ class ahead_reads {
   /// A consumer received [begin, end) of the log, all of it from memory or not. Reads what follows
   /// if the consumer continued where a previous read ended, and needs the disk.
   void follow(storage::log& log, byte_offset begin, byte_offset end, bool from_memory);
+  /// A consumer is about to read at `begin`. Starts one read there, unless the batch is in memory.
+  void expect(storage::log& log, byte_offset begin);
   [[nodiscard]] bool idle() const noexcept { return idle_.size() == reads_.size(); }
 
  private:
