@@ -23,7 +23,7 @@ void keep_first(std::vector<Item>& items, std::size_t count) {
 
 void lag_tally::add(lag_slice slice) {
   auto described = std::move(slice.groups);
-  for (auto& [description, topics, questions, gaps] : described) {
+  for (auto& [description, topics, questions, gaps, readers] : described) {
     auto& one = groups_.emplace_back();
     auto& group = one.view.group;
     group = std::move(description);
