@@ -278,7 +278,7 @@ std::span<const problem_kind> problem_kinds() noexcept {
       {.word = "principals_off",
        .title = "Kafka's principals are off for @",
        .severity = warning,
-       .command = {"Show the rules and ACLs", "lnc acl list --cluster"}},
+       .command = {"Show the ACLs and rules", "lnc acl list --cluster"}},
       {.word = "issuer_unreached",
        .title = "The keys of the issuer @ cannot be renewed",
        .severity = warning,

@@ -1,6 +1,7 @@
 #include "actors/kafka/session.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "actors/net/partitions_body.hpp"
 #include "actors/net/socket_ends.hpp"
 #include "cluster/security/quota.hpp"
+#include "runtime/block_cache.hpp"
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "wire/error_reply.hpp"
@@ -43,6 +45,23 @@ std::uint32_t answer_bytes_for(std::int32_t max_bytes, std::int32_t partition_by
   const auto most = std::clamp(static_cast<std::uint32_t>(std::max(partition_bytes, 0)),
                                fetched_bytes_max, long_fetched_bytes_max);
   return std::min(static_cast<std::uint32_t>(std::max(max_bytes, 1)), most);
+}
+
+// Clients send these requests to a leader, to a coordinator or to each broker, and so never to a
+// mere bootstrap address.
+bool goes_to_advertised_address(std::int16_t key) noexcept {
+  using namespace wire::kafka;
+  static constexpr std::array keys{produce_request::api.key,
+                                   wire::kafka::fetch_request::api.key,
+                                   list_offsets_request::api.key,
+                                   offset_commit_request::api.key,
+                                   offset_fetch_request::api.key,
+                                   heartbeat_response::api.key,
+                                   consumer_group_heartbeat_response::api.key,
+                                   describe_groups_request::api.key,
+                                   list_groups_request::api.key,
+                                   describe_log_dirs_request::api.key};
+  return std::ranges::find(keys, key) != keys.end();
 }
 
 } // namespace
@@ -162,6 +181,8 @@ task<> session::run() {
       co_await read_head();
       if (connection_.now_ns() >= connection_.client.login_ends_ns)
         co_await end_unless_login();
+      if (goes_to_advertised_address(head_.key))
+        connection_.client.activity.follows_metadata = true;
       if (const auto why = refusal(); !why.empty())
         co_await end(why);
       if (api_ != nullptr && head_.key == wire::kafka::produce_request::api.key)
@@ -382,7 +403,9 @@ void session::answer(fetched_partitions what) {
       relayed += each.frame.size();
     if (relayed > send_buffer_bytes && !connection_.keep_answer(relayed))
       what.nodes.clear(); // too many lie there for slow clients: asked again, they come again
-    fetched_ = std::make_shared<fetch_answer>(head_, fetch_session_, std::move(what));
+    fetched_ =
+        std::allocate_shared<fetch_answer>(runtime::block_allocator<fetch_answer>{}, head_,
+                                           fetch_session_, std::move(what), tools_->answer_lists);
     if (fetched_->is_written())
       charge_fetched();
   } else {
@@ -519,20 +542,15 @@ void session::charge_fetched() {
 }
 
 task<> session::fetch_from_node(wire::fetch_partitions_request wanted) {
-  const auto payload = encode(wanted);
-  const byte_view piece{payload};
-  const auto header =
-      wire::seal(wire::control_header(wire::command::fetch_partitions), sums, payload);
-  const client_frame frame{header, sums, {&piece, 1}};
   for (;;) {
-    const auto quota_ns = host_.quota_wait(connection_, frame);
+    const auto quota_ns = host_.fetch_quota_wait(connection_, wanted);
     if (quota_ns == 0 || !host_.hold_for_quota(connection_, quota_ns))
       break; // partitions that are over their quota have nothing then
     co_await input_.again();
   }
   resumes_fetch_ = wanted.goes_on;
   fetching_ = true;
-  while (!host_.request(connection_, frame)) {
+  while (!host_.fetch(connection_, wanted)) {
     host_.wants_memory(connection_);
     co_await input_.again();
   }
@@ -548,8 +566,7 @@ void session::send_fetched() {
   for (const auto code : answer->errors())
     count_error(number_of(code));
   auto& body = connection_.body();
-  for (const auto piece : answer->pieces())
-    body.add(piece);
+  body.add(std::span{answer->pieces()});
   body.hold(answer, answer->lends());
   connection_.send_body();
 }

@@ -1,7 +1,7 @@
 // Kafka's protocol on a client connection. One coroutine reads requests in their order: batches of
-// Produce go on their way as they arrive, a Fetch becomes one of LWP's, and every other request has
-// a handler in request_table.hpp. Responses leave in the order of the requests; only produce
-// requests are carried out side by side.
+// Produce go on their way as they arrive, a Fetch goes to the node's fetches, and every other
+// request has a handler in request_table.hpp. Responses leave in the order of the requests; only
+// produce requests are carried out side by side.
 #pragma once
 
 #include <algorithm>
@@ -37,6 +37,8 @@ struct lane_tools {
   options chosen;
   event_limit refusals;
   lane_request_metrics* metrics = nullptr;
+  std::shared_ptr<fetch_answer::spare_lists> answer_lists =
+      std::make_shared<fetch_answer::spare_lists>();
   std::mt19937_64 random{std::random_device{}()};
 };
 
@@ -89,7 +91,8 @@ class session final : public client_protocol, private request_context, private c
            !has_hung_up(connection_.client.descriptor);
   }
   void count_error(std::int16_t code) override { tools_->metrics->failed(head_.key, code); }
-  void note_error(std::int16_t code, std::string_view topic, std::string_view group) override;
+  void note_error(std::int16_t code, std::string_view topic, std::string_view group,
+                  std::string_view transactional_id) override;
   void note_library(std::string_view name, std::string_view version) override {
     connection_.client.activity.introduce(name, version);
   }
@@ -139,7 +142,8 @@ class session final : public client_protocol, private request_context, private c
   }
 
   // client_errors.cpp
-  void note_error_of(std::int16_t key, error_code code, error_event details);
+  void note_error_of(std::int16_t key, error_code code, error_event details,
+                     std::string_view transactional_id = {});
   /// The fetch session must still have the topics of `fetched_`.
   void note_fetch_error();
   void note_closing(std::string_view why);
@@ -213,6 +217,7 @@ class session final : public client_protocol, private request_context, private c
 
   // Batches:
   produce_calls calls_;
+  std::string transactional_id_; ///< The last Produce request with an id had this one.
   batch_order order_;
   std::vector<std::uint64_t> half_answered_; ///< tickets of calls whose encoding a turn has ended
   outgoing_batch out_;

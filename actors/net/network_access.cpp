@@ -8,6 +8,7 @@
 #include "actors/messages/requests.hpp"
 #include "actors/net/network_actor.hpp"
 #include "runtime/log.hpp"
+#include "wire/cluster_commands.hpp"
 #include "wire/compress.hpp"
 
 namespace lance::actors {
@@ -15,6 +16,17 @@ namespace lance::actors {
 using runtime::counter;
 
 namespace {
+
+void note_author(change_authors& authors, wire::command code, byte_view payload,
+                 const topic_names& names, const caller& who) {
+  const auto now_ms = runtime::real_clock{}.steady_ns() / ms_in_ns;
+  if (code != wire::command::transfer_leadership)
+    authors.note(code, topic_named_by(code, payload, names), who, now_ms);
+  else if (const auto wanted = wire::decode_transfer_leadership(payload))
+    authors.note(requested_change::leadership,
+                 leadership_subject(wanted->topic, wanted->partition, wanted->node), author_of(who),
+                 now_ms);
+}
 
 /// The gate checks these commands also after Kafka's guard. Their rights are the same in both
 /// protocols, and a handler may create or delete a topic that was not known to the guard.
@@ -291,9 +303,7 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
                           from.client.stranger.address, wire::name_of(code), right, checked.name,
                           "allowed"});
     if (what != nullptr && what->asks.audited && options_.clients != nullptr)
-      options_.clients->authors().note(code, topic_named_by(code, payload, names_),
-                                       from.client.current_caller(),
-                                       runtime::real_clock{}.steady_ns() / ms_in_ns);
+      note_author(options_.clients->authors(), code, payload, names_, from.client.current_caller());
     return true;
   }
   if (judged == permission::no_operation) {

@@ -6,12 +6,27 @@ namespace lance::actors {
 
 namespace {
 
-// One read, and how many go at one time: together they keep the device busy.
-constexpr std::uint64_t ahead_bytes = 1 * MiB;
+// So many reads go at one time: together they keep the device busy.
 constexpr std::size_t ahead_max = 4;
 // So far ahead of a consumer, unless the cache is so small that this would fill this part of it.
-constexpr std::uint64_t window_bytes = ahead_max * ahead_bytes;
+constexpr std::uint64_t window_bytes = ahead_max * ahead_reads::ahead_bytes;
 constexpr std::uint64_t window_part = 16;
+
+// Returns where one read ahead from `begin` ends, or `begin` if that batch is in memory. The read
+// leaves out a batch that crosses its limit, because the consumer's fetch will leave it out, too.
+byte_offset end_of_first_read(storage::log& log, byte_offset begin) {
+  const auto first = log.find_in_segments(begin);
+  if (!first)
+    return begin;
+  const auto segment = log.segment_of(first->number);
+  if (!segment || !log.in_memory((*segment)->facts().id, first->entry.position).empty())
+    return begin;
+  const byte_offset limit{begin.value + ahead_reads::ahead_bytes};
+  if (limit >= log.durable_end())
+    return log.durable_end();
+  const auto last = log.find_in_segments(limit);
+  return last && last->entry.offset > begin ? last->entry.offset : limit;
+}
 
 } // namespace
 
@@ -45,10 +60,29 @@ ahead_reads::ahead_reads(ahead_host& host, storage::reader& reader) : host_(host
 
 ahead_reads::~ahead_reads() = default;
 
+void ahead_reads::expect(storage::log& log, byte_offset begin) {
+  const auto is_here = [&](const auto& one) { return one.log == log.id() && one.at == begin; };
+  if (idle_.empty() || begin < log.start_offset() || begin >= log.durable_end() ||
+      log.images().bound_bytes() / window_part < window_bytes ||
+      std::ranges::any_of(trails_, is_here))
+    return;
+  const auto limit = end_of_first_read(log, begin);
+  *std::ranges::min_element(trails_, {}, &trail::used) = {log.id(), begin, limit, ++used_};
+  if (limit > begin) {
+    auto& by = *idle_.back();
+    idle_.pop_back();
+    by.begin(log, begin, limit);
+  }
+}
+
 void ahead_reads::follow(storage::log& log, byte_offset begin, byte_offset end, bool from_memory) {
+  if (from_memory && (used_ == 0 || end >= log.durable_end()))
+    return; // No consumer has needed the disk yet, or this one has no lag.
   const auto known = std::ranges::find_if(
       trails_, [&](const auto& one) { return one.log == log.id() && one.at == begin; });
   if (known == trails_.end()) {
+    if (from_memory)
+      return; // A trail begins with the first read that needs the disk.
     auto& oldest = *std::ranges::min_element(trails_, {}, &trail::used);
     oldest = {log.id(), end, end, ++used_};
     return;

@@ -42,11 +42,14 @@ void watch_deletions(shard_log& log, read_request& request) {
   const auto start = seen.first_of(*log.files);
   log.passed.lead(leads ? leads->in_term : term{}, start);
   if (const auto* data = request.fetch(); data != nullptr && start > record_number{}) {
-    // A deleted place in bytes has no record number, except for the first one.
-    if (data->record && *data->record < start)
+    if (data->record && *data->record < start) {
       log.passed.note(*data->record);
-    else if (!data->record && data->start < seen.start_of(*log.files))
+      log.sent.note_miss(data->reader, data->record->value);
+    } else if (!data->record && data->start < seen.start_of(*log.files) && data->max_bytes > 1) {
+      // A deleted place in bytes has no record number, except for the first one. A look at the lag
+      // asks for one byte at a position that may be deleted by then, and is no consumer.
       log.passed.note(record_number{data->start == byte_offset{} ? 0 : start.value - 1});
+    }
   }
   auto* lookup = std::get_if<position_lookup>(&request.what);
   if (lookup == nullptr || lookup->kind != wire::lookup_kind::deletions)
@@ -61,6 +64,52 @@ void watch_deletions(shard_log& log, read_request& request) {
                                 (lost ? wire::deletion_lost : 0));
 }
 
+// Notes the records that a reader gets, and answers a coordinator's question about such reads.
+void watch_sent_records(sent_reads& sent, const read_request& request, read_reply& reply) {
+  if (const auto* data = request.fetch(); data != nullptr && data->record)
+    sent.note(data->reader, data->record->value, reply.records.next.value);
+  const auto* lookup = std::get_if<position_lookup>(&request.what);
+  if (lookup == nullptr || lookup->kind != wire::lookup_kind::sent)
+    return;
+  const auto range = sent.at(lookup->value).as_reply();
+  reply.next = range.offset;
+  reply.start_record = range.first_record;
+  reply.time_ns = range.time_ns;
+}
+
+/// A fetch looks at so many logs behind the one that it has read, for backlogs to read ahead.
+constexpr std::size_t next_logs_max = 8;
+/// A consumer has a backlog in a log from this lag on.
+constexpr std::uint64_t backlog_bytes_min = 64 * KiB;
+
+// A consumer with backlogs in many logs reads them in turns. Data behind its position in one log
+// would leave the cache before that log's next turn, and would be read twice.
+bool has_many_backlogs(const log_watches::watch& fetch) noexcept {
+  const auto& logs = fetch.now.wanted.logs;
+  std::size_t backlogs = 0;
+  for (std::size_t i = 0; i < next_logs_max && i + 1 < logs.size(); ++i)
+    if (fetch.logs[logs[(fetch.now.next + i) % logs.size()].at].bytes >= backlog_bytes_min)
+      ++backlogs;
+  return backlogs >= next_logs_max / 2;
+}
+
+// A log for which this answer has no room comes first in the consumer's next fetch.
+void read_ahead_in_next_logs(shard_context& shard, ahead_reads& ahead,
+                             const log_watches::watch& fetch) {
+  const auto& logs = fetch.now.wanted.logs;
+  const auto end = std::min(logs.size(), fetch.now.next + next_logs_max);
+  for (auto i = fetch.now.next; i < end; ++i) {
+    const auto& place = fetch.logs[logs[i].at];
+    const auto taken = std::min(logs[i].max_bytes, fetch.now.wanted.max_bytes);
+    // A fetch that takes only a small part of the read would leave the rest to be evicted.
+    if (place.bytes < backlog_bytes_min ||
+        taken < std::min(place.bytes, ahead_reads::ahead_bytes) * 7 / 8)
+      continue;
+    if (auto* const log = shard.find(place.log); log != nullptr && log->is<shard_log::serving>())
+      ahead.expect(*log->files, place.start);
+  }
+}
+
 } // namespace
 
 log_readers::log_readers(shard_context& shard)
@@ -69,6 +118,7 @@ log_readers::log_readers(shard_context& shard)
       pace_({.piece_bytes = shard.memory.reads->buffer_bytes(),
              .most_bytes = shard.options.storage.read_depth * shard.memory.reads->buffer_bytes()}),
       ahead_(std::make_unique<ahead_reads>(static_cast<ahead_host&>(*this), *reader_)) {
+  reader_->load_in_place();
   for (std::uint32_t i = 0; i < 2 * shard.options.storage.read_depth; ++i)
     idle_fetchers_.push_back(
         fetchers_.emplace_back(new fetcher(*this, *reader_, *shard.memory.replies)).get());
@@ -86,6 +136,7 @@ void log_readers::abandon_reads(bool others) {
 void log_readers::serve_waiting() {
   pace_.begin_turn();
   turn_reads_ = 0;
+  turn_now_.reset();
   while (!starved_.empty() && may_serve() && serve(starved_.front().request, true))
     starved_.pop_front();
   while (!reads_.empty() && may_serve()) {
@@ -186,8 +237,10 @@ bool log_readers::begin_read(shard_log& log, read_request& request, log_watches:
   ++log.reads;
   const auto claim =
       is_internal_read(request) ? buffer_claim{} : buffer_claim{is_next, internal_reply_buffers};
+  if (!turn_now_)
+    turn_now_ = log.files->now();
   if (by.begin(request, reply, *log.files, log.replica.visible(), buffers_for(request, *reply),
-               claim))
+               claim, turn_now_))
     return true;
   --log.reads;
   idle_fetchers_.push_back(&by);
@@ -303,6 +356,8 @@ void log_readers::fetched(fetcher& by) {
   const bool of_many = by.request().part.has_value();
   const auto read_bytes = by.end_offset().value - by.begin_offset().value;
   pace_.served(read_bytes);
+  if (reply.done)
+    watch_sent_records(log->sent, by.request(), reply);
   turn_reads_ += static_cast<std::uint32_t>(read_bytes / bytes_per_turn_read);
   if (reply.done && !of_many) {
     std::uint64_t bytes = 0;
@@ -315,8 +370,14 @@ void log_readers::fetched(fetcher& by) {
   }
   if (by.log()->damage().has_news())
     shard_.damage->damage_changed(*by.log());
-  if (by.begin_offset() < by.end_offset() && !by.compacted && log->is<shard_log::serving>())
-    ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
+  if (by.begin_offset() < by.end_offset() && !by.compacted && log->is<shard_log::serving>()) {
+    const auto& from = by.request().from;
+    const auto* const fetch = of_many ? watches_.find({from.network, from.ticket}) : nullptr;
+    if (fetch != nullptr && has_many_backlogs(*fetch))
+      read_ahead_in_next_logs(shard_, *ahead_, *fetch);
+    else
+      ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
+  }
   if (of_many) {
     part_fetched(by);
   } else if (!reply.done && reply.refusal == errc::incomplete && reply.kind == read_kind::lookup) {

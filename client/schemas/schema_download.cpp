@@ -40,16 +40,12 @@ schema_download::schema_download(const std::string& id)
 
 // Old records may need a version that was deleted since.
 std::string schema_download::path() const {
-  if (open_.empty())
-    return serialized_ ? path_ + "?format=serialized" : path_;
-  return path_ + (serialized_ ? "?deleted=true&format=serialized" : "?deleted=true");
+  return open_.empty() ? path_ : path_ + "?deleted=true";
 }
 
 std::optional<found_schema> schema_download::take(long status, std::string_view body) {
   if (auto taken = read(status, body); !taken)
     return tl::unexpected{std::move(taken.error())};
-  if (open_.empty()) // The schema is requested again, as a descriptor.
-    return std::nullopt;
   while (!open_.empty()) {
     auto& references = open_.back().references;
     if (references.empty()) {
@@ -72,13 +68,17 @@ std::optional<found_schema> schema_download::take(long status, std::string_view 
 }
 
 outcome<> schema_download::read(long status, std::string_view body) {
+  if (!has_few_brackets(body))
+    return refuse(errc::bad_format, "the answer has more than 200,000 opening brackets");
   const auto answer = nlohmann::json::parse(body, nullptr, false);
   if (status != 200) {
     const auto* message = text_member(answer, "message");
     const auto sentence = "the registry answers " + excerpt(path_) + " with status " +
                           std::to_string(status) +
                           (message != nullptr ? " (" + excerpt(*message) + ")" : "");
-    if (status == 401 || status == 403)
+    if (status == 403)
+      return refuse(errc::not_authorized, sentence + ": check the user and its permissions");
+    if (status == 401)
       return refuse(errc::not_authenticated, sentence + ": check the user and the password");
     if (status >= 500 || status == 408 || status == 429)
       return refuse(errc::io_failed, sentence);
@@ -91,11 +91,6 @@ outcome<> schema_download::read(long status, std::string_view body) {
   if (type_.empty()) {
     const auto* type = text_member(answer, "schemaType");
     type_ = type != nullptr && !type->empty() ? *type : "AVRO";
-    // Message indexes count the entries of maps only in a descriptor, as most serializers do. Some
-    // registries refuse the parameter for other types, and others ignore it and send text.
-    serialized_ = type_ == "PROTOBUF";
-    if (serialized_)
-      return {};
   }
   bytes_ += body.size();
   if (bytes_ > download_bytes_max)

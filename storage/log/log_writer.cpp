@@ -6,6 +6,7 @@
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
+#include "storage/segments/direct_load.hpp"
 #include "storage/segments/unfence_command.hpp"
 
 namespace lance::storage {
@@ -157,7 +158,7 @@ void log_writer::expose_next() {
 void log_writer::pump(std::uint64_t now_ns) {
   if (!stalled_)
     start_next(now_ns);
-  if (may_quiesce() && now_ns >= last_flush_ns_ + environment_.chosen.quiesce_after_ns)
+  if (now_ns >= last_flush_ns_ + environment_.chosen.quiesce_after_ns && may_quiesce())
     quiesce();
 }
 
@@ -232,7 +233,10 @@ void log_writer::start_group(const commit_group& group, std::uint64_t now_ns) {
   busy_ = true;
   if (group.batches > 0) {
     linger_.group_left(now_ns, group.batches == queue_.size());
-    defers_ = !deferred_.empty();
+    auto* const load = environment_.load;
+    if (load != nullptr)
+      load->add(policy_.log, group.end - group.begin, now_ns);
+    skips_zeros_ = !deferred_.empty() || (load != nullptr && load->is_high());
   }
   deferred_.group_began();
   // record 6/9: written and synced

@@ -51,6 +51,13 @@ spec:
     # The nodes fetch the keys of issuers, and the Kubernetes API may be one of them.
     - ports: [{port: 443}{{ if include "lance.trustsAccounts" $ }}, {port: 6443}{{ end }}]
     {{- end }}
+    {{- if $.Values.registry.url }}
+    {{- $url := urlParse $.Values.registry.url }}
+    - ports: [{port: {{ regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default (eq $url.scheme "https" | ternary 443 80) }}}]
+      {{- with .registry }}
+      to: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
     {{- with .extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
