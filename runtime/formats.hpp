@@ -44,6 +44,8 @@
 //                          the setting `keep.for.groups` of topics
 //                          the file `acknowledgements`; authors of changes and Kafka's clients in
 //                          the history
+//                          reads from followers: the flag `for_readers` of Raft's messages, and
+//                          read_report
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -83,6 +85,8 @@ inline constexpr std::uint32_t kept_groups_level = 5; ///< Retention waits for n
 inline constexpr std::uint32_t group_gaps_level = 5;
 inline constexpr std::uint32_t group_expiry_level = 5; ///< Idle consumer groups expire.
 inline constexpr std::uint32_t relay_level = 5;        ///< frames of the kind `relay`
+/// Every replica to which a leader sends a consumer has to serve it.
+inline constexpr std::uint32_t follower_reads_level = 5;
 /// Clients may set the flag `only_waits` of FetchPartitions, which a node forwards.
 inline constexpr std::uint32_t idle_fetches_level = 5;
 /// Every node that a producer reaches has to shorten its id in the same way.

@@ -81,6 +81,7 @@ enum class plant : std::uint8_t {
   deposed_leader_acks,       ///< who leads no more acknowledges what its successor committed
   changes_uncounted,         ///< an append has more memberships than its receiver reads
   lost_commits_insisted,     ///< what was committed counts for ever, where members may lose it
+  uncommitted_shown,         ///< A follower's readers get all that it has made durable.
   // Its storage: found by the simulated cluster on disks.
   vote_not_awaited,   ///< a vote leaves before votes.log is synced
   stale_terms_kept,   ///< what is written down of batches that were cut off is believed

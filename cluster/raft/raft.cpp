@@ -47,6 +47,8 @@ void raft::begin_input(moment at, raft_output& out) {
 void raft::end_input(raft_output& out) {
   if (idle() && !replicator_.idle(log_))
     stir();
+  if (!read_followers_.empty()) [[unlikely]]
+    tell_commits(out);
   LANCE_CHECK(log_.committed_end <= log_.terms.end() || planted(plant::commit_beyond_matched) ||
                   planted(plant::tail_cut_by_old_append),
               log_.committed_end.value, log_.terms.end().value);
@@ -241,6 +243,7 @@ void raft::step_down(step_down_cause why, raft_output& out) {
 void raft::become_follower(term now, std::optional<node_id> leader, raft_output& out) {
   if (role_ == role::leader) {
     lose_reads(out);
+    read_followers_.clear();
     if (!planted(plant::resignation_not_sent) || stepped_down_by_ != step_down_cause::resigned)
       add_resignations(out.resignations);
   }

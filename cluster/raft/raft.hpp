@@ -137,6 +137,8 @@ class raft {
   /// All other members know idle groups: they read beat::silence_ns, and need no control batch in
   /// an empty log. Not so at first.
   void set_may_idle(bool may_idle) noexcept { may_idle_ = may_idle; }
+  /// While consumers read from this follower, it asks its leader to tell each commit at once.
+  void set_has_readers(bool has_readers) noexcept { has_readers_ = has_readers; }
   /// Where the lost leave no majority of the voters, a leader needs the vote of everybody who is
   /// left, and begins by going on without the lost: with the other voters, or else the learners.
   /// What only the lost had is gone.
@@ -215,6 +217,13 @@ class raft {
   /// Leader or follower: this log has all that the leader of this term has told to be committed, a
   /// batch of that term among it. So nothing is missing that was committed before it led.
   [[nodiscard]] bool current() const noexcept;
+  /// Readers may get the batches below this end, as far as they are durable here.
+  [[nodiscard]] batch_number readable_end() const noexcept;
+  /// Returns whether this follower takes part in the group, and is connected to a leader that
+  /// would tell it of commits and of its resignation.
+  [[nodiscard]] bool may_serve_readers() const noexcept;
+  /// Returns the committed end that the leader has told, which this follower may not have reached.
+  [[nodiscard]] batch_number announced_end() const noexcept { return committed_elsewhere_; }
   /// The leader's log lacks batches that are committed here, and the topic's durability does not
   /// allow that: a majority lost them, or has older copies of its data. This member takes no part
   /// any more, and keeps its log.
@@ -246,7 +255,7 @@ class raft {
   void say(node_id to, raft_output& out, decltype(message::body) body) const;
   [[nodiscard]] bool leader_alive() const noexcept;
   [[nodiscard]] bool obsolete(const message& what, raft_output& out);
-  // The messages of compaction mean nothing to the core.
+  // The messages of compaction and reports of reads mean nothing to the core.
   static void on(const message&, const auto&, raft_output&) {}
   // raft_election.cpp
   void begin_campaign(raft_output& out);
@@ -323,6 +332,9 @@ class raft {
   [[nodiscard]] std::uint64_t beat_due_ns(const follower_view& view) const noexcept;
   [[nodiscard]] std::uint64_t beats_wait_until_ns() const noexcept;
   void send_due_beats(raft_output& out);
+  // raft_readers.cpp
+  void note_readers(node_id follower, bool has_readers);
+  void tell_commits(raft_output& out);
 
   struct waiting_read {
     std::uint64_t token;
@@ -334,6 +346,12 @@ class raft {
     std::uint64_t until_ns;
     successor_needs what;
     bool told = false;
+  };
+
+  /// A follower with readers has been told that it may show them the batches below `told_end`.
+  struct read_follower {
+    node_id node;
+    batch_number told_end;
   };
 
   /// The log has had this end since this time.
@@ -367,6 +385,7 @@ class raft {
   std::uint64_t deadline_ns_ = 0;
   bool eager_; ///< nobody has led yet, and this member should
   bool may_lose_ = false;
+  bool has_readers_ = false;
   bool trusts_link_ = false; ///< The link to the leader's node vouches for the leader.
   bool is_new_;              ///< The other members do not know yet that this replica is open.
   std::optional<term> resigned_in_; ///< The leader of this term has said that it leads no more.
@@ -410,6 +429,7 @@ class raft {
   end_since uncommitted_;
   step_down_cause stepped_down_by_ = step_down_cause::unfit;
   std::deque<waiting_read> reads_;
+  std::vector<read_follower> read_followers_;
   std::optional<handing_over> transfer_;
 };
 

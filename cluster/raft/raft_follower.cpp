@@ -88,6 +88,8 @@ void raft::on(const message& what, const beat& body, raft_output& out) {
   if (!follow(what.from, out, body.silence_ns))
     return;
   learn_committed(body.committed_end);
+  if (body.only_commit)
+    return;
   // A group is also idle while this follower waits for its backlog.
   if (body.silence_ns != 0 && follower_.matched_end() >= body.committed_end)
     whole_in_ = term_;
@@ -123,8 +125,11 @@ void raft::learn_committed(batch_number of_leader) {
 }
 
 void raft::reply(node_id to, raft_output& out) {
-  if (fit_)
-    say(to, out, follower_.reply(log_, flush_ns_));
+  if (!fit_)
+    return;
+  auto answer = follower_.reply(log_, flush_ns_);
+  answer.has_readers = has_readers_ && links_ != nullptr && links_->vouches(to);
+  say(to, out, answer);
 }
 
 } // namespace lance::cluster

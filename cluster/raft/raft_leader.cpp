@@ -326,6 +326,8 @@ void raft::on(const message& what, const append_reply& body, raft_output& out) {
   if (idle()) // A late append has overtaken the heartbeat: the follower expects the next one soon.
     stir();
   replicator_.received(what.from, body, log_, at_.now_ns, out);
+  if (body.has_readers || !read_followers_.empty()) [[unlikely]]
+    note_readers(what.from, body.has_readers);
   postpone_beat(replicator_.oldest_contact_ns());
   advance_committed(out);
   if (role_ == role::leader)

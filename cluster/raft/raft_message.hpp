@@ -25,6 +25,7 @@ inline constexpr std::uint8_t whole_file = 8;
 inline constexpr std::uint8_t idle = 16;
 inline constexpr std::uint8_t corrupted = 32;
 inline constexpr std::uint8_t resigns = 64;
+inline constexpr std::uint8_t for_readers = 128;
 } // namespace message_flag
 
 /// Asks for a vote. `pre`: only whether it would be given in the term of the message, which the
@@ -80,7 +81,13 @@ struct append_reply {
   batch_number received_end;  ///< the same, durable or not
   term_position hint;         ///< of a refusal: where the logs may agree
   std::uint64_t flush_ns = 0; ///< the follower's last flush
-  static void flags(auto& self, auto& io) { io(message_flag::yes, self.accepted); }
+  /// Consumers read from the follower, so the leader tells it each commit at once. Only nodes that
+  /// read format level 5 know this flag.
+  bool has_readers = false;
+  static void flags(auto& self, auto& io) {
+    io(message_flag::yes, self.accepted);
+    io(message_flag::for_readers, self.has_readers);
+  }
   static void layout(auto& self, auto& io) {
     io.all(self.sequence, self.durable_end, self.received_end, self.hint, self.flush_ns);
   }
@@ -94,9 +101,12 @@ struct beat {
   /// The sender has stopped leading the message's term, and the other members mean nothing. Only
   /// nodes that read format level 5 know this flag.
   bool resigns = false;
+  /// The beat only tells a commit to a follower that has readers, and gets no answer.
+  bool only_commit = false;
   static void flags(auto& self, auto& io) {
     io(message_flag::idle, self.silence_ns);
     io(message_flag::resigns, self.resigns);
+    io(message_flag::for_readers, self.only_commit);
   }
   static void layout(auto& self, auto& io) {
     io.all(self.committed_end, self.round);
@@ -134,7 +144,7 @@ struct rebase {
   }
 };
 
-// The remaining messages are about compaction. Nodes send them from format level 4 on, and the
+// The next four messages are about compaction. Nodes send them from format level 4 on, and the
 // replica handles them without its Raft core.
 
 /// The leader sets the bounds of its followers' passes.
@@ -170,6 +180,16 @@ struct piece_reply {
   static void layout(auto& self, auto& io) { io.all(self.file, self.position); }
 };
 
+/// A follower has sent the records [first, end) to a consumer. The leader notes them for the gaps
+/// of consumer groups. Nodes send this from format level 5 on, and the replica's owner handles it.
+struct read_report {
+  std::uint64_t reader = 0; ///< This is a wire::reader_tag. With 0, earlier reports may be lost.
+  record_number first;
+  record_number end;
+  static void flags(auto&, auto&) {}
+  static void layout(auto& self, auto& io) { io.all(self.reader, self.first, self.end); }
+};
+
 struct message {
   log_id log;
   node_id from;
@@ -177,7 +197,7 @@ struct message {
   term in_term;
   /// In the order of their numbers as bytes, from 1 on.
   std::variant<vote_request, vote_reply, append, append_reply, beat, beat_reply, timeout_now,
-               rebase, compaction_state, compaction_reply, piece_request, piece_reply>
+               rebase, compaction_state, compaction_reply, piece_request, piece_reply, read_report>
       body;
 
   /// The Raft core handles so many kinds at the front of `body`.

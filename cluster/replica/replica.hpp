@@ -149,6 +149,11 @@ class replica final : private runtime::blocking_job {
   void linked(moment at, node_id node);
   /// As raft::set_may_idle().
   void set_may_idle(bool may_idle);
+  /// The owner repeats raft::set_has_readers() before each message, because a new core forgets it.
+  void set_has_readers(bool has_readers) noexcept {
+    if (core_)
+      core_->set_has_readers(has_readers);
+  }
   /// As raft::set_losses().
   void set_losses(const group_losses& what);
   /// What ingestion appended since lead() for that term.

@@ -34,6 +34,7 @@ void cluster_history::acted(cluster_node& node, std::size_t log) {
                        static_cast<std::uint64_t>(core.now()), one.member->disk.end().value,
                        one.member->disk.durable_end.value, core.log().committed_end.value});
   logs_[log].promises->looked_at(*one.member);
+  logs_[log].promises->read_from_follower(*one.member);
   if (journal_ && log == 0)
     journal_->read(node.at, *one.member, node.build);
   settle_clients(node, log);
@@ -164,6 +165,10 @@ void cluster_history::send(cluster_node& node, std::size_t log, letter one) {
   if (is_resignation(one.what) && nodes_[to].options.links == nullptr)
     logs_[log].promises->report("an older node gets only what it can read", node.id,
                                 "sends a resignation to node " + std::to_string(to + 1));
+  if (const auto* reply = std::get_if<append_reply>(&one.what.body);
+      reply != nullptr && reply->has_readers && nodes_[to].options.links == nullptr)
+    logs_[log].promises->report("an older node gets only what it can read", node.id,
+                                "tells node " + std::to_string(to + 1) + " of its readers");
   told_.note(name_of(one.what), {one.what.from.value, one.what.to.value, one.what.in_term.value});
   report_.counts.note(cluster_event::letter_sent);
   judge_size(node, log, one);

@@ -45,6 +45,7 @@ bool model_member::start(moment at) {
   disk.durable_end = disk.end(); // recovery has written and synced it once more
   core_ = std::make_unique<raft>(chosen_, found, at);
   core_->set_may_idle(chosen_.idle_heartbeat_ns != 0);
+  core_->set_has_readers(has_readers());
   core_->set_may_lose(may_lose);
   dying_ = false;
   return true;
@@ -240,10 +241,10 @@ void model_member::perform(moment at, const letter* incoming) {
 }
 
 std::string_view name_of(const message& what) {
-  constexpr std::array<std::string_view, 12> names{
-      "vote_request",  "vote_reply",  "append", "append_reply",     "beat",
-      "beat_reply",    "timeout_now", "rebase", "compaction_state", "compaction_reply",
-      "piece_request", "piece_reply"};
+  constexpr std::array<std::string_view, 13> names{
+      "vote_request",  "vote_reply",  "append",     "append_reply",     "beat",
+      "beat_reply",    "timeout_now", "rebase",     "compaction_state", "compaction_reply",
+      "piece_request", "piece_reply", "read_report"};
   static_assert(names.size() == std::variant_size_v<decltype(message::body)>);
   return is_resignation(what) ? "resignation" : names.at(what.body.index());
 }

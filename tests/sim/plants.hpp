@@ -84,6 +84,7 @@ inline constexpr std::array<std::string_view, plant_kinds> plant_names{
     "deposed_leader_acks",
     "changes_uncounted",
     "lost_commits_insisted",
+    "uncommitted_shown",
     "vote_not_awaited",
     "stale_terms_kept",
     "start_not_noted",

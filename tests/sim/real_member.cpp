@@ -168,6 +168,7 @@ bool real_member::start(moment at) {
   replica_owner& owner = *this;
   replica_ = std::make_unique<replica>(process.places, policy_, who, std::move(*found), owner, at);
   replica_->set_may_idle(chosen_.idle_heartbeat_ns != 0);
+  replica_->set_has_readers(has_readers());
   process.join(*this);
   after(at);
   return true;

@@ -11,6 +11,7 @@ TEST_CASE("Raft metrics: a message counts under the name of its kind") {
   CHECK(kind(cluster::vote_request{}) == "vote_request");
   CHECK(kind(cluster::append_reply{}) == "append_reply");
   CHECK(kind(cluster::piece_reply{}) == "piece_reply");
+  CHECK(kind(cluster::read_report{}) == "read_report");
   cluster::beat heartbeat;
   CHECK(kind(heartbeat) == "heartbeat");
   heartbeat.resigns = true;

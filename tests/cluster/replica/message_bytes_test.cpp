@@ -90,6 +90,10 @@ std::vector<golden> goldens() {
       {compaction_reply{1, record_number{2}}, "0a00" + one + two},
       {piece_request{1, 2, true}, "0b20" + one + two},
       {piece_reply{1, 2}, "0c00" + one + two},
+      {read_report{1, record_number{2}, record_number{3}}, "0d00" + one + two + three},
+      {append_reply{1, true, batch_number{2}, batch_number{3}, {batch_number{1}, term{2}}, 3, true},
+       "0484" + one + two + three + one + two + three},
+      {beat{.committed_end = batch_number{1}, .round = 2, .only_commit = true}, "0580" + one + two},
   };
 }
 
@@ -173,10 +177,14 @@ TEST_CASE("flags and kinds that a message does not have are refused") {
       const auto read = message_reader(changed, them, us).next();
       if (bit == message_flag::resigns && std::holds_alternative<beat>(each.body))
         CHECK((read && is_resignation(*read)));
+      else if (bit == message_flag::for_readers && std::holds_alternative<beat>(each.body))
+        CHECK((read && std::get<beat>(read->body).only_commit));
+      else if (bit == message_flag::for_readers && std::holds_alternative<append_reply>(each.body))
+        CHECK((read && std::get<append_reply>(read->body).has_readers));
       else
         CHECK_FALSE(read);
     }
-    for (const int kind : {0, 13, 255}) {
+    for (const int kind : {0, 14, 255}) {
       auto changed = whole;
       changed[4] = static_cast<std::byte>(kind);
       CHECK_FALSE(message_reader(changed, them, us).next());

@@ -104,6 +104,17 @@ void replication_checker::looked_at(const sim_member& member) {
   }
 }
 
+void replication_checker::read_from_follower(const sim_member& member) {
+  const auto& core = member.core();
+  const auto end = std::min(core.readable_end(), member.disk.durable_end);
+  if (may_lose_ || !core.may_serve_readers() || end <= member.disk.start)
+    return;
+  if (end > end_of_oracle())
+    return report("a follower's readers get only what is committed", member.self(),
+                  "shows batch " + text(end.value - 1));
+  compare(member, batch_number{end.value - 1}, end);
+}
+
 void replication_checker::judge_leader(const sim_member& leader, batch_number before) {
   const auto& log = leader.core().log();
   const auto last = batch_number{log.committed_end.value - 1};
