@@ -243,7 +243,7 @@ void fetch_answer::choose_partitions(fetch_session& list) {
         from.came && (from.batches > 0 || from.error != error_code::none ||
                       from.high_watermark != to.high_watermark ||
                       from.last_stable != to.last_stable || from.log_start != to.log_start);
-    if (!list.incremental() || news || !to.told)
+    if (!list.incremental() || news || !to.told || to.read_replica >= 0)
       lists_->named.push_back(place);
   }
   // The order is that of the request, but a topic is named only once.
@@ -353,7 +353,7 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
   lists_->made.insert(lists_->made.end(), numbers.data(), end);
   io.begin_list(0); // No aborted transactions are listed: their records have been removed.
   if (io.version >= has_read_replica)
-    io(std::int32_t{-1});
+    io(failed ? std::int32_t{-1} : to.read_replica);
   io.begin_bytes(bytes);
   for (const auto& each : lists_->records.pieces())
     put(each);

@@ -271,6 +271,7 @@ void fetch_session::resolve(const topic_directory& topics, std::string_view clus
     const auto& named = topics_[each.topic];
     if (std::exchange(looked_up, each.topic) != each.topic)
       id = named.name.empty() ? topic_of(named.id, cluster) : topics.find(named.name);
+    each.read_replica = -1;
     const auto before = std::exchange(each.log, std::nullopt);
     if (id && each.index >= 0)
       each.log = topics.log_of({*id, static_cast<std::uint32_t>(each.index)});
@@ -302,6 +303,22 @@ bool fetch_session::fence(const leader_map& leaders) {
     known_ = false;
   }
   return news;
+}
+
+bool fetch_session::redirect(const node_view& view, std::string_view rack, std::uint64_t now_ns) {
+  if (!redirects_.begin_look(!known_, now_ns))
+    return false;
+  bool any = false;
+  for (auto& each : partitions_) {
+    const auto replica = each.log ? find_read_replica(view, *each.log, rack) : std::nullopt;
+    if (!replica || !redirects_.try_redirect(*each.log, each.offset, now_ns))
+      continue;
+    each.read_replica = replica->value;
+    each.log.reset(); // resolve() finds the log again if the client keeps the partition.
+    known_ = false;
+    any = true;
+  }
+  return any;
 }
 
 std::optional<wire::fetch_partitions_request> fetch_session::next(std::uint32_t format_level) {

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "actors/kafka/epochs.hpp"
+#include "actors/kafka/read_replicas.hpp"
 #include "actors/kafka/task.hpp"
 #include "actors/messages/leader_map.hpp"
 #include "actors/messages/topic_directory.hpp"
@@ -61,6 +62,7 @@ class fetch_session {
     std::int64_t log_start = -1;
     bool told = false;
     bool fenced = false;
+    std::int32_t read_replica = -1; ///< The answer sends the client to this broker.
   };
 
   /// `share` outlives the session; null: only the size of one session is bounded.
@@ -82,6 +84,9 @@ class fetch_session {
   /// After resolve(): a partition of which the client names a former leader's epoch is not read.
   /// True: the client has not heard that yet, and should at once.
   [[nodiscard]] bool fence(const leader_map& leaders);
+  /// After fence(): a partition is not read if the consumer is sent to a follower in its rack.
+  /// Returns true if there is such a partition, of which the client should hear at once.
+  [[nodiscard]] bool redirect(const node_view& view, std::string_view rack, std::uint64_t now_ns);
   /// What to ask the node; nothing: no partition has a log. Limits are the caller's to fill in.
   [[nodiscard]] std::optional<wire::fetch_partitions_request>
   next(std::uint32_t format_level = runtime::newest_formats);
@@ -164,6 +169,8 @@ class fetch_session {
   std::vector<std::size_t> asked_; ///< the partitions that the node knows, in its order
   /// The edition of the leaders by which no partition is fenced.
   std::optional<std::uint64_t> unfenced_in_;
+  /// clear() keeps these, because a client ends its session when all partitions have left.
+  read_redirects redirects_;
   bool known_ = false; ///< the node remembers them
 };
 

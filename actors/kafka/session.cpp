@@ -14,6 +14,7 @@
 #include "cluster/security/quota.hpp"
 #include "runtime/block_cache.hpp"
 #include "runtime/check.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "wire/error_reply.hpp"
 
@@ -485,7 +486,10 @@ task<> session::fetch() {
     const auto node = host_.view();
     fetch_session_.resolve(node.topics, node.nodes.cluster, node.tables);
     const bool fenced = !stands_alone() && fetch_session_.fence(node.leaders);
-    const bool at_once = fenced || request->min_bytes <= 0 || fetch_session_.must_not_wait();
+    const bool redirected = (!request->rack_id.empty() || connection_.client.followers) &&
+                            choose_replicas(request->rack_id);
+    const bool at_once =
+        fenced || redirected || request->min_bytes <= 0 || fetch_session_.must_not_wait();
     if (is_wide)
       co_await share_lane(clock_check_bytes);
     refuse_forbidden_partitions();
@@ -525,6 +529,18 @@ task<> session::write_wide_answer() {
   note_fetch_error();
   co_await fetch_session_.answered_in_turns(*this);
   co_await next_turn();
+}
+
+bool session::choose_replicas(std::string_view rack) {
+  const auto node = host_.view();
+  const bool applies = !rack.empty() && !stands_alone() &&
+                       runtime::level_of(tools_->chosen.formats) >= runtime::follower_reads_level;
+  const bool is_near = applies && is_own_rack(node, rack);
+  if (auto& followers = connection_.client.followers; followers.has_value() != is_near) {
+    followers = is_near ? std::optional{follower_ways{}} : std::nullopt;
+    fetch_session_.forget_node();
+  }
+  return applies && !is_near && fetch_session_.redirect(node, rack, connection_.now_ns());
 }
 
 void session::charge_fetched() {

@@ -176,6 +176,9 @@ class session final : public client_protocol, private request_context, private c
 
   // fetches
   task<> fetch();
+  /// Lets a consumer read from the followers here, or sends it to those in its rack. Returns true
+  /// if a partition is redirected.
+  [[nodiscard]] bool choose_replicas(std::string_view rack);
   task<> write_wide_answer();
   /// Counts the records of `fetched_` against quotas, and tells the client how long to pause.
   void charge_fetched();

@@ -41,8 +41,9 @@ struct watch_logs {
   bool stays = false;
   std::vector<place> logs;
   wire::isolation isolation = wire::isolation::committed;
-  bool confirms_end = true; ///< The flag means the same as in read_request.
-  std::uint64_t reader = 0; ///< The tag means the same as in data_fetch.
+  bool confirms_end = true;   ///< The flag means the same as in read_request.
+  std::uint64_t reader = 0;   ///< The tag means the same as in data_fetch.
+  bool from_follower = false; ///< The flag means the same as in read_request.
 };
 
 /// Collector to storage: the same logs again, for a request that came at `since_ns`. Named are

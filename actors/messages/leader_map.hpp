@@ -72,6 +72,7 @@ class leader_map {
   /// where() believes their reports.
   void set_relayed(std::vector<node_id> nodes);
 
+  [[nodiscard]] node_id self() const noexcept { return self_; }
   [[nodiscard]] bool is_relayed(node_id node) const;
   [[nodiscard]] whereabouts where(log_id log) const;
   /// The term of the last leader that the replica here has heard of. Nothing without a replica:

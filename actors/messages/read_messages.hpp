@@ -80,6 +80,8 @@ struct read_request {
   /// False if the client takes the end of the log as far as the leader knows it, without a round of
   /// heartbeats. Such a client counts in records, or only waits for records.
   bool confirms_end = true;
+  /// A follower may answer this fetch by record. Its consumer is in the rack of this node.
+  bool from_follower = false;
 
   // The storage actor sets the remaining members.
   /// The request is for this log of a fetch of many partitions, and adds to that fetch's reply.

@@ -14,6 +14,7 @@
 #include "actors/auth/audit_log.hpp"
 #include "actors/clients/client_activity.hpp"
 #include "actors/messages/caller.hpp"
+#include "actors/net/follower_ways.hpp"
 #include "actors/net/long_reply.hpp"
 #include "actors/net/received_bytes.hpp"
 #include "actors/net/reply_queue.hpp"
@@ -86,7 +87,9 @@ struct client_notes {
   std::uint64_t older_fetch = 0;      ///< the last Fetch, FetchBatches or OffsetLookup; 0: none
   std::vector<log_id> fetched_topics; ///< a partition of each topic in it
   std::uint64_t leaders_seen = 0;     ///< when they were judged
-  wire::command asked{};              ///< the last command that its protocol has handed to the node
+  /// Kafka's session sets this while the fetches of its consumer name the rack of this node.
+  std::optional<follower_ways> followers;
+  wire::command asked{}; ///< the last command that its protocol has handed to the node
   /// Overlapping lookups have these fetches instead of older_fetch, one for each part.
   std::vector<std::uint64_t> part_fetches;
   std::uint64_t begun_ns = 0;

@@ -225,11 +225,13 @@ class network_actor final : public runtime::resident_actor<>,
 
   // network_fetches.cpp
   bool fetch_partitions(connection& from, byte_view payload);
-  void begin_fetch(connection& from, const wire::fetch_partitions_request& request, bool lends);
+  void begin_fetch(connection& from, const wire::fetch_partitions_request& request, bool lends,
+                   bool from_follower);
   /// The pools that connections wait for at this moment.
   [[nodiscard]] connection::scarcity scarce_pools();
   /// `reads`: records, not only where the partitions begin and end.
-  void judge(connection& from, std::vector<asked_partition>& wanted, bool reads);
+  void judge(connection& from, std::vector<asked_partition>& wanted, bool reads,
+             bool from_follower);
   [[nodiscard]] bool may_go_on(connection& from);
   [[nodiscard]] std::string refusal_to_fetch(connection& from, log_id log, std::uint32_t topic,
                                              bool reads = true);

@@ -22,6 +22,20 @@ std::uint32_t fetch_partitions_max_of(const connection& from) noexcept {
   return from.client.wide_fetches ? wire::wide_fetch_partitions_max : wire::fetch_partitions_max;
 }
 
+// A follower's refusal does not reach the consumer. The partition has nothing in this answer, and
+// the next fetch is forwarded to the leader, whose errors are final.
+void withhold_refusals(fetched_partitions& what, const leader_map& leaders, follower_ways& ways,
+                       std::uint64_t now_ns) {
+  for (auto& shard : what.shards)
+    for (auto& part : shard.reply->parts) {
+      const auto& asked = what.asked[shard.parts[part.at]];
+      if (part.became != read_part::outcome::refused || leaders.where(asked.log).at != place::node)
+        continue;
+      part.became = read_part::outcome::nothing;
+      ways.note_refusal(asked.log, now_ns);
+    }
+}
+
 } // namespace
 
 bool network_actor::fetch_partitions(connection& from, byte_view payload) {
@@ -35,7 +49,7 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                     : "invalid FetchPartitions request: the payload does not match the command");
     return true;
   }
-  begin_fetch(from, *request, false);
+  begin_fetch(from, *request, false, false);
   return true;
 }
 
@@ -49,12 +63,12 @@ bool network_actor::fetch(connection& from, const wire::fetch_partitions_request
   }
   note_request(from, code);
   // TLS makes a record and a send of each piece, so it is faster with long ones that were copied.
-  begin_fetch(from, wanted, !from.client.encrypted);
+  begin_fetch(from, wanted, !from.client.encrypted, from.client.followers.has_value());
   return true;
 }
 
 void network_actor::begin_fetch(connection& from, const wire::fetch_partitions_request& request,
-                                bool lends) {
+                                bool lends, bool from_follower) {
   from.expect_wait(request.max_wait_ms * ms_in_ns);
   from.client.activity.fetches = request.max_bytes > 0;
   const auto most = from.client.wide_fetches ? long_fetched_bytes_max : fetched_bytes_max;
@@ -72,7 +86,8 @@ void network_actor::begin_fetch(connection& from, const wire::fetch_partitions_r
                       .remembered = from.client.wide_fetches,
                       .only_waits = request.only_waits,
                       .lends = lends,
-                      .reader = wire::tag_of_reader(from.client.id, from.client.stranger.address)};
+                      .reader = wire::tag_of_reader(from.client.id, from.client.stranger.address),
+                      .from_follower = from_follower};
   if (request.goes_on)
     limits = fetches_.limits_after(from.client.fetch, limits);
   std::vector<asked_partition> wanted;
@@ -105,7 +120,7 @@ void network_actor::begin_fetch(connection& from, const wire::fetch_partitions_r
       wanted[each.log.value].max_bytes = each.max_bytes;
     }
   }
-  judge(from, wanted, limits.max_bytes > 0);
+  judge(from, wanted, limits.max_bytes > 0, from_follower);
   fetches_.drop(from.client.fetch);
   from.client.fetch =
       fetches_.open(from.body_address(), std::move(wanted), limits, routes_.storage.size());
@@ -128,10 +143,15 @@ void network_actor::begin_fetch(connection& from, const wire::fetch_partitions_r
 }
 
 // Says of each partition whether the client may have it, and where it is led.
-void network_actor::judge(connection& from, std::vector<asked_partition>& wanted, bool reads) {
+void network_actor::judge(connection& from, std::vector<asked_partition>& wanted, bool reads,
+                          bool from_follower) {
   std::unordered_map<std::uint32_t, std::string> refusals; // by topic
   from.client.fetched_topics.clear();
   from.client.leaders_seen = leaders_.edition();
+  auto* const followers =
+      from_follower && from.client.followers ? &*from.client.followers : nullptr;
+  if (followers != nullptr)
+    followers->begin_choice(now_ns_);
   for (auto& one : wanted) {
     one.way = {};
     if (one.log.value > client_log_max) {
@@ -150,12 +170,16 @@ void network_actor::judge(connection& from, std::vector<asked_partition>& wanted
     one.way = way_to(one.log);
     if (one.way.at == place::leaderless)
       one.refusal = refusal_text(errc::forward_failed, one.log.value);
+    else if (followers != nullptr && one.way.at == place::node &&
+             followers->is_served_here(leaders_, one.log))
+      one.way = {place::here, leaders_.self()};
   }
 }
 
 // Nothing has changed since all partitions of its last request were judged.
 bool network_actor::may_go_on(connection& from) {
   return fetches_.can_go_on(from.client.fetch) && from.client.leaders_seen == leaders_.edition() &&
+         (!from.client.followers || from.client.followers->is_current(now_ns_)) &&
          std::ranges::all_of(from.client.fetched_topics, [&](log_id one) {
            return refusal_to_fetch(from, one, names_.topic_of(one.value)).empty();
          });
@@ -260,6 +284,8 @@ void network_actor::fetched(const reply_address& client, fetched_partitions what
     return;
   metrics_.observe(runtime::histogram::fetch_latency,
                    now_ns_ - std::min(to->request_ns(), now_ns_));
+  if (what.from_follower && to->client.followers)
+    withhold_refusals(what, leaders_, *to->client.followers, now_ns_);
   to->protocol().answer(std::move(what));
 }
 

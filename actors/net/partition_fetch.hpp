@@ -47,9 +47,10 @@ struct fetch_limits {
   wire::isolation isolation = wire::isolation::committed;
   /// The client's protocol remembers the partitions itself, so an eviction need not keep them.
   bool remembered = false;
-  bool only_waits = false;  ///< The flag means the same as in wire::fetch_partitions_request.
-  bool lends = false;       ///< The flag means the same as in data_fetch.
-  std::uint64_t reader = 0; ///< The tag means the same as in data_fetch.
+  bool only_waits = false;    ///< The flag means the same as in wire::fetch_partitions_request.
+  bool lends = false;         ///< The flag means the same as in data_fetch.
+  std::uint64_t reader = 0;   ///< The tag means the same as in data_fetch.
+  bool from_follower = false; ///< The flag means the same as in read_request.
 
   /// Returns whether a leader needs a round of heartbeats before it tells where a partition ends.
   [[nodiscard]] bool confirms_end() const noexcept { return !ends && !only_waits; }

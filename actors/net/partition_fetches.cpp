@@ -135,6 +135,7 @@ read_request partition_fetches::request_for(const open_fetch& one) const {
   request.log = asked.log;
   request.isolation = limits.isolation;
   request.confirms_end = limits.confirms_end();
+  request.from_follower = limits.from_follower;
   request.max_wait_ms = static_cast<std::uint32_t>(
       (limits.until_ns - std::min(limits.until_ns, one.since_ns)) / ms_in_ns);
   if (limits.max_bytes == 0) {
@@ -277,6 +278,7 @@ void partition_fetches::watch(std::uint64_t fetch, open_fetch& one, std::size_t 
   watch_logs what{to, one.since_ns, limits.max_bytes > 0, limits.stays, {}, limits.isolation};
   what.confirms_end = limits.confirms_end();
   what.reader = limits.reader;
+  what.from_follower = limits.from_follower;
   what.logs.reserve(of.parts.size());
   for (const auto number : of.parts)
     what.logs.push_back({one.asked[number].log, one.asked[number].start});
@@ -435,6 +437,7 @@ void partition_fetches::answer(std::uint64_t fetch, open_fetch& one) {
   came.tells_ends = one.limits_asked.ends;
   came.by_record = one.limits_asked.by_record && one.limits_asked.max_bytes > 0;
   came.both_ends = one.limits_asked.both_ends;
+  came.from_follower = one.limits_asked.from_follower;
   came.isolation = one.limits_asked.isolation;
   came.with_terms = one.limits_asked.by_record;
   for (std::size_t i = 0; i < one.frames.size(); ++i)

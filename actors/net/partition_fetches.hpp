@@ -39,8 +39,9 @@ struct fetched_partitions {
   bool tells_ends = false; ///< an LWP client has asked for them
   /// The client counts in records: so do the heads of the batches, here and in frames of nodes.
   bool by_record = false;
-  bool with_terms = false; ///< the heads tell them
-  bool both_ends = false;  ///< A wire::log_ends, or room for one, precedes each head.
+  bool with_terms = false;    ///< the heads tell them
+  bool both_ends = false;     ///< A wire::log_ends, or room for one, precedes each head.
+  bool from_follower = false; ///< The flag means the same as in read_request.
   wire::isolation isolation = wire::isolation::committed;
   /// Of an older request: the reply is made of this alone.
   runtime::message_ref<read_reply> older;

@@ -27,8 +27,28 @@ constexpr std::uint64_t bytes_per_turn_read = 4 * KiB;
 /// Clients leave so many reply buffers to the readers of `__meta` and `__groups`.
 constexpr std::uint32_t internal_reply_buffers = 2;
 
+/// A coordinator's question waits so long for the reports of followers that serve consumers.
+constexpr std::uint64_t reports_patience_ns = 500 * ms_in_ns;
+
 bool is_internal_read(const read_request& request) noexcept {
   return request.from.network == reply_address::internal;
+}
+
+bool is_follower_read(const shard_log& log, const read_request& request) noexcept {
+  return request.from_follower && !log.replica.leads();
+}
+
+// Returns true while a coordinator's first question about sent records has to wait for followers.
+// The group may have committed records whose report is still on its way.
+bool awaits_reports(shard_log& log, const read_request& request, std::uint64_t now_ns) {
+  const auto* lookup = std::get_if<position_lookup>(&request.what);
+  if (lookup == nullptr || lookup->kind != wire::lookup_kind::sent || lookup->value != 0 ||
+      log.replica.has_reports_until(request.received_ns))
+    return false;
+  if (now_ns < request.received_ns + reports_patience_ns)
+    return true;
+  log.sent.doubt(log.replica.visible().records.value);
+  return false;
 }
 
 bool comes_from(const read_request& request, const reply_address& from) noexcept {
@@ -65,9 +85,14 @@ void watch_deletions(shard_log& log, read_request& request) {
 }
 
 // Notes the records that a reader gets, and answers a coordinator's question about such reads.
-void watch_sent_records(sent_reads& sent, const read_request& request, read_reply& reply) {
-  if (const auto* data = request.fetch(); data != nullptr && data->record)
-    sent.note(data->reader, data->record->value, reply.records.next.value);
+void watch_sent_records(shard_log& log, const read_request& request, read_reply& reply) {
+  auto& sent = log.sent;
+  if (const auto* data = request.fetch(); data != nullptr && data->record) {
+    if (is_follower_read(log, request))
+      log.replica.report_read(data->reader, *data->record, reply.records.next);
+    else
+      sent.note(data->reader, data->record->value, reply.records.next.value);
+  }
   const auto* lookup = std::get_if<position_lookup>(&request.what);
   if (lookup == nullptr || lookup->kind != wire::lookup_kind::sent)
     return;
@@ -163,7 +188,10 @@ bool log_readers::holds_back(shard_log& log, read_request& request, log_watches:
     const auto may = log.replica.may_read(request, !nobody_waits_, shard_.now_ns());
     if (!may)
       return refuse(request, may.error().code);
-    if (!*may) {
+    // Only the leader calls a position out of range: find_start() has put it behind the end.
+    if (is_follower_read(log, request) && log.replica.visible().needs_round_for(request))
+      return refuse(request, errc::not_leader);
+    if (!*may || awaits_reports(log, request, nobody_waits_ ? never_ns : shard_.recent_ns())) {
       log.waiting.push_back(request);
       shard_.changed(log);
       return true;
@@ -192,7 +220,9 @@ bool log_readers::begin_read(shard_log& log, read_request& request, log_watches:
                              bool is_next) {
   auto reply = fetch != nullptr ? std::move(fetch->now.reply) : shard_.memory.reply_messages.take();
   const auto& leads = log.replica.leads();
-  reply->records.in_term = leads ? leads->in_term : term{};
+  reply->records.in_term = leads                   ? leads->in_term
+                           : request.from_follower ? log.replica.core().current_term()
+                                                   : term{};
   if (auto* lookup = std::get_if<position_lookup>(&request.what);
       lookup != nullptr && lookup->kind == wire::lookup_kind::term_end) {
     const auto ended = log.replica.end_of(term{lookup->value});
@@ -324,7 +354,9 @@ void log_readers::fetched(fetcher& by) {
   const auto read_bytes = by.end_offset().value - by.begin_offset().value;
   pace_.served(read_bytes);
   if (reply.done)
-    watch_sent_records(log->sent, by.request(), reply);
+    watch_sent_records(*log, by.request(), reply);
+  if (reply.done && is_follower_read(*log, by.request()))
+    shard_.metrics.add(counter::follower_read_bytes, read_bytes);
   turn_reads_ += static_cast<std::uint32_t>(read_bytes / bytes_per_turn_read);
   if (reply.done && !of_many) {
     std::uint64_t bytes = 0;

@@ -85,7 +85,7 @@ void log_replica::settle() {
     return;
   auto& files = *log_.files;
   const auto next =
-      std::max(std::min(core().log().committed_end, files.durable_next()), files.start_number());
+      std::max(std::min(core().readable_end(), files.durable_next()), files.start_number());
   const bool grew = next > visible_.next;
   if (grew)
     grew_ns_ = shard_.recent_ns();
@@ -113,6 +113,8 @@ void log_replica::settle() {
   const bool shrank = std::exchange(first_seen_, first) != first;
   if (std::exchange(answered_, false) || grew || shrank)
     shard_.readers->wake(log_, false);
+  if (follower_readers_.is_used()) [[unlikely]]
+    tend_follower_readers();
 }
 
 // A learner does not help when the next node stops, so a replica that is to vote needs its vote. A
@@ -167,6 +169,10 @@ void log_replica::receive(peer_message& heard) {
   // A lost node may be connected again with an empty disk: it has forgotten its votes.
   if (has_losses_ && std::ranges::count(log_.config.group.losses.lost, heard.what.from) > 0)
     return;
+  if (const auto* report = std::get_if<cluster::read_report>(&heard.what.body)) [[unlikely]]
+    return take_report(heard.what.from, *report);
+  if (follower_readers_.is_used()) [[unlikely]]
+    replica_->set_has_readers(has_follower_readers());
   const auto before = idle();
   if (log_.id.value < cluster::internal_logs) // The internal logs use another connection.
     shard_.impairment.judge().received(heard.what, core());
@@ -186,6 +192,7 @@ void log_replica::peer_changed(node_id peer, bool connected) {
     replica_->linked(shard_.now(), peer);
   else
     replica_->unlinked(shard_.now(), peer);
+  doubt_reports(peer);
   shard_.changed(log_); // something may be due earlier now
 }
 
@@ -349,9 +356,14 @@ bool log_replica::resume_fetch(node_id to) {
 
 // -- reads -----------------------------------------------------------------------------------
 
-result<bool> log_replica::may_read(read_request& asked, bool may_wait, std::uint64_t now_ns) const {
-  if (!leads_)
+result<bool> log_replica::may_read(read_request& asked, bool may_wait, std::uint64_t now_ns) {
+  if (!leads_) {
+    if (asked.from_follower)
+      follower_readers_.note_fetch(now_ns);
+    if (asked.from_follower && serves_as_follower(now_ns))
+      return true;
     return fail(errc::not_leader);
+  }
   if (!core().settled())
     return fail(errc::log_opening);
   if (core().alone())

@@ -17,6 +17,7 @@
 #include "actors/messages/event_limit.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/shard/fetcher.hpp"
+#include "actors/shard/follower_readers.hpp"
 #include "actors/shard/leader_handover.hpp"
 #include "cluster/replica/replica.hpp"
 #include "runtime/log.hpp"
@@ -38,6 +39,7 @@ struct leadership {
   bool wished = false; ///< An operator has chosen another of the replicas as the preferred leader.
   bool paced = false;  ///< The pace or the throttle has refused a read, which check() repeats.
   std::optional<leader_handover> handover{};
+  std::vector<node_id> reporters{}; ///< These followers have reported reads of consumers.
 };
 
 class log_replica final : private cluster::replica_owner {
@@ -114,8 +116,9 @@ class log_replica final : private cluster::replica_owner {
   /// An L1 topic acknowledges batches before they are committed, and an L2 topic batches that may
   /// not be durable here yet, since followers may be faster. So a read that comes after such an
   /// acknowledgement waits for the batch, for a moment.
-  [[nodiscard]] result<bool> may_read(read_request& asked, bool may_wait,
-                                      std::uint64_t now_ns) const;
+  ///
+  /// A follower serves a fetch with read_request::from_follower while it keeps up with its leader.
+  [[nodiscard]] result<bool> may_read(read_request& asked, bool may_wait, std::uint64_t now_ns);
   /// Whether its answer would be that there is no more: only the leader may say that.
   [[nodiscard]] bool tells_the_end(const read_request& asked) const noexcept;
   /// Whether this node certainly led at this time or later. If not, the followers are asked, and
@@ -125,6 +128,13 @@ class log_replica final : private cluster::replica_owner {
   void confirm_leadership(std::uint64_t cookie);
   /// Where the batches up to this term end, and the last term among them.
   [[nodiscard]] cluster::term_position end_of(term wanted) const noexcept;
+
+  // -- reads from followers (follower_reads.cpp)
+  /// This follower tells its leader that the reader gets the records [first, end).
+  void report_read(std::uint64_t reader, record_number first, record_number end);
+  /// Returns whether this leader has the reports of all reads that its followers served before
+  /// this time. Otherwise it asks the followers for a heartbeat, whose answer follows the reports.
+  [[nodiscard]] bool has_reports_until(std::uint64_t ns);
 
   // -- leadership (log_leadership.cpp)
   [[nodiscard]] const std::optional<leadership>& leads() const noexcept { return leads_; }
@@ -198,6 +208,14 @@ class log_replica final : private cluster::replica_owner {
   void report_follower(const cluster::follower_event& what);
   [[nodiscard]] runtime::log_level event_level() const noexcept;
 
+  // follower_reads.cpp
+  [[nodiscard]] bool serves_as_follower(std::uint64_t now_ns);
+  [[nodiscard]] bool has_follower_readers() const noexcept;
+  void tend_follower_readers();
+  [[nodiscard]] bool send_report(const cluster::read_report& what);
+  void take_report(node_id from, const cluster::read_report& what);
+  void doubt_reports(node_id peer);
+
   // log_leadership.cpp
   void hand_over(node_id to);
   void hold_producers(bool held);
@@ -213,6 +231,7 @@ class log_replica final : private cluster::replica_owner {
   std::unique_ptr<cluster::replica> replica_;
   visible_part visible_;
   std::optional<leadership> leads_;
+  follower_readers follower_readers_;
   struct confirmation {
     std::uint64_t cookie = 0;
     std::uint64_t asked_ns = 0;

@@ -35,6 +35,7 @@ log_watches::watch& log_watches::begin(const watch_logs& what) {
   made->stays = what.stays;
   made->isolation = what.isolation;
   made->confirms_end = what.confirms_end;
+  made->from_follower = what.from_follower;
   made->reader = what.reader;
   made->rests = false;
   made->logs.resize(what.logs.size());

@@ -68,6 +68,7 @@ class log_watches {
     bool stays = false;
     wire::isolation isolation = wire::isolation::committed;
     bool confirms_end = true;
+    bool from_follower = false;
     std::uint64_t reader = 0;
     bool rests = false; ///< its news are kept until go_on()
     std::vector<entry> logs;

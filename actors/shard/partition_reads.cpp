@@ -99,6 +99,7 @@ void log_readers::watch(log_watches::entry& one) {
   read_request asked;
   asked.what = data_fetch{.start = one.start};
   asked.isolation = one.of->isolation;
+  asked.from_follower = one.of->from_follower;
   asked.received_ns = one.of->since_ns;
   if (!log->replica.may_read(asked, true, shard_.now_ns()))
     return watches_.look(one);
@@ -169,6 +170,7 @@ void log_readers::read_on(log_watches::watch& fetch) {
   request.part = log.at;
   request.isolation = fetch.isolation;
   request.confirms_end = fetch.confirms_end;
+  request.from_follower = fetch.from_follower;
   if (wanted.max_bytes == 0)
     request.what = place.record ? lookup_of(*place.record) : lookup_of(place.start);
   else

@@ -17,6 +17,8 @@ class sent_reads {
  public:
   /// This node begins to lead a log that ends at `end`. Another node may have sent the records.
   void lead(std::uint64_t end) noexcept { unknown_end_ = end; }
+  /// A follower may have sent records below `end` without a report.
+  void doubt(std::uint64_t end) noexcept { unknown_end_ = std::max(unknown_end_, end); }
   /// The reader gets the records from `first` up to, and without, `end`.
   void note(wire::reader_tag reader, std::uint64_t first, std::uint64_t end);
   /// The reader has asked for this deleted record.
