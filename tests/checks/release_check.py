@@ -26,6 +26,7 @@ PARTS = {
     "upgrades": ["upgrade"],
     "clients": ["kafka", "kafka --nodes 3 --secure"],
     "scenes": ["kafka --scene"],
+    "racks": ["kafka --racks"],
     "differences": ["kafka --differences"],
     "suites": ["kafka --suite kgo", "kafka --suite librdkafka", "kafka --suite kafka-python"],
     "frameworks": ["kafka --frameworks --nodes 3"],

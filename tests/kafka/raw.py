@@ -73,6 +73,24 @@ def fetch(address, topic, offset, epoch=-1, client=None):
     return error, throttle_ms, batches
 
 
+def rack_fetch_body(topic, offset, rack, committed=False):
+    """Returns a Fetch of version 11 that does not wait."""
+    return (struct.pack(">iiii?ii", -1, 0, 1, 1 << 20, committed, 0, -1) +
+            one_partition(topic, "iqqi", -1, offset, -1, 1 << 20) + listed([]) + text(rack))
+
+
+def read_rack_fetch(told):
+    """Returns the error, the preferred read replica, and the bytes of the batches."""
+    told.take("ihi")
+    _, error, _, _, _, _, replica, length = told.one_partition("ihqqqiii")
+    return error, replica, told.read(length)
+
+
+def fetch_in_rack(address, topic, offset, rack, committed=False, client=None):
+    body = rack_fetch_body(topic, offset, rack, committed)
+    return read_rack_fetch(ask(address, 1, 11, body, client))
+
+
 def list_offset(address, topic, time, epoch=-1):
     """Error, offset and its epoch."""
     told = ask(address, 2, 4, struct.pack(">ib", -1, 0) + one_partition(topic, "iq", epoch, time))

@@ -5,6 +5,7 @@
     run.py <bindir> --bootstrap HOST:PORT ...                      against a broker that runs
     run.py <bindir> --faults [--minutes N] [--seed S]              under kills and restarts
     run.py <bindir> --elections [--minutes N]                      producers while leaders change
+    run.py <bindir> --racks                                        reads from the own rack
     run.py <bindir> --delay [--reference [JARS]]                   behind 10 ms each way
     run.py <bindir> --frameworks [NAMES] [--nodes 3]               Streams, Debezium and others
     run.py <bindir> --scene [NAMES]                                transactions, moves, compaction
@@ -32,6 +33,7 @@ import elections
 import frameworks
 import harness
 import keyed_topic
+import racks
 import speed
 import suites
 import tools
@@ -54,6 +56,7 @@ def arguments(words):
     parser.add_argument("--bootstrap", metavar="HOST:PORT", help="a broker that runs already")
     parser.add_argument("--faults", action="store_true", help="kill nodes and consumers")
     parser.add_argument("--elections", action="store_true", help="freeze nodes under producers")
+    parser.add_argument("--racks", action="store_true", help="read from followers in three racks")
     parser.add_argument("--minutes", type=float, default=10.0,
                         help="how long, with --faults or --elections (10)")
     parser.add_argument("--seed", type=lambda text: int(text, 0), help="of --faults or --elections")
@@ -149,6 +152,10 @@ def run_elections(given):
     return 0 if elections.run(60 * given.minutes, given.seed) else 1
 
 
+def run_racks(_given):
+    return 0 if racks.run() else 1
+
+
 def run_delay(given):
     """LANCE, then the reference if it is asked for."""
     kinds = {"LANCE": lambda way: brokers.Lance(way=way)}
@@ -215,7 +222,7 @@ def main(words):
         ways = {run_faults: given.faults, run_delay: given.delay, run_speed: given.speed,
                 run_frameworks: given.frameworks, run_suite: given.suite, run_churn: given.churn,
                 run_differences: given.differences is not None, run_elections: given.elections,
-                run_scene: given.scene}
+                run_scene: given.scene, run_racks: given.racks}
         run = next((way for way, wanted in ways.items() if wanted), run_clients)
         return run(given)
     except tools.Missing as missing:

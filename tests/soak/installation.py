@@ -53,7 +53,8 @@ class Installation:
             assert os.path.exists(library), f"--cores needs {library}"  # The loader would only warn.
             env |= {"LD_PRELOAD": library, "PRETENDED_CPUS": str(cores)}
         self.cluster = clusters.Cluster(3, more=config, hosts=hosts, each=lambda number: (
-            {"env": env} | (machinery.options(number) if machinery else {})))
+            {"env": env | {"LANCE_CLUSTER_RACK": f"rack-{number}"}} |
+            (machinery.options(number) if machinery else {})))
         self.peak_bytes = dict.fromkeys(self.cluster.nodes, 0)
         self.as_root = with_librdkafka.settings(self.cluster.servers, self.ca, "root",
                                                 self.tokens["root"])

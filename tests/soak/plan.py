@@ -55,6 +55,7 @@ class Client:
     how: str = ""  # A producer has a codec here, and a consumer its way of reading.
     rate: float = 0.0
     password: str = ""
+    rack: str = ""  # A consumer with a rack reads from the replicas there.
 
     def __post_init__(self):
         self.password = PASSWORD.format(self.user)
@@ -113,7 +114,10 @@ class Plan:
             self.applications.append(Application(user, topics, group, backlog=number % 3 == 0))
             self.clients.append(Client(f"{user}.producer", writer, "produce", user, topics,
                                        how=CODECS[number % len(CODECS)], rate=rates[number]))
-            members = [Client(f"{user}.consumer{each}", library, "consume", user, topics, group, how)
+            # Three does not divide the number of kinds, so each kind reads with and without a rack.
+            rack = f"rack-{1 + number // 3 % 3}" if number % 3 == 1 else ""
+            members = [Client(f"{user}.consumer{each}", library, "consume", user, topics, group, how,
+                              rack=rack)
                        for each in range(1 if how == "assign" else 3 if number % 10 == 9 else 2)]
             if number % 50 in (4, 5):
                 self.vanishing.append(members.pop())

@@ -57,7 +57,7 @@ def consume(reporter, client):
     """A consumer that is told "no commit" begins at the end, and so skips records."""
     common = settings_of(reporter, client) | {
         "group.id": client.group, "auto.offset.reset": "latest", "enable.auto.offset.store": False,
-        "fetch.wait.max.ms": plan.FETCH_WAIT_MS}
+        "fetch.wait.max.ms": plan.FETCH_WAIT_MS, "client.rack": client.rack}
     while client.how == "assign":
         consumer = Consumer(common)
         consumer.assign([TopicPartition(topic, n) for topic, count in client.topics.items()

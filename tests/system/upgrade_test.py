@@ -29,6 +29,7 @@ import level_4_features
 import long_ids_in_upgrade
 import offsets_in_upgrade
 import producer_test
+import racks_in_upgrade
 import streams_in_upgrade
 import throttles_in_upgrade
 import transactions_in_upgrade
@@ -47,7 +48,7 @@ FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.Transaction
             offsets_in_upgrade.OffsetsWithoutPlace, throttles_in_upgrade.Throttles,
             long_ids_in_upgrade.LongTransactionalIds, groups_in_upgrade.GroupsNeverExpire,
             keep_for_in_upgrade.KeepFor,
-            gaps_in_upgrade.Gaps,
+            gaps_in_upgrade.Gaps, racks_in_upgrade.RackReads,
             streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements)
 
 
@@ -190,7 +191,8 @@ class Upgrade(clusters.Test):
         old, new = released("lance"), harness.program("lance")
         self.idle = []  # lines of the idle topic
         self.saved = os.path.join(harness.temp_dir(), "saved")
-        with clusters.Cluster(each=lambda number: {"binary": old}) as self.cluster:
+        with clusters.Cluster(each=lambda number: {"binary": old, "env": {
+                "LANCE_CLUSTER_RACK": racks_in_upgrade.rack_of(number)}}) as self.cluster:
             (self.level,) = self.format_versions()  # which the older version writes
             self.lnc("topic", "create", TOPIC, "--partitions", PARTITIONS)
             self.lnc("topic", "create", "idle")

@@ -21,9 +21,9 @@ import (
 
 // A client is a Client of plan.py.
 type client struct {
-	Name, Role, User, Password, Group, How string
-	Topics                                 map[string]int32
-	Rate                                   float64
+	Name, Role, User, Password, Group, How, Rack string
+	Topics                                       map[string]int32
+	Rate                                         float64
 }
 
 // The times are those of plan.py, in seconds.
@@ -51,7 +51,7 @@ func seconds(count float64) time.Duration {
 
 func (w *worker) connect(c client, more ...kgo.Opt) *kgo.Client {
 	made, err := kgo.NewClient(append(more,
-		kgo.SeedBrokers(strings.Split(w.Servers, ",")...), kgo.ClientID(c.Name),
+		kgo.SeedBrokers(strings.Split(w.Servers, ",")...), kgo.ClientID(c.Name), kgo.Rack(c.Rack),
 		kgo.DialTLSConfig(&tls.Config{RootCAs: w.roots}),
 		kgo.SASL(scram.Auth{User: c.User, Pass: c.Password}.AsSha256Mechanism()),
 		kgo.MetadataMinAge(time.Second),
