@@ -143,6 +143,7 @@ lance_system_test("subjects of certificates, and passwords" SCRIPT principals_te
 lance_system_test("Kafka's topics and their settings" SCRIPT kafka_topics_test.py)
 lance_system_test("Kafka's leader epochs" SCRIPT kafka_epochs_test.py QUICK)
 lance_system_test("the state that Kafka's clients see" SCRIPT kafka_state_test.py)
+lance_system_test("reads from the own rack" SCRIPT rack_reads_test.py)
 lance_system_test("Kafka's transactions, requests" SCRIPT transaction_requests_test.py)
 lance_system_test("Kafka's transactions, writes" SCRIPT transaction_writes_test.py)
 lance_system_test("Kafka's transactions, reads" SCRIPT transaction_reads_test.py ARGS OneNode)
