@@ -68,7 +68,7 @@ task<sasl_step> session::log_in(byte_view message) {
     mechanism_.reset();
   if (step.outcome == sasl_outcome::retry) {
     if (step.text.empty())
-      step.text = "the cluster's tokens are being loaded; the client connects again";
+      step.text = "the cluster's users are being loaded; the client connects again";
     co_await end(step.text);
   }
   if (step.outcome == sasl_outcome::refused) {

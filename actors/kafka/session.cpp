@@ -589,7 +589,8 @@ void session::send_fetched() {
 
 // Nothing can be read: an answer at once would be asked for again at once.
 task<> session::wait_for_partitions(std::uint32_t wait_ms) {
-  const auto until = connection_.request_ns() + wait_ms * ms_in_ns;
+  const auto until =
+      std::min(connection_.request_ns() + wait_ms * ms_in_ns, connection_.client.login_ends_ns);
   const bool closes =
       fetch_session_.partitions().empty(); // the client its session: it will not ask again
   connection_.expect_wait(wait_ms * ms_in_ns);

@@ -32,8 +32,7 @@ std::string why_refused(errc why) {
 std::string needs_upgrade(const cluster::security_entry& entry) {
   if (cluster::level_of(entry) == runtime::principals_level)
     return "nodes of the previous version cannot read rules for groups, or names of users beyond "
-           "64 "
-           "characters of A-Z a-z 0-9 - _ .: finish the upgrade first (lnc cluster upgrade "
+           "64 characters of A-Z a-z 0-9 - _ .: finish the upgrade first (lnc cluster upgrade "
            "--finish)";
   if (cluster::level_of(entry) == runtime::acl_level)
     return "nodes of the previous version cannot read ACLs: finish the upgrade first (lnc cluster "

@@ -122,6 +122,12 @@ struct client_notes {
   [[nodiscard]] const caller& current_caller() const noexcept {
     return who != nullptr ? *who : stranger;
   }
+  /// Shortens the wait of a fetch, so that the client gets no records from after its login.
+  [[nodiscard]] std::uint32_t wait_ms_within_login(std::uint32_t wait_ms,
+                                                   std::uint64_t now_ns) const noexcept {
+    const auto left_ms = login_ends_ns > now_ns ? (login_ends_ns - now_ns) / ms_in_ns : 0;
+    return left_ms < wait_ms ? static_cast<std::uint32_t>(left_ms) : wait_ms;
+  }
 };
 
 class connection final : public runtime::stream {

@@ -22,6 +22,7 @@
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "runtime/tls_counter.hpp"
+#include "wire/batch_commands.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/transaction_commands.hpp"
 
@@ -49,6 +50,21 @@ bool filtered_by_guard(const connection& from, wire::command code) noexcept {
   return from.client.authorized &&
          (code == wire::command::get_group_positions || code == wire::command::describe_access ||
           code == wire::command::describe_topic); // The handlers need the settings themselves.
+}
+
+/// The leader does not know when a client's login ends, so a forwarded FetchBatches carries a wait
+/// that ends in time. The result is that payload, or empty if the client's own payload will do.
+std::vector<std::byte> fetch_within_login(const connection& from, wire::command code,
+                                          byte_view payload, std::uint64_t now_ns) {
+  if (code != wire::command::fetch_batches ||
+      from.client.login_ends_ns == client_notes::never_ends_ns)
+    return {};
+  auto asked = wire::decode_fetch_batches(payload);
+  if (!asked) // The leader refuses the request.
+    return {};
+  asked->max_wait_ms = from.client.wait_ms_within_login(asked->max_wait_ms, now_ns);
+  const auto bytes = wire::encode(*asked);
+  return {bytes.begin(), bytes.end()};
 }
 
 } // namespace
@@ -760,9 +776,7 @@ void network_actor::read_for(connection& from, wire::command code, byte_view pay
   if (wanted.log.value > client_log_max)
     return from.refuse(errc::topic_not_found,
                        refusal_sentence(errc::topic_not_found, wanted.log.value));
-  const auto login_ns = from.client.login_ends_ns - std::min(from.client.login_ends_ns, now_ns_);
-  wanted.max_wait_ms =
-      static_cast<std::uint32_t>(std::min<std::uint64_t>(wanted.max_wait_ms, login_ns / ms_in_ns));
+  wanted.max_wait_ms = from.client.wait_ms_within_login(wanted.max_wait_ms, now_ns_);
   from.expect_wait(wanted.max_wait_ms * ms_in_ns);
   wanted.waits_for_buffers = !from.body().lends();
   const auto fetch = fetches_.open(from.body_address(), wanted, routes_.storage.size());
@@ -817,7 +831,13 @@ bool network_actor::send_away(connection& from, const client_frame& frame, byte_
   case place::node:
     break;
   }
-  waits = !forward(from, from.body_address().ticket, {frame.header, frame.kind, {&payload, 1}});
+  auto header = frame.header;
+  const auto shortened = fetch_within_login(from, wire::command_of(header), payload, now_ns_);
+  if (!shortened.empty()) {
+    payload = shortened;
+    header = wire::seal(header, frame.kind, payload);
+  }
+  waits = !forward(from, from.body_address().ticket, {header, frame.kind, {&payload, 1}});
   return true;
 }
 
