@@ -198,8 +198,11 @@ class support_file {
     if (!http_)
       return tl::unexpected{unreachable_.empty() ? "the server does not tell its HTTP port"
                                                  : unreachable_};
-    auto page = http_get(*http_, "/admin/config", deadline::after(server_wait), answer_bytes_max,
-                         servers_.token);
+    const auto token = servers_.token_source ? servers_.token_source() : outcome<std::string>{};
+    if (!token)
+      return tl::unexpected{token.error().sentence};
+    auto page =
+        http_get(*http_, "/admin/config", deadline::after(server_wait), answer_bytes_max, *token);
     if (!page)
       return page;
     const auto object = nlohmann::json::parse(*page, nullptr, false);
