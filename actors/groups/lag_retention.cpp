@@ -19,7 +19,13 @@ constexpr std::uint64_t lagging_from_ns = 10 * s_in_ns;
 /// The trend of a group begins when it has used so much of the retention.
 constexpr double trend_from = 0.1;
 
-using policies_by_topic = std::map<std::string, wire::topic_policy, std::less<>>;
+/// The list of topics has their limits, but their settings need a description of each topic.
+struct listed_policy {
+  wire::topic_policy policy;
+  bool has_settings = false;
+};
+
+using policies_by_topic = std::map<std::string, listed_policy, std::less<>>;
 
 struct retention_use {
   const wire::group_partition_info* at = nullptr;
@@ -46,19 +52,35 @@ bool lags_at_all(const watched_group& group) noexcept {
   return group.total.age_ns >= lagging_from_ns;
 }
 
-retention_use worst_use(const watched_group& group, const policies_by_topic& policies) {
+// Returns false if the server has not described the topic.
+bool add_topic_settings(const std::string& topic, listed_policy& listed, client::admin& server) {
+  if (listed.has_settings)
+    return true;
+  wire::topic_policy described;
+  listed.has_settings = server.partitions(topic, described).has_value();
+  listed.policy.settings = std::move(described.settings);
+  return listed.has_settings;
+}
+
+// Returns the partition that is nearest to its limit, if it has reached `trend_from` and retention
+// does not wait for the group. A failed request clears `answers`, and the result is then uncertain.
+retention_use worst_use(const watched_group& group, policies_by_topic& policies,
+                        client::admin& server, bool& answers) {
   retention_use worst;
   for (std::size_t i = 0; i < group.view.lags.size(); ++i) {
     const auto& at = group.view.group.partitions[i];
-    const auto policy = policies.find(at.topic);
+    const auto listed = policies.find(at.topic);
     const auto& lag = group.view.lags[i];
-    if (policy == policies.end() || !lag || !is_at_risk(group, i))
+    if (listed == policies.end() || !lag || !is_at_risk(group, i))
       continue;
-    const retention_use use{&at, &*lag, &policy->second,
-                            part_of_limit(lag->age_ns / s_in_ns, policy->second.max_age_secs),
-                            part_of_limit(lag->bytes, policy->second.max_bytes)};
-    if (use.used() > worst.used() &&
-        std::ranges::count(wire::kept_groups(use.policy->settings), group.view.group.name) == 0)
+    const auto& policy = listed->second.policy;
+    const retention_use use{&at, &*lag, &policy,
+                            part_of_limit(lag->age_ns / s_in_ns, policy.max_age_secs),
+                            part_of_limit(lag->bytes, policy.max_bytes)};
+    if (use.used() < trend_from || use.used() <= worst.used())
+      continue;
+    answers = answers && add_topic_settings(at.topic, listed->second, server);
+    if (std::ranges::count(wire::kept_groups(policy.settings), group.view.group.name) == 0)
       worst = use;
   }
   return worst;
@@ -156,12 +178,12 @@ void lag_retention::look(lag_book::groups& groups, client::admin& server, std::u
     if (!topics)
       return;
     for (auto& each : *topics)
-      policies.emplace(each.name, std::move(each.policy));
+      policies.emplace(each.name, listed_policy{std::move(each.policy)});
   }
   auto before = std::exchange(trends_, {});
   bool answers = true; // A leader that does not answer delays the look only once.
   for (auto& group : groups) {
-    auto use = lags_at_all(group) ? worst_use(group, policies) : retention_use{};
+    auto use = lags_at_all(group) ? worst_use(group, policies, server, answers) : retention_use{};
     if (use.used() < trend_from)
       continue;
     const auto& name = group.view.group.name;

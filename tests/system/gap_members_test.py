@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import raw  # noqa: E402  (the path first)
 import tools  # noqa: E402
 
-SECONDS = gaps_test.SECONDS
+SECONDS = harness.SLOWEST * gaps_test.SECONDS  # The clients' calls take this time as it is.
 
 
 def setUpModule():
@@ -69,7 +69,7 @@ class Members(gaps_test.GapsTest):
                     ends[each.partition()] = each.offset()
             return len(ends) == partitions
 
-        self.assertTrue(harness.wait_until(is_at_end, SECONDS), ends)
+        self.assertTrue(harness.wait_until(is_at_end, gaps_test.SECONDS), ends)
         return member, ends, len(records)
 
     def commit_and_leave(self, member, ends):

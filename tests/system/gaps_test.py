@@ -14,7 +14,7 @@ import harness
 sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import raw  # noqa: E402  (the path first)
 
-SECONDS = 120
+SECONDS = 40  # A forecast needs 10 s of lag, a trend of 14 s, and a few looks of 5 s.
 QUICK = "[retention]\ninterval_s = 1\ngrace_s = 0\n"
 DELETE_RECORDS = 21
 
@@ -26,7 +26,9 @@ class GapsTest(harness.Test):
         return told
 
     def wait_for(self, look, expected):
-        self.assertTrue(harness.wait_until(lambda: look() == expected, SECONDS, 0.5), look())
+        seen = []
+        harness.wait_until(lambda: seen.append(look()) or seen[-1] == expected, SECONDS, 1)
+        self.assertEqual(seen[-1], expected)
 
     def begin(self):
         """The group `billing` stands at record 10 of 100."""
@@ -41,15 +43,17 @@ class GapsTest(harness.Test):
         return sorted((each["first_record"], each["end_record"], each["cause"])
                       for each in told.json_lines()[0].get("gaps", []))
 
-    def problem(self, kind):
+    def problems(self, kind):
+        """Returns None unless the cluster is healthy."""
         told = harness.lnc("--json", "cluster", "health", server=self.servers())
-        problems = json.loads(told.text)["problems"] if told.code == 0 else []
-        return next((each for each in problems if each["kind"] == kind), None)
+        if told.code != 0:
+            return None
+        return [each for each in json.loads(told.text)["problems"] if each["kind"] == kind]
 
     def await_problem(self, kind):
-        found = []
-        self.wait_for(lambda: found.append(self.problem(kind)) or found[-1] is not None, True)
-        return found[-1]
+        found = harness.wait_until(lambda: self.problems(kind), SECONDS, 1)
+        self.assertTrue(found, kind)
+        return found[0]
 
 
 class OneNode(GapsTest):
@@ -90,21 +94,21 @@ class OneNode(GapsTest):
 
     def test_health_warns_before_retention_overtakes_and_its_command_helps(self):
         # The backlog grows by a little with each look, and stays far below the limit in any case.
-        self.lnc("topic", "set", "orders", "--max-bytes", "4MiB")
+        self.lnc("topic", "set", "orders", "--max-bytes", "4MiB", "--keep-for", "audit")
         self.lnc("produce", "-t", "orders", stdin=(b"x" * 1023 + b"\n") * 2200)
 
         def grows():
             self.lnc("produce", "-t", "orders", stdin=b"x" * 1023 + b"\n")
-            return self.problem("group_near_retention") is not None
+            return self.problems("group_near_retention")
 
-        self.wait_for(grows, True)
+        self.wait_for(lambda: bool(grows()), True)
         self.assertEqual(self.gaps(), [])
-        self.wait_for(lambda: grows() and '"group_near_retention"'
+        self.wait_for(lambda: '"group_near_retention"'
                       in self.broker.http("/api/group?name=billing")[2], True)
         command = self.await_problem("group_near_retention")["commands"][0]["command"]
-        self.assertIn("--keep-for billing", command)
+        self.assertIn("--keep-for audit --keep-for billing", command)
         self.lnc(*shlex.split(command)[1:])
-        self.wait_for(grows, False)
+        self.wait_for(grows, [])
 
 
 class ThreeNodes(GapsTest):
