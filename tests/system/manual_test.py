@@ -32,6 +32,7 @@ MISTAKES = re.compile(r"command not found|No such file or directory|syntax error
 COMMANDS = re.compile(r"^ *(lnc|lance|systemctl|apt|kubectl|openssl|curl|cmake|\./dev) ", re.MULTILINE)
 PAGES = ("README.md", "docs/tools.md", "docs/operation.md", "docs/security.md", "docs/configuration.md",
          "docs/monitoring.md", "docs/client.md", "docs/kafka.md", "docs/upgrades.md",
+         "docs/gaps.md", "docs/schemas.md",
          "docs/production.md")  # The last one is run by production_test.py.
 
 HOSTS = ("10.0.0.1", "10.0.0.2", "10.0.0.3")  # of the manual's clusters
@@ -61,6 +62,7 @@ ELSEWHERE = (
     ("docs/operation.md", "lance --data-dir new", "needs the older server"),
     ("docs/operation.md", "lnc --server 127.0.0.1:1992 consume", "needs the older server"),
     ("docs/production.md", "./dev build", BUILDS),
+    ("docs/schemas.md", "APICURIO_STORAGE_KIND", "needs Apicurio's archive and Java"),
     ("docs/client.md", "apt install", PACKAGES),
     ("docs/client.md", "cmake", "installs the library: install_test.py"),
 )
@@ -359,8 +361,16 @@ class Pages(PageTest):
                 "systemctl stop lance                                        # on the node": lose_the_others,
                 "systemctl start lance": nodes[1].start}, LANCE_SERVER=nodes.servers)
 
+    def test_what_needs_a_node_with_a_group(self):
+        node = self.node()
+        for words in ("topic create orders", "group reset billing -t orders --to earliest --create"):
+            told = node.lnc(*words.split())
+            self.assertEqual(told.code, 0, told)
+        for name in ("docs/monitoring.md", "docs/gaps.md", "docs/schemas.md"):
+            self.run_page(name)
+
     def test_what_needs_nothing(self):
-        for name in ("docs/monitoring.md", "docs/client.md", "docs/kafka.md"):
+        for name in ("docs/client.md", "docs/kafka.md"):
             self.run_page(name)
 
 
