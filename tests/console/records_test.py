@@ -204,7 +204,9 @@ class Records(Tools, harness.SharedBroker):
             {"value": "<b>€€", "headers": [{"name": "h", "value": None}] * 150, "record_time_ns": 5 * 10**9})],
             "--from-json")
         (found,) = self.scan("large", key_base64="/wA=")
+        # The value begins with a zero byte, so its next four bytes look like the id of a schema.
         self.assertEqual(found["value"], {"bytes": len(binary), "truncated": True,
+                                          "schema": {"id": str(0x01020304)},
                                           "base64": base64.b64encode(binary[:4096]).decode()})
         self.assertEqual(values(self.api.get("records", topic="large", limit=1, value_bytes=8)), ["<b>€"])
         text = self.scan("large")[0]
