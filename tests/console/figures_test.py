@@ -79,7 +79,7 @@ class Lists(Tools, harness.SharedBroker):
 class Sending(Tools, harness.SharedBroker):
     def records(self, topic):
         return [(each["partition"], each["key"], each["value"], each["headers"])
-                for each in self.api.get("records", topic=topic, **{"from": "earliest"})["records"]]
+                for each in self.scan(topic, "earliest")]
 
     def test_the_command_sends_what_the_click_sends(self):
         for name in ("clicked", "pasted"):

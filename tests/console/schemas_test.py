@@ -226,7 +226,12 @@ class Registry(WithRegistry):
         self.assertEqual([json.loads(each["value"]["json"]) for each in page["records"]], wanted)
         self.assertIn(f"--decode --registry {self.registry.url}", page["command"])
         self.registry.asked.clear()
-        file = self.api.download("records/download", topic="t", contains='"age":7').body
+
+        def whole_file():
+            file = self.api.download("records/download", topic="t", contains='"age":7')
+            return b"" if "-partial" in file.headers["Content-Disposition"] else file.body
+
+        file = harness.wait_until(whole_file, every=0.1)
         self.assertEqual([json.loads(each)["record"] for each in file.splitlines()], [7])
         self.assertEqual(self.registry.asked, [])
 
@@ -247,9 +252,8 @@ class Registry(WithRegistry):
         self.begin()
         self.write_people()
         self.registry.answering.clear()
-        page = self.page_of("t", bool)
+        page = self.page_of("t", lambda page: "registry" in page["records"][0]["value"]["schema"]["error"])
         self.assertEqual(len(page["records"]), 20)
-        self.assertIn("registry", page["records"][0]["value"]["schema"]["error"])
         self.assertEqual(self.page_of("t", bool, contains='"age":7')["undecoded"]["records"], 20)
         self.registry.answering.set()
         self.page_of("t", lambda page: len(page["records"]) == 1, contains='"age":7')

@@ -51,8 +51,9 @@ class KeepForTest(harness.Test):
         self.produce("witness")
         self.witnessed += 10
         self.eventually(lambda: (self.first_record("witness") or 0) >= self.witnessed)
-        self.eventually(lambda: self.first_record("orders") is not None)
-        self.assertEqual(self.first_record("orders"), record)
+        seen = []
+        self.eventually(lambda: seen.append(self.first_record("orders")) or seen[-1] is not None)
+        self.assertEqual(seen[-1], record)
 
     def create(self, *options):
         self.lnc("topic", "create", "witness", "--max-age", "1s")

@@ -373,10 +373,16 @@ class SharedMemory(Test):
             file.write(bytes(100))
             file.flush()
             os.fsync(file.fileno())
-        line = self.line(node)
+        line, answers = self.line(node), []
+
+        def has_error_or_batches():  # A fetch may end before the disk has answered.
+            answers.append(self.batches_from(line, 10))
+            return any(answers[-1])
+
         for _ in range(2):
             self.assertTrue(self.read_until(line, 0, 10) == batches[:10])
-            error, found = self.batches_from(line, 10)
+            harness.wait_until(has_error_or_batches, SECONDS, 0.01)
+            error, found = answers[-1]
             self.assertEqual((error != 0, len(found)), (True, 0))
             self.assertTrue(self.read_until(line, 11, len(batches)) == batches[11:])
 
