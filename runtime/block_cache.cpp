@@ -20,7 +20,7 @@ struct block_stack {
   std::size_t size;
 };
 
-// These variables have no destructors, because the destructors of others may still return blocks.
+// The two variables have no destructors, because other destructors may still return blocks.
 thread_local std::array<block_stack, cached_block_bytes_max / block_step_bytes + 1> block_stacks{};
 thread_local bool block_stacks_closed = false;
 

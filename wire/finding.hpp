@@ -28,7 +28,7 @@ struct concerned_partition {
 };
 
 struct finding {
-  std::string kind{};                  ///< for scripts: `no_leader`; problem_kinds.cpp has the list
+  std::string kind{};                  ///< Scripts read the word; problem_kinds.cpp has the list.
   std::string problem{};               ///< a sentence
   std::string remedy{};                ///< what helps, with the command
   bool degraded = true;                ///< false: advice; what it tells of can be healthy

@@ -1,5 +1,5 @@
-// These parts of the report `symptoms` tell why a consumer group lags or rebalances, so that
-// client/health/group_problems.hpp can choose the remedy from the cause.
+// The structs are parts of the report `symptoms`, and tell why a consumer group lags or
+// rebalances, so that client/health/group_problems.hpp can choose the remedy from the cause.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +34,7 @@ struct slowest_partition {
   /// The partition has got this share of the topic's bytes since the group began to lag. The value
   /// is missing if nothing was written.
   std::optional<std::uint32_t> write_percent{};
-  std::string client_id{}; ///< This consumer reads the partition.
+  std::string client_id{}; ///< The consumer with the id reads the partition.
   std::optional<key_sample> keys{};
   static void layout(auto& self, auto& io) {
     io("topic", self.topic);

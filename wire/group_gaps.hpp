@@ -35,7 +35,7 @@ struct group_gap {
   std::uint64_t end_record = 0; ///< The range ends in front of this record.
   std::uint64_t records = 0;    ///< A merged range also has records that were read.
   gap_cause cause = gap_cause::several;
-  std::string by{};           ///< This identity has reset the offset.
+  std::string by{};           ///< The named identity has reset the offset.
   std::uint64_t since_ms = 0; ///< The first of the records was found missing at this wall time.
   std::uint64_t time_ms = 0;  ///< The last one was found missing at this wall time.
   bool perhaps_read = false;

@@ -11,7 +11,7 @@ struct access_question {
   const cluster::needed_right& right;
   std::string_view name;
 
-  /// This test only saves time: an entry of another identity would decide nothing.
+  /// The function only saves time: an entry of another identity would decide nothing.
   [[nodiscard]] bool may_concern(const std::string& identity) const {
     return who.known() ? identity == "*" || std::ranges::count(who.identities, identity) > 0
                        : identity == cluster::anonymous_identity;

@@ -21,7 +21,7 @@ namespace {
 struct access_action {
   std::string_view word;
   cluster::needed_right right;
-  /// This right on the cluster allows the action too.
+  /// A right on the cluster may allow the action too.
   std::optional<cluster::needed_right> instead{};
 };
 

@@ -23,7 +23,7 @@ struct list_column {
   double least_outlier = 0;
 };
 
-// These are the smallest outliers of the usual columns.
+// The constants give the smallest outliers of the usual columns.
 inline constexpr double outlier_count = 100;
 inline constexpr double outlier_rate = 1;
 inline constexpr double outlier_bytes = 10'000;

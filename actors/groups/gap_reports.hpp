@@ -1,4 +1,4 @@
-// These functions turn a group's book of gaps into what operators see. They are pure.
+// Pure functions turn a group's book of gaps into the reports that operators see.
 #pragma once
 
 #include <cstdint>

@@ -58,7 +58,7 @@ class lag_watch {
   lag_progress progress_;
   lag_slice slice_; ///< the thread's while not rested
   lag_retention retention_;
-  bool found_deletion_ = false; ///< This look has found a group behind the start of a log.
+  bool found_deletion_ = false; ///< The current look found a group behind the start of a log.
   std::mutex checks_mutex_;
   std::vector<cluster::group_gap_check> checks_;
   std::atomic<bool> rested_{true};

@@ -16,7 +16,7 @@ namespace lance::actors {
 
 class recent_readers {
  public:
-  /// This tag stands for the readers that have committed at a former coordinator.
+  /// The tag stands for the readers that have committed at a former coordinator.
   static constexpr wire::reader_tag former = 1;
 
   void note(const std::string& group, wire::reader_tag reader, std::uint64_t now_ns);

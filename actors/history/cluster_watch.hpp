@@ -30,7 +30,7 @@ class cluster_watch final : public tables_observer {
   struct place {
     bool alone = true;
     std::string address{};                 ///< The cluster tells clients this address of the node.
-    std::optional<node_id> same_address{}; ///< This other node has the same address.
+    std::optional<node_id> same_address{}; ///< Another node may have the same address.
     std::size_t leads = 0;                 ///< The node leads so many partitions of topics.
   };
 

@@ -17,7 +17,7 @@ namespace lance::actors::history {
 
 using changes = std::vector<change>;
 
-// These words follow the title of a node in its own changes. Health counts such changes.
+// The phrases follow the title of a node in its own changes. Health counts such changes.
 inline constexpr std::string_view crash_words = " started; its previous run recorded no clean stop";
 inline constexpr std::string_view freeze_words = " stood still for about ";
 

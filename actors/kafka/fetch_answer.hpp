@@ -51,7 +51,7 @@ class fetch_answer {
     log_id log;
     std::uint64_t bytes = 0;
   };
-  /// These bytes count against quotas. One log stands for adjacent partitions of its topic.
+  /// Taken bytes count against quotas. One log stands for adjacent partitions of its topic.
   [[nodiscard]] const std::vector<taken_bytes>& taken() const noexcept { return lists_->taken; }
   /// Returns the error codes that the response has, for the metrics.
   [[nodiscard]] const std::vector<wire::kafka::error_code>& errors() const noexcept {
@@ -79,7 +79,7 @@ class fetch_answer {
     std::int64_t log_start = -1;
     std::uint32_t batches = 0;
     term in_term{};             ///< of all of them
-    std::size_t first_span = 0; ///< where their entries and payloads lie, in lists::spans
+    std::size_t first_span = 0; ///< The entries and payloads begin here in lists::spans.
     std::size_t spans = 0;
   };
   /// A stretch of the answer consists of bytes in lists::made, and of the records behind them.
@@ -93,11 +93,11 @@ class fetch_answer {
     [[nodiscard]] std::size_t kept_bytes() const noexcept;
 
     std::vector<runtime::message_ref<read_reply>> replies;
-    std::vector<source> sources; ///< by partition of the list
+    std::vector<source> sources; ///< Each partition of the list has one source.
     std::vector<byte_span> spans;
     std::vector<std::size_t> named; ///< The response names the partitions at these places.
     std::vector<std::uint64_t> topic_positions;
-    outgoing_records records; ///< of the partition that is being written, and what was converted
+    outgoing_records records; ///< The object has the current partition and all converted batches.
     std::vector<std::byte> made;
     std::vector<stretch> parts;
     std::vector<byte_view> pieces;
@@ -125,12 +125,12 @@ class fetch_answer {
   wire::kafka::error_code refusal_{}; ///< The whole fetch is refused with this error.
   std::size_t written_ = 0;           ///< So many entries of lists::named are written.
   std::size_t topic_end_ = 0;         ///< The topic that is being written ends here in that list.
-  std::vector<std::vector<std::byte>> frames_; ///< of other nodes
+  std::vector<std::vector<std::byte>> frames_; ///< Other nodes have sent the frames.
   bool by_number_ = false; ///< Until place_sources(), the sources are in the order of the node.
   bool both_ends_ = false; ///< as in fetched_partitions
   bool uncommitted_ = false;
   bool borrows_ = false;                     ///< Some records lie in the cache of a shard.
-  std::size_t throttle_at_ = 0;              ///< in lists::made
+  std::size_t throttle_at_ = 0;              ///< The position lies in lists::made.
   std::optional<std::uint32_t> taken_topic_; ///< The last entry of lists::taken counts this topic.
   std::vector<wire::kafka::error_code> errors_;
   std::optional<failed_partition> last_failed_;

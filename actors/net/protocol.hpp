@@ -89,7 +89,7 @@ class protocol_host {
   /// Starts a request that has a long reply: one of the protocol's answer() follows. False: no
   /// message is to be had now, come again.
   virtual bool request(connection& from, const client_frame& frame) = 0;
-  /// These two work like quota_wait() and request() for a FetchPartitions that is not encoded. The
+  /// The two functions work like quota_wait() and request() for a decoded FetchPartitions. The
   /// replies of this node's shards may have holes then (read_reply::lent).
   [[nodiscard]] virtual std::uint64_t
   fetch_quota_wait(connection& from, const wire::fetch_partitions_request& wanted) = 0;

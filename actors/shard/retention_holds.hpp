@@ -32,7 +32,7 @@ enum class hold_cause : std::uint8_t {
 struct kept_position {
   byte_offset offset{};
   record_number record{};
-  std::string group{}; ///< This group is furthest behind.
+  std::string group{}; ///< The named group is furthest behind.
   hold_cause cause = hold_cause::behind;
 
   /// Returns whether a segment with this end has only records that are committed.
@@ -93,7 +93,7 @@ class retention_holds {
   // -- hold_watch calls these functions.
   /// Blocks while no partition is on the board, unless `stop` is requested.
   void await_holds(const std::stop_token& stop);
-  /// Also forgets the holds that have ended, and the groups that no topic names any more.
+  /// The call also forgets the holds that have ended, and the groups that no topic names any more.
   [[nodiscard]] questions open_questions();
   void note_offsets(const std::string& group, std::span<const wire::group_offset> offsets,
                     std::uint64_t asked_ns);

@@ -15,7 +15,7 @@ namespace lance::actors {
 
 class sent_reads {
  public:
-  /// This node begins to lead a log that ends at `end`. Another node may have sent the records.
+  /// The node begins to lead a log that ends at `end`. Another node may have sent the records.
   void lead(std::uint64_t end) noexcept { unknown_end_ = end; }
   /// The reader gets the records from `first` up to, and without, `end`.
   void note(wire::reader_tag reader, std::uint64_t first, std::uint64_t end);

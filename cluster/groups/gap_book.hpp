@@ -56,7 +56,7 @@ struct gap_check {
   bool set_back = false;
   // The remaining members are asked for only if needs_sent() says so (gap_questions.hpp).
   bool traced = false; ///< The leader has told what it has sent.
-  /// These ascending ranges were sent to the group, or have no records that a consumer gets.
+  /// The ascending ranges were sent to the group, or have no records that a consumer gets.
   std::vector<gap_range> read{};
   /// The other records were not sent to the group. Below this one the leader cannot be sure.
   std::uint64_t unsure_end = 0;
@@ -86,7 +86,7 @@ struct gap_mark {
   std::uint64_t unsent = 0;
   bool is_new = false;    ///< The partition came later than the group, and has no checked commit.
   bool overtaken = false; ///< A check has seen the start of the log above `lowest`.
-  /// These records from `settled` on are deleted. A later commit may show that they were read.
+  /// The list has deleted records from `settled` on. A later commit may show that they were read.
   gap_list open{};
   /// The group has committed these ranges between the last check and a reset.
   std::vector<gap_range> unchecked{};

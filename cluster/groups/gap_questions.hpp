@@ -1,5 +1,5 @@
-// These functions decide what a coordinator asks about the partitions of a consumer group, and
-// which answers are worth an entry (gap_book.hpp). They are pure, for any thread.
+// Pure functions decide what a coordinator asks about the partitions of a consumer group, and
+// which answers are worth an entry (gap_book.hpp). Any thread may call them.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,7 @@ struct gap_question {
 };
 
 struct group_readers {
-  /// These readers have committed lately, or are members.
+  /// The tags name the readers that have committed lately, or are members.
   std::vector<wire::reader_tag> tags{};
   /// The flag is false if the commits may have gone to a former coordinator.
   bool is_complete = false;

@@ -150,7 +150,7 @@ class image_cache {
   queue free_;
   queue lasting_; // written, or read from disk again and again
   queue passing_; // read from disk
-  queue pinned_;  // These blocks belong to no line, and become free when their pins are gone.
+  queue pinned_;  // The blocks belong to no line, and become free when their pins are gone.
 };
 
 /// One log's part of the cache.

@@ -20,7 +20,7 @@ TABLE = "tests/checks/remedies.toml"
 ROWS = "wire/problem_kinds.cpp"
 FOLDERS = ("actors", "client/health", "cluster", "runtime", "storage", "wire")
 HEALTH = ("actors/health/", "client/health/", "cluster/health/", ROWS)
-# These kinds only say why a node may be stopped or not, so they have no row.
+# The stop kinds only say why a node may be stopped or not, so they have no row.
 STOP_KINDS = {"interrupted", "needed", "stopped", "unknown"}
 
 NOUNS = "acl|client|cluster|group|quota|segment|tee|token|topic|transaction"

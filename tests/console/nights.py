@@ -23,7 +23,7 @@ from stage import Stage, harness, kafka, order
 NIGHTS = {}
 EIGHT = ["lagging_group", "poison_record", "no_leader", "full_disk", "slow_acks",
          "expired_certificate", "wrong_password", "open_transaction"]
-# These incidents are patterns over time, or have a symptom that suggests a wrong remedy. Each name
+# The incidents are patterns over time, or have a symptom that suggests a wrong remedy. Each name
 # has the number of nodes that it needs.
 PATTERNS = {"killed_consumer": 1, "hot_key": 1, "slow_poll_loop": 1, "unseen_topic": 1,
             "throttled_client": 1, "two_assignors": 1, "shared_transactional_id": 1,
