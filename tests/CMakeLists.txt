@@ -95,7 +95,8 @@ endif()
 # Headers of the write-ahead log have parameters that would shadow constants of other tests.
 file(GLOB wal_tests CONFIGURE_DEPENDS storage/wal/*_test.cpp)
 set_source_files_properties(${wal_tests} storage/log/append_arena_test.cpp
-  storage/log/block_gatherer_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  storage/log/block_gatherer_test.cpp storage/segments/direct_load_test.cpp
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 lance_test(storage lance_sim_disk)
 if(NOT LANCE_SANITIZE MATCHES "thread") # the first three know no threads, the last runs on CAF
   lance_test(wire nlohmann_json::nlohmann_json PkgConfig::LZ4)

@@ -54,7 +54,7 @@ TEST_CASE("without memory there is still the least of everything") {
   CHECK(plan.append.count == 2);
 }
 
-TEST_CASE("staging blocks take an eighth of the append buffers, and are at least 128") {
+TEST_CASE("staging buffers take an eighth of the append buffers, and at least 512 KiB") {
   CHECK(plan_memory(1, 1, 128 * MiB, 256 * KiB).blocks.total() == 8 * MiB);
   CHECK(plan_memory(1, 1, 1 * MiB, 256 * KiB).blocks.total() == 512 * KiB);
 }
