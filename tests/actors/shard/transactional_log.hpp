@@ -102,6 +102,7 @@ struct transactional_log final : fetch_owner {
     kafka::outgoing_records records;
     const auto& read = *by->reply();
     std::vector<byte_span> all;
+    all.reserve(read.buffers.size());
     for (std::size_t i = 0; i < read.buffers.size(); ++i)
       all.emplace_back(read.buffers[i].data() + (i == 0 ? reply_headroom : 0), read.sizes[i]);
     if (read.compacted)
