@@ -58,7 +58,9 @@ void group_log::add_gaps(lag_slice::group& to,
       assigned.insert(each.log);
   for (const auto id : committed_topics(group)) {
     const auto* topic = topics_.find(id);
-    const auto width = topic == nullptr ? 0U : static_cast<std::uint32_t>(topic->logs.size());
+    if (topic == nullptr)
+      continue;
+    const auto width = static_cast<std::uint32_t>(topic->logs.size());
     const auto ask = [&](cluster::topic_partition at) {
       const auto log = topic->logs[at.partition];
       if (const auto asked = cluster::question_about(group, at, width, assigned.contains(log)))
