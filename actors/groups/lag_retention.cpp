@@ -157,8 +157,8 @@ void add_gap_warning(watched_group& group) {
   if (newest.cause == wire::gap_cause::latest)
     made.remedy =
         "To read them, stop the group and reset it to the first record of the gap, before "
-        "retention "
-        "deletes it. With auto.offset.reset=earliest a consumer does not jump to the end.";
+        "retention deletes it. With auto.offset.reset=earliest a consumer does not jump to the "
+        "end.";
   else
     made.remedy = "Deleted records return only from their source or from a backup.";
   if (newest.cause == wire::gap_cause::retention)
@@ -184,7 +184,7 @@ void lag_retention::look(lag_book::groups& groups, client::admin& server, std::u
   bool answers = true; // A leader that does not answer delays the look only once.
   for (auto& group : groups) {
     auto use = lags_at_all(group) ? worst_use(group, policies, server, answers) : retention_use{};
-    if (use.used() < trend_from)
+    if (use.lag == nullptr || use.used() < trend_from)
       continue;
     const auto& name = group.view.group.name;
     trends_.insert(before.extract(name));
