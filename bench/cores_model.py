@@ -21,7 +21,7 @@ class Assumptions:
     replicas: float = 3  # of each partition, in a cluster whose nodes lead equal shares
     readers: float = 1  # Each record is read so many times.
     tls_s_per_gb: float = 0.45  # to encrypt or to decrypt
-    keyed_batch_us: float = 10  # of an I/O lane, for each replica of a batch of one record
+    keyed_batch_us: float = 6  # of an I/O lane, for each replica of a batch of one record
     keyed_disk_bytes: float = 2.4  # for each byte of such batches, with the write-ahead log
 
 
