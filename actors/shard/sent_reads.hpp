@@ -15,7 +15,7 @@ namespace lance::actors {
 
 class sent_reads {
  public:
-  /// This node begins to lead a log that ends at `end`. Another node may have sent the records.
+  /// The node begins to lead a log that ends at `end`. Another node may have sent the records.
   void lead(std::uint64_t end) noexcept { unknown_end_ = end; }
   /// A follower may have sent records below `end` without a report.
   void doubt(std::uint64_t end) noexcept { unknown_end_ = std::max(unknown_end_, end); }
