@@ -4,8 +4,6 @@
 #include <cstdint>
 #include <vector>
 
-#include "runtime/formats.hpp"
-
 namespace lance {
 
 namespace {
@@ -48,18 +46,19 @@ unsigned version_of(const uuid& name) noexcept {
   return std::to_integer<unsigned>(name[6]) >> 4U;
 }
 
-uuid combine(std::span<const uuid> parts) {
+uuid combine(std::span<const uuid> parts, unsigned version) {
   std::vector<uuid> sorted{parts.begin(), parts.end()};
   std::ranges::sort(sorted);
   const std::array halves{mix(sorted, 0xcbf29ce484222325), mix(sorted, 0x6c62272e07bb0142)};
   uuid made;
   for (std::size_t i = 0; i < made.size(); ++i)
     made[i] = static_cast<std::byte>(halves[i / 8] >> (i % 8 * 8));
-  const bool all_new = !parts.empty() && std::ranges::all_of(parts, [](const uuid& each) {
-    return runtime::level_of_directory(version_of(each)) >= runtime::principals_level;
-  });
-  mark(made, all_new ? 11 : 8);
+  mark(made, version);
   return made;
+}
+
+bool is_combined_from(const uuid& whole, std::span<const uuid> parts) {
+  return combine(parts, version_of(whole)) == whole;
 }
 
 std::string to_text(const uuid& name) {

@@ -136,6 +136,7 @@ struct peer_seen {
   cluster::node_row row;
   wire::uuid cluster{}; ///< that it says it belongs to
   bool refused = false;
+  std::uint32_t formats = 0; ///< The node reads formats up to this level.
 };
 
 // -- requests for other nodes ----------------------------------------------------------------

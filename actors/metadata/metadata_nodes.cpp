@@ -96,7 +96,7 @@ void metadata_actor::node_part::report_search() const {
 void metadata_actor::node_part::seen(const peer_seen& what) {
   if (!what.refused) {
     greeted_.let_in(what.row);
-    search_.met(what.row, what.cluster);
+    search_.met(what.row, what.cluster, what.formats);
     return;
   }
   if (notes_) {
@@ -319,11 +319,11 @@ std::uint32_t metadata_actor::node_part::founding_formats() const {
     level = std::min(level, runtime::level_of_directory(version_of(row->uuid)));
     founders.push_back(row->uuid);
   }
-  return combine(founders) == notes_->cluster ? level : runtime::oldest_formats;
+  return is_combined_from(notes_->cluster, founders) ? level : runtime::oldest_formats;
 }
 
-// A cluster that began as one node has the uuid of that node's directory. Old data that gets a new
-// uuid, as by `lance new-cluster`, gets one of the oldest version.
+// A cluster that began as one node has the uuid of that node's directory. Data of an older cluster
+// that gets a new uuid, as by `lance new-cluster`, gets one of the oldest version.
 bool metadata_actor::node_part::is_new_cluster() const {
   return runtime::level_of_directory(version_of(notes_->cluster)) >= runtime::group_expiry_level;
 }

@@ -344,7 +344,8 @@ void peer_directory_actor::take(const peer_heard& heard) {
   redial_.want(book_.dialled());
   if (judged.seen && hello.pair == wire::main_pair)
     send(routes_->metadata,
-         peer_seen{std::move(*judged.seen), hello.cluster, judged.refusal.has_value()});
+         peer_seen{std::move(*judged.seen), hello.cluster, judged.refusal.has_value(),
+                   wire::formats_read(hello.features)});
   if (judged.refusal) {
     if (judged.refusal->reason == wire::refusal_reason::duplicate &&
         heard.greeting.certificate != peer_certificate::wrong)

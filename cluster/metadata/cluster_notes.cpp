@@ -78,7 +78,7 @@ void correct_founders(cluster_notes& notes) {
     ids.push_back(row.id);
     identities.push_back(row.uuid);
   }
-  if (ids.size() > notes.founders.size() && combine(identities) == notes.cluster)
+  if (ids.size() > notes.founders.size() && is_combined_from(notes.cluster, identities))
     notes.founders = std::move(ids);
 }
 

@@ -27,8 +27,8 @@ void cluster_search::tick() noexcept {
   ticks_since_found_ += formation_.outcome() ? 1 : 0;
 }
 
-void cluster_search::met(const node_row& other, const uuid& its_cluster) {
-  formation_.met(other.id, other.uuid, its_cluster);
+void cluster_search::met(const node_row& other, const uuid& its_cluster, std::uint32_t formats) {
+  formation_.met(other.id, other.uuid, its_cluster, formats);
 }
 
 bool cluster_search::missed_by(const node_row& other) {

@@ -31,8 +31,10 @@ class cluster_search {
   cluster_search(const node_row& self, std::span<const node_id> expected);
 
   void tick() noexcept;
-  /// Another node has accepted this one. `its_cluster` is nil if it belongs to none.
-  void met(const node_row& other, const uuid& its_cluster);
+  /// Another node has accepted this one. `its_cluster` is nil if it belongs to none. That
+  /// node's build reads formats up to the level `formats`.
+  void met(const node_row& other, const uuid& its_cluster,
+           std::uint32_t formats = runtime::newest_formats);
   /// A node of a cluster asks for this one, which belonged to that cluster and lost its data
   /// directory. False: that was known.
   bool missed_by(const node_row& other);

@@ -10,7 +10,12 @@ formation::formation(node_id self, const uuid& own, std::span<const node_id> exp
   nodes_[self] = own;
 }
 
-void formation::met(node_id node, const uuid& identity, const uuid& of_cluster) {
+void formation::met(node_id node, const uuid& identity, const uuid& of_cluster,
+                    std::uint32_t formats) {
+  if (formats < runtime::principals_level)
+    older_builds_.insert(node);
+  else
+    older_builds_.erase(node);
   if (!is_nil(of_cluster) && is_nil(joined_))
     joined_ = of_cluster;
   if (!is_nil(of_cluster) && of_cluster == joined_)
@@ -26,12 +31,18 @@ std::optional<uuid> formation::outcome() const {
   if (!is_nil(joined_))
     return joined_;
   std::vector<uuid> all;
+  bool is_new = true;
   for (const auto& [node, identity] : nodes_) {
     if (is_nil(identity))
       return std::nullopt;
     all.push_back(identity);
+    is_new = is_new && !older_builds_.contains(node) &&
+             runtime::level_of_directory(version_of(identity)) >= runtime::principals_level;
   }
-  return combine(all);
+  // An older build may run on a directory of this one. That founder derives the uuid with the old
+  // version, and so must all others, or they would form two clusters.
+  constexpr unsigned new_cluster_version = 11;
+  return is_new ? combine(all, new_cluster_version) : combine(all);
 }
 
 std::optional<std::vector<node_id>> formation::founders(bool patient) const {
@@ -42,7 +53,7 @@ std::optional<std::vector<node_id>> formation::founders(bool patient) const {
     identities.push_back(identity);
   }
   const bool met_all = missing().empty();
-  if (is_nil(joined_) || (met_all && combine(identities) == joined_))
+  if (is_nil(joined_) || (met_all && is_combined_from(joined_, identities)))
     return all;
   if (!met_all && patient)
     return std::nullopt;

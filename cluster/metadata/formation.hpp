@@ -13,6 +13,7 @@
 #include <span>
 #include <vector>
 
+#include "runtime/formats.hpp"
 #include "runtime/types.hpp"
 #include "runtime/uuid.hpp"
 
@@ -27,10 +28,12 @@ class formation {
   /// One more node is known: no cluster is formed without it.
   void expect(node_id node) { nodes_.try_emplace(node); }
   /// A node has accepted this one: the uuid of its data directory, and of its cluster, nil where it
-  /// has none.
-  void met(node_id node, const uuid& identity, const uuid& of_cluster);
+  /// has none. The node's build reads formats up to the level `formats`.
+  void met(node_id node, const uuid& identity, const uuid& of_cluster,
+           std::uint32_t formats = runtime::newest_formats);
 
-  /// The cluster that this node belongs to from now on. Nothing: it has to wait.
+  /// The cluster that this node belongs to from now on. Nothing: it has to wait. The uuid has the
+  /// version 11 if no build below format level 5 has made a founder's directory, or runs a founder.
   [[nodiscard]] std::optional<uuid> outcome() const;
   /// The first voters of the cluster's internal logs, ascending: every node, if this one has formed
   /// the cluster with them; else those that were met in it, so that a joining node does not count
@@ -48,6 +51,7 @@ class formation {
   uuid joined_{};
   std::set<node_id> in_it_; ///< that were met in the cluster
   std::set<node_id> met_without_cluster_;
+  std::set<node_id> older_builds_; ///< These nodes did not read level 5 when they were last met.
 };
 
 } // namespace lance::cluster

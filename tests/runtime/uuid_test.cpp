@@ -20,10 +20,13 @@ TEST_CASE("a uuid is text and back") {
     CHECK_FALSE(uuid_of(wrong));
 }
 
-TEST_CASE("uuids make one of version 11 only if no released version made any of them") {
-  const auto of_version = [](unsigned version) { return make_uuid(uuid{}, version); };
-  CHECK(version_of(combine(std::array{of_version(11), of_version(11)})) == 11);
-  CHECK(version_of(combine(std::array{of_version(11), of_version(10)})) == 8);
+TEST_CASE("a combined uuid is recognised with each version") {
+  const std::array parts{uuid{std::byte{1}}, uuid{std::byte{2}}};
+  CHECK(version_of(combine(parts)) == 8);
+  CHECK(version_of(combine(parts, 11)) == 11);
+  CHECK(is_combined_from(combine(parts), parts));
+  CHECK(is_combined_from(combine(parts, 11), parts));
+  CHECK_FALSE(is_combined_from(combine(parts, 11), std::span{parts}.first(1)));
 }
 
 TEST_CASE("what several uuids make together depends on all of them and on no order") {

@@ -51,6 +51,28 @@ TEST_CASE("a node that was wiped while others waited counts as what it is now") 
   CHECK(one.outcome() == other.outcome());
 }
 
+TEST_CASE("formation: the uuid has version 11 only if no older build is among the founders") {
+  const auto made_by = [](unsigned version, int number) {
+    return make_uuid(directory(number), version);
+  };
+  const std::array all_new{made_by(11, 1), made_by(11, 2), made_by(11, 3)};
+  formation one{node_id{1}, all_new[0], everybody};
+  one.met(node_id{2}, all_new[1], {}, 5);
+  one.met(node_id{3}, all_new[2], {}, 4);
+  CHECK(one.outcome() == combine(all_new, 8)); // Node 3 derives this uuid.
+  one.met(node_id{3}, all_new[2], {}, 5);
+  CHECK(one.outcome() == combine(all_new, 11));
+  one.met(node_id{3}, made_by(10, 3), {}, 5);
+  CHECK(version_of(one.outcome().value()) == 8);
+
+  for (const unsigned version : {8U, 11U}) {
+    formation late{node_id{3}, all_new[2], everybody};
+    late.met(node_id{1}, all_new[0], combine(all_new, version));
+    late.met(node_id{2}, all_new[1], {});
+    CHECK(late.founders(true) == std::vector<node_id>(everybody.begin(), everybody.end()));
+  }
+}
+
 TEST_CASE("nobody else is waited for, and a node alone is a cluster") {
   formation one{node_id{1}, directory(1), everybody};
   one.met(node_id{7}, directory(7), {});
