@@ -255,7 +255,13 @@ result<std::string> left_node::decide() {
     if (text && uuid_of(*text))
       return text;
   }
-  auto name = to_text(new_directory_uuid(true));
+  // The uuid's version decides whether subjects are users, so it has to stay that of a new cluster.
+  if (const auto known = read_identity(); !known)
+    return tl::unexpected{known.error()};
+  const auto previous = notes_ ? notes_->cluster : uuid_of(identity_.cluster_uuid).value_or(uuid{});
+  const bool was_new = std::min(runtime::level_of_directory(version_of(previous)),
+                                identity_.formats) >= runtime::principals_level;
+  auto name = to_text(new_directory_uuid(!was_new));
   if (const auto written = storage::write_file_atomically(door_, path, as_bytes(name)); !written)
     return fails(written, path + " cannot be written");
   return name;

@@ -2,6 +2,7 @@
 three and five nodes."""
 
 import hashlib
+import json
 import os
 import pathlib
 import shutil
@@ -191,6 +192,9 @@ class Two(Losses):
         self.cluster.kill()
         report = self.begin_anew(self.new)
         self.assertEqual((report["node"], report["lost_nodes"]), (2, [1]))
+        # A uuid of version 11 keeps the defaults of a new cluster: subjects stay users.
+        with open(os.path.join(self.new.data_dir, "node.json"), encoding="ascii") as file:
+            self.assertEqual(json.load(file)["node_uuid"][14], "b")
         self.assert_whole(self.new, "orders")
         self.assertEqual(len(self.records(self.new, "orders", "--group", "readers")), 990)
         # The first node was not lost after all: it does not join with what it has.

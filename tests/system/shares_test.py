@@ -121,10 +121,15 @@ class Shares(harness.Test):
         self.assert_keeps_groups()
 
     def test_the_command_new_cluster_does_not_either(self):
-        cluster = clusters.Cluster(2)
+        cluster = clusters.Cluster(2, grows=True)
         self.addCleanup(cluster.kill)
-        self.broker = cluster.start()[1]
+        self.broker = cluster.start([1])[1]
         self.lnc("topic", "create", "t")
+        self.broker.stop()
+        os.unlink(os.path.join(self.broker.data_dir, "node.json"))  # The data now counts as old.
+        self.broker.start()
+        cluster.add(2)
+        self.lnc("topic", "set", "t", "--replicas", "2", "--mode", "L2")
         cluster.wait_whole().stop()
         made = harness.run(harness.program("lance"), "new-cluster", "--data-dir",
                            self.broker.data_dir, "--yes")

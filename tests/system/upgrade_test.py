@@ -555,6 +555,8 @@ class Founders(clusters.Test):
         left = cluster[1]
         made = harness.run(self.new, "new-cluster", "--data-dir", left.data_dir, "--yes")
         self.assertEqual(made.code, 0, made)
+        with open(os.path.join(left.data_dir, "node.json"), encoding="ascii") as file:
+            self.assertEqual(json.load(file)["node_uuid"][14], "4")  # The cluster stays an old one.
         left.binary, left.peers = self.new, [f"1@{left.peer_address}"]
         left.configure(alone=False)
         left.start()
