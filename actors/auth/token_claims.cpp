@@ -105,7 +105,8 @@ class claims_check {
       return "the token's user " + quoted_claim(name) +
              " has a reserved name: give the issuer a prefix (auth.issuer.prefix)";
     verdict_.login.user = issuer_.prefix + name;
-    if (claim == "email" &&
+    // Users may type any address into their profile, so no right may depend on an unverified one.
+    if ((claim == "email" || issuer_.require.contains("email")) &&
         std::ranges::count(values_or_none(claims_, "email_verified"), "false") > 0)
       return "the token's e-mail address is not verified";
     return {};

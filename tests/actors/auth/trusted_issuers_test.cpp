@@ -132,6 +132,16 @@ TEST_CASE("claims: an unverified e-mail address is no user") {
         Catch::Contains("not verified"));
 }
 
+TEST_CASE("claims: an unverified e-mail address does not meet require") {
+  const std::string unverified = R"("email":"a@example.com","email_verified":false)";
+  auto issuer = sso_issuer();
+  CHECK(verdict_on_claims(issuer, unverified).refusal.empty());
+  issuer.require["email"] = {"*@example.com"};
+  CHECK_THAT(verdict_on_claims(issuer, unverified).refusal, Catch::Contains("not verified"));
+  CHECK(verdict_on_claims(issuer, R"("email":"a@example.com","email_verified":true)")
+            .refusal.empty());
+}
+
 TEST_CASE("claims: a pattern covers the whole value") {
   CHECK(matches_pattern("a*b*c", "a-b-b-c"));
   CHECK(matches_pattern("*", ""));
