@@ -187,7 +187,8 @@ void client_logins::log_in_subject(connection& which, caller who) {
   which.close();
 }
 
-// The caller's token may have ended since the console checked it.
+// Since the console checked the caller, its token may have ended, and a new ACL may have named one
+// more of its groups.
 void client_logins::act_for(connection& inner, const delegated_caller& delegated) {
   auto who = delegated.who;
   if (with_.access != nullptr &&
@@ -197,6 +198,8 @@ void client_logins::act_for(connection& inner, const delegated_caller& delegated
   inner.client.id = "console";
   inner.client.stranger.address = who.address;
   inner.client.who = who.known() ? std::make_shared<const caller>(std::move(who)) : nullptr;
+  if (inner.client.who != nullptr)
+    renew(inner);
 }
 
 // -- logins ----------------------------------------------------------------------------------
