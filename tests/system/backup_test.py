@@ -904,8 +904,8 @@ class Protected(Test):
 
     CONFIG = harness.SMALL_SEGMENTS + "[auth]\nenabled = true\n"
 
-    def broker(self, first="root"):
-        broker = harness.Broker(config=self.CONFIG)
+    def broker(self, first="root", more=""):
+        broker = harness.Broker(config=self.CONFIG + more)
         os.makedirs(broker.data_dir, exist_ok=True)
         tokens = os.path.join(broker.data_dir, "tokens")
         made = harness.lnc("token", "create", first, "--file", tokens)
@@ -954,6 +954,19 @@ class Protected(Test):
         self.assertEqual(self.rules(new), sorted([*saved, "token:first  all  *"]))
         told = self.asked(new, "--json", "restore", self.directory, "--resume").json_lines()[-1]
         self.assertEqual((told["rules"], told["commands_left"]), (0, []))
+
+    def test_users_with_passwords_get_a_command_and_idle_principals_a_warning(self):
+        old, new = self.broker(), self.broker(more='principals = "legacy"\n')
+        self.asked(old, "topic", "create", "orders")
+        self.asked(old, "acl", "allow", "token:root", "all", "*", "--cluster")
+        self.asked(old, "acl", "add", "User:CN=Jane Doe", "read", "topic", "orders")
+        made = old.lnc("--token-file", old.secret, "user", "set", "Ann Lee", "--from", "-",
+                       stdin=b"open sesame\n")
+        self.assertEqual(made.code, DONE, made)
+        self.asked(old, "backup", self.directory)
+        told = self.asked(new, "--json", "restore", self.directory)
+        self.assertEqual(told.json_lines()[-1]["commands_left"], ["lnc user set 'Ann Lee'"])
+        self.assertIn("auth.principals", told.errors)
 
     def test_rules_come_back_and_secrets_do_not(self):
         old, new = self.broker(), self.broker()

@@ -342,11 +342,14 @@ std::string encode(const backup_state& state) {
     add_line(text, member_writer::value_of(topic));
   for (const auto& group : state.groups)
     add_line(text, member_writer::value_of(group));
-  for (const auto& token : state.access.tokens)
-    add_line(
-        text,
-        {{"token",
-          {{"name", token.name}, {"created", token.created_s}, {"expires", token.expires_s}}}});
+  for (const auto& token : state.access.tokens) {
+    json row{{"name", token.name}, {"created", token.created_s}, {"expires", token.expires_s}};
+    if (token.password_256 != 0)
+      row["password_sha256_iterations"] = token.password_256;
+    if (token.password_512 != 0)
+      row["password_sha512_iterations"] = token.password_512;
+    add_line(text, {{"token", row}});
+  }
   for (const auto& rule : state.access.rules)
     add_line(text, {{"rule", member_writer::value_of(rule)}});
   for (const auto& acl : state.access.acls)

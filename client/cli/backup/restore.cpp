@@ -24,6 +24,7 @@
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/acl_text.hpp"
+#include "client/cli/output/acl_warning.hpp"
 #include "client/cli/output/progress.hpp"
 #include "client/cli/servers/fitting_policy.hpp"
 #include "client/cli/servers/payload_limit.hpp"
@@ -790,8 +791,18 @@ class restore_command {
     for (const auto& token : state_.access.tokens)
       if (std::ranges::find(known.tokens, token.name, &wire::token_facts::name) ==
           known.tokens.end())
-        tokens_.push_back(token.name);
+        tokens_.push_back(token);
+    warn_of_idle_principals();
     return add_quotas(known);
+  }
+
+  // The first ACL for a subject or group stands for all of them, because the cause is the same.
+  void warn_of_idle_principals() {
+    for (const auto& each : state_.access.acls)
+      if (const auto warning = warning_of_principal(admin_, each); !warning.empty()) {
+        shared_.complain(printable_in_line("warning: " + warning));
+        return;
+      }
   }
 
   // ACLs on the cluster go first, since they keep the caller an administrator. Then come the other
@@ -865,8 +876,10 @@ class restore_command {
                                               joined(rule.topics, ","), "--cluster"));
     for (const auto& acl : unset_acls_)
       commands.push_back("lnc acl add " + acl_arguments(acl, "--cluster"));
-    for (const auto& name : tokens_)
-      commands.push_back(runtime::lnc_command("token create", name, "--cluster"));
+    for (const auto& each : tokens_)
+      commands.push_back(each.password_256 != 0 || each.password_512 != 0
+                             ? runtime::lnc_command("user set", each.name)
+                             : runtime::lnc_command("token create", each.name, "--cluster"));
     for (const auto& quota : unset_quotas_)
       commands.push_back(
           "lnc quota set " + runtime::shell_word(quota.identity) +
@@ -989,7 +1002,7 @@ class restore_command {
   std::vector<wire::acl> unset_acls_;
   std::string acl_refusal_;
   std::vector<wire::quota_facts> unset_quotas_;
-  std::vector<std::string> tokens_;
+  std::vector<wire::token_facts> tokens_;
 };
 
 } // namespace
