@@ -177,8 +177,14 @@ void lag_retention::look(lag_book::groups& groups, client::admin& server, std::u
     auto topics = server.list_topics();
     if (!topics)
       return;
-    for (auto& each : *topics)
-      policies.emplace(each.name, listed_policy{std::move(each.policy)});
+    for (auto& each : *topics) {
+      auto& policy = each.policy;
+      if (!policy.max_age_secs && !policy.max_bytes && !policy.compact.value_or(false)) {
+        policy.max_age_secs = defaults_.max_age_secs;
+        policy.max_bytes = defaults_.max_bytes;
+      }
+      policies.emplace(each.name, listed_policy{std::move(policy)});
+    }
   }
   auto before = std::exchange(trends_, {});
   bool answers = true; // A leader that does not answer delays the look only once.

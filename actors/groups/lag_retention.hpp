@@ -13,6 +13,9 @@ namespace lance::actors {
 
 class lag_retention {
  public:
+  /// Topics without limits of their own have `defaults`.
+  explicit lag_retention(const wire::retention& defaults) noexcept : defaults_(defaults) {}
+
   /// The call follows lag_progress::look(). It blocks, because it asks for the topics' retention
   /// while some group lags.
   void look(lag_book::groups& groups, client::admin& server, std::uint64_t now_ms);
@@ -22,6 +25,7 @@ class lag_retention {
     retention_forecast forecast{};
     std::uint64_t warned_since_ms = 0;
   };
+  wire::retention defaults_;
   std::map<std::string, trend> trends_; ///< Only groups that lag have a trend.
 };
 

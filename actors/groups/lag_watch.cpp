@@ -49,10 +49,12 @@ std::vector<wire::group_partition_info> partitions_in(const lag_slice& slice) {
 } // namespace
 
 lag_watch::lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics,
-                     std::uint64_t share_bytes, std::function<void()> after_look)
+                     std::uint64_t share_bytes, const wire::retention& default_retention,
+                     std::function<void()> after_look)
     : own_node_(std::move(own_node)), book_(book), metrics_(metrics),
       detail_bytes_(std::min(share_bytes / 4, detail_bytes_max)),
-      after_look_(std::move(after_look)), thread_([this] { run(); }) {}
+      after_look_(std::move(after_look)), retention_(default_retention),
+      thread_([this] { run(); }) {}
 
 lag_watch::~lag_watch() {
   stopped_.store(true);

@@ -24,9 +24,10 @@ class lag_watch {
  public:
   /// `book` and `metrics` outlive it; nobody else feeds this set. `share_bytes` is the node's
   /// memory for consumer groups, from which the size of the book follows. The thread calls
-  /// `after_look` each time before it rests.
+  /// `after_look` each time before it rests. Topics without limits have `default_retention`.
   lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics,
-            std::uint64_t share_bytes, std::function<void()> after_look = {});
+            std::uint64_t share_bytes, const wire::retention& default_retention,
+            std::function<void()> after_look = {});
   /// Stops in the middle of a request, if need be.
   ~lag_watch();
   lag_watch(const lag_watch&) = delete;

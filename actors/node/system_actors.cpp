@@ -273,6 +273,7 @@ void node_actors::spawn_groups(const config::config& values) {
                    [this](const report_call& call) { return symptoms_->report(call); });
   lag_watch_ = std::make_unique<lag_watch>(
       dial_own_node(networks_), lags_, with_.metrics.make_set(), with_.memory.shares.groups.limit(),
+      wire::retention{values.retention.max_age_s, values.retention.max_bytes},
       [this] { symptoms_->sample(); });
   group_actor_options options;
   options.settings = {with_.disk.directory->identity().id,

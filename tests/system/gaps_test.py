@@ -16,6 +16,7 @@ import raw  # noqa: E402  (the path first)
 
 SECONDS = 40  # A forecast needs 10 s of lag, a trend of 14 s, and a few looks of 5 s.
 QUICK = "[retention]\ninterval_s = 1\ngrace_s = 0\n"
+DEFAULT_LIMIT = "max_bytes = 4194304\n"
 DELETE_RECORDS = 21
 
 
@@ -58,7 +59,7 @@ class GapsTest(harness.Test):
 
 class OneNode(GapsTest):
     def setUp(self):
-        self.broker = harness.Broker(config=harness.SMALL_SEGMENTS + QUICK,
+        self.broker = harness.Broker(config=harness.SMALL_SEGMENTS + QUICK + DEFAULT_LIMIT,
                                      env={"LANCE_DISK_WARN": "0.98",
                                           "LANCE_DISK_STOP_WRITES": "0.99"}).start()
         self.addCleanup(self.broker.kill)
@@ -93,8 +94,8 @@ class OneNode(GapsTest):
                       .get("missed_records"), 90)
 
     def test_health_warns_before_retention_overtakes_and_its_command_helps(self):
-        # The backlog grows by a little with each look, and stays far below the limit in any case.
-        self.lnc("topic", "set", "orders", "--max-bytes", "4MiB", "--keep-for", "audit")
+        # The backlog grows by a little with each look, and stays far below the node's limit.
+        self.lnc("topic", "set", "orders", "--keep-for", "audit")
         self.lnc("produce", "-t", "orders", stdin=(b"x" * 1023 + b"\n") * 2200)
 
         def grows():
