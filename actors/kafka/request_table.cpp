@@ -64,6 +64,8 @@ std::string_view transactional_id_in(const auto& request) noexcept {
     return request.transactional_id;
   else if constexpr (requires { std::string_view{*request.transactional_id}; })
     return request.transactional_id ? std::string_view{*request.transactional_id} : "";
+  else if constexpr (requires { request.v3_and_below_transactional_id; })
+    return request.v3_and_below_transactional_id;
   else
     return {};
 }
