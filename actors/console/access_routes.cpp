@@ -64,19 +64,19 @@ std::optional<tl::unexpected<client::failure>> access_is_hidden(const request& a
 
 // A pattern of a rule matches itself, so it serves as one of the names that the rule covers.
 bool may_create_some_topic(const request& asked) {
-  const auto& right = cluster::rights::create_topic;
+  using cluster::rights::create_topic;
   const auto& book = *asked.book;
   if (!book.enabled || !book.rules || asked.may(cluster::rights::create_any_topic) ||
-      book.acls.allows_some({asked.who.identities, asked.who.address}, right.operation,
-                            right.resource))
+      book.acls.allows_some({asked.who.identities, asked.who.address}, create_topic.operation,
+                            create_topic.resource))
     return true;
   constexpr auto creating =
       static_cast<unsigned>(cluster::right::create) | static_cast<unsigned>(cluster::right::admin);
   return std::ranges::any_of(book.rules->rules(), [&](const cluster::access_rule& rule) {
     return (rule.rights & creating) != 0 &&
            (rule.identity == "*" || std::ranges::count(asked.who.identities, rule.identity) > 0) &&
-           std::ranges::any_of(rule.topics,
-                               [&](const std::string& each) { return asked.may(right, each); });
+           std::ranges::any_of(
+               rule.topics, [&](const std::string& each) { return asked.may(create_topic, each); });
   });
 }
 

@@ -194,10 +194,12 @@ class protobuf_decoder {
     const auto one = last_of(all);
     switch (declared.kind) {
     case proto_kind::named:
-      reject("neither the schema nor its references define the type", declared.type_name);
     case proto_kind::message:
-      return message(*declared.type, all, depth + 1);
     case proto_kind::enumeration:
+      if (declared.type == nullptr)
+        reject("neither the schema nor its references define the type", declared.type_name);
+      if (declared.kind == proto_kind::message)
+        return message(*declared.type, all, depth + 1);
       return symbol(*declared.type, static_cast<std::int32_t>(one.value));
     case proto_kind::string:
       return to_.string(as_text(one.bytes));
