@@ -42,6 +42,8 @@ TEST_CASE("a log writes no zeros ahead while the load of its shard is high", "[d
   how.has_wal = false;
   wal_bench here{how};
   here.environment().load = &load;
+  here.destroy(0); // A log copies the environment when it opens.
+  REQUIRE(here.open(0));
   here.prime();
   if (is_high)
     load.add(log_id{99}, direct_load::high_bytes, here.clock.steady_ns());
