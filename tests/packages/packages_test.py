@@ -172,7 +172,8 @@ class Service(Stories):
         self.install_systemd(release)
         package = one(f"debian-{release}/lance_*.deb")
         lance = self.machine.take(package)
-        self.machine.apt("install", "--download-only", lance)  # the booted machine has no network
+        # The booted machine has no network, and its apt-get also installs what is recommended.
+        self.machine.apt("install", "--download-only", "--install-recommends", lance)
 
         # Installed, it serves at once. A reload reads the log level.
         self.booted(f"""
