@@ -50,7 +50,7 @@ class memory_pin {
 
 /// Lists the holes in the buffers of a reply, and the lent bytes that stand for them.
 struct lent_memory {
-  /// So many bytes in front of each batch are always copied, because the sender changes them.
+  /// The head of each batch is always copied, because the sender changes it.
   static constexpr std::size_t head_bytes = 64;
 
   struct stretch {

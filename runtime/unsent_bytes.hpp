@@ -23,7 +23,7 @@ class unsent_bytes {
   /// Takes the first piece, and the following ones while all have at most `most_bytes`. Returns how
   /// many it took. No piece is empty, and the previous send has ended.
   std::size_t take(std::span<const byte_view> pieces, std::size_t most_bytes);
-  /// The kernel has taken so many bytes.
+  /// Skips the bytes that the kernel has taken.
   void advance(std::size_t bytes) noexcept;
   void clear() noexcept { next_ = pieces_.size(); }
 

@@ -41,7 +41,7 @@ struct problem_kind {
   bool listed = false; ///< `lnc cluster health` prints the problem even if it is only advice.
 };
 
-/// Of two states of a node, the console shows the one whose row is first.
+/// Returns all rows. A node with several problems gets the `node_state` of the earliest row.
 [[nodiscard]] std::span<const problem_kind> problem_kinds() noexcept;
 /// Returns a row without a word for a kind that only a newer version knows.
 [[nodiscard]] const problem_kind& problem_kind_of(std::string_view word) noexcept;

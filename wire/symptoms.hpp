@@ -91,7 +91,7 @@ struct stuck_partition {
   std::string client_id{};
   std::string host{};
   std::uint32_t departures = 0; ///< A departure is a member that left or timed out.
-  /// So many consumers have started on the record, and have ended without a commit.
+  /// The member counts consumers that started on the record and ended without a commit.
   std::uint32_t failed_attempts = 0;
   static void layout(auto& self, auto& io) {
     io("topic", self.topic);

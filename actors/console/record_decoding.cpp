@@ -6,7 +6,7 @@ namespace lance::actors::console {
 
 namespace {
 
-/// A request waits so long for all its schemas together.
+/// This timeout covers all schemas of one request together.
 constexpr std::chrono::seconds schemas_wait{2};
 /// A scan checks its own time only between two reads, and one read can have a million records.
 constexpr std::chrono::seconds decoding_time{8};

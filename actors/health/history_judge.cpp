@@ -14,7 +14,7 @@ namespace lance::actors {
 
 namespace {
 
-/// After a stop of the whole cluster, producers get so long to return.
+/// Producers get this time to return after a stop of the whole cluster.
 constexpr std::uint64_t writers_awaited_ms = 120'000;
 constexpr std::uint64_t probe_interval_ms = 30'000;
 constexpr std::chrono::milliseconds probe_patience{500};
@@ -61,7 +61,7 @@ void history_judge::add_idle_topics(std::vector<wire::warning>& to) {
   to.insert(to.end(), idle_topics_.begin(), idle_topics_.end());
 }
 
-// Neither sign is enough alone. Clients may just not need the node's partitions, and an address
+// The warning needs two signs: clients may just not need the node's partitions, and an address
 // that fails from here may work from outside. One client that uses the address proves it.
 void history_judge::add_unreached(std::vector<wire::warning>& to) {
   if (clients_.has_served_kafka())

@@ -12,10 +12,10 @@ namespace {
 constexpr std::uint32_t sampled_records_min = 20;
 constexpr std::uint64_t sampled_records_max = 500;
 constexpr std::uint64_t sampled_bytes_max = 4 * MiB;
-/// Keys of the same size that agree in so many bytes count as one key.
+/// Keys of the same size count as one key if their prefixes of this length are equal.
 constexpr std::size_t sampled_key_bytes = 1'024;
 constexpr std::size_t shown_key_bytes = 64;
-/// All callers share a sample for so long.
+/// A sample of keys is reused for this time, by all callers.
 constexpr std::uint64_t sample_kept_ns = 15 * s_in_ns;
 constexpr std::chrono::milliseconds sample_request_wait{500};
 

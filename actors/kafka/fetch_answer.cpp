@@ -21,7 +21,7 @@ constexpr std::size_t piece_bytes = 256 * KiB;
 constexpr std::size_t copied_bytes = 4 * KiB;
 /// Bytes are lent only to sockets that gather many pieces into one send.
 constexpr std::size_t copied_gathered_bytes = 512;
-/// A lane keeps the lists of so many answers, unless they have grown beyond so many bytes.
+/// These limits bound the number and size of the answers' lists that a lane keeps for reuse.
 constexpr std::size_t spare_lists_max = 8;
 constexpr std::size_t spare_lists_bytes = 128 * KiB;
 /// One call of write_some() writes at most so many partitions.

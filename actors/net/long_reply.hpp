@@ -46,7 +46,7 @@ class long_reply {
   [[nodiscard]] std::span<const byte_view> unsent() const noexcept {
     return std::span{pieces_}.subspan(next_);
   }
-  /// The socket has taken so many of the unsent pieces.
+  /// Skips the pieces that the socket has taken.
   void advance(std::size_t pieces) noexcept { next_ += pieces; }
   [[nodiscard]] bool lends() const noexcept { return lends_; }
   /// Memory of a reply that was added whole.

@@ -6,7 +6,7 @@ namespace lance::actors {
 
 namespace {
 
-// So many reads go at one time: together they keep the device busy.
+// This number of parallel reads keeps the device busy.
 constexpr std::size_t ahead_max = 4;
 // So far ahead of a consumer, unless the cache is so small that this would fill this part of it.
 constexpr std::uint64_t window_bytes = ahead_max * ahead_reads::ahead_bytes;

@@ -86,7 +86,7 @@ class retention_holds {
   [[nodiscard]] std::shared_ptr<hold> add(std::shared_ptr<const kept_partition> kept);
   [[nodiscard]] kept_position position_in(const kept_partition& kept, std::uint64_t now_ns) const;
   [[nodiscard]] bool has_low_disk(std::span<const node_id> nodes, std::uint64_t now_ns) const;
-  /// Retention would delete so many bytes of the partition if it did not wait.
+  /// Retention would delete `bytes` of the partition if it did not wait.
   void note_held(hold& which, std::uint64_t bytes, std::uint64_t now_ns);
   void note_abandoned(const std::string& topic, const std::string& group, std::uint64_t now_ns);
 

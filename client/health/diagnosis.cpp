@@ -66,7 +66,7 @@ cluster_clients ask_clients(admin& servers, const wire::client_query& query, dia
 std::vector<wire::acl> ask_denials(admin& servers, const wire::client_report& troubled) {
   if (troubled.own_only || std::ranges::none_of(troubled.clients, is_denied_by_acl))
     return {};
-  // Without the list, the problem still names the cause and the command that lists the ACLs.
+  // If the request fails, the problem still names the cause and the command that lists the ACLs.
   return servers.describe_acls({.permission = wire::acl_permission::deny})
       .value_or(std::vector<wire::acl>{});
 }

@@ -55,7 +55,7 @@ struct proto_type {
   std::map<std::uint64_t, proto_field> fields{};
   std::map<std::int32_t, std::string> symbols{};
   std::vector<const proto_type*> messages{}; ///< Message indexes count these nested messages.
-  /// In .proto text, so many maps precede this nested message. Their entry types are not in
+  /// The member counts the maps before this nested message in .proto text. Their types are not in
   /// `messages`, and a serializer may have counted any number of them.
   std::size_t maps_before = 0;
 };

@@ -18,7 +18,7 @@ using found_schema = outcome<std::shared_ptr<const schema>>;
 
 class schema_download {
  public:
-  /// One answer may be so long. Its parsed JSON takes up to forty times the memory.
+  /// The limit applies to one answer, whose parsed JSON takes up to forty times the memory.
   static constexpr std::size_t answer_bytes_max = 2 * MiB;
 
   /// The id is a decimal number or a GUID.

@@ -90,7 +90,7 @@ struct gap_mark {
   gap_list open{};
   /// The group has committed these ranges between the last check and a reset.
   std::vector<gap_range> unchecked{};
-  /// The same holds for these ranges, but they were listed or settled before.
+  /// The group committed these ranges before a reset, too, but they were listed or settled earlier.
   std::vector<gap_range> repeated{};
 
   [[nodiscard]] bool has_unchecked() const noexcept {
@@ -107,7 +107,7 @@ struct gap_mark {
   friend bool operator==(const gap_mark&, const gap_mark&) = default;
 };
 
-/// The topic had so many partitions when the group began to read it.
+/// The struct has a topic's number of partitions from when the group began to read it.
 struct topic_width {
   topic_id topic{};
   std::uint32_t partitions = 0;

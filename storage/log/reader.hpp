@@ -69,7 +69,7 @@ class read_operation {
   byte_span into;
   /// The owner will go on reading up to this offset, so a read of the disk may fetch that much.
   byte_offset wanted_end;
-  /// With a list, long record batches in the image cache are lent instead of copied: `into` gets
+  /// If this list is set, long batches in the image cache are lent instead of copied: `into` gets
   /// the head of such a batch, and holes for the rest. Only for the shape `bytes`.
   runtime::lent_memory* lent = nullptr;
   /// Filled with the batches touched, in order; its memory is kept. Entries are whole batches, of

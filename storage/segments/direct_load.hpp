@@ -18,7 +18,7 @@ class direct_load {
   /// takes.
   static constexpr std::uint64_t high_bytes = 4 * MiB;
 
-  /// A log begins a commit group with so many bytes of new batches.
+  /// Counts the bytes of new batches with which a log begins a commit group.
   void add(log_id log, std::uint64_t bytes, std::uint64_t now_ns) noexcept {
     if (now_ns >= window_end_ns_) {
       previous_bytes_ = now_ns < window_end_ns_ + window_ns ? bytes_ : 0;
