@@ -86,7 +86,7 @@ void history_judge::add_unreached(std::vector<wire::warning>& to) {
     return;
   to.push_back({.kind = "node_unreached",
                 .cause = "It leads " + client::show_count(own.leads, "partition") +
-                         ", and Kafka's clients are connected to the cluster, but none has read or "
+                         ", and Kafka's clients have come to the cluster, but none has read or "
                          "written there since its start. Its advertised address is " +
                          address + ", " + fault + ".",
                 .remedy = "Set network.advertised on the node to an address at which clients reach "

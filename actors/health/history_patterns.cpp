@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <limits>
-#include <set>
 #include <unordered_map>
 
 #include "actors/history/differences.hpp"
@@ -166,21 +165,17 @@ wire::warning writers_gone(const std::string& topic, const ended_writing& writin
 
 std::optional<kafka_presence> find_kafka_presence(const history::contents& all,
                                                   std::uint64_t started_ms, std::uint64_t now_ms) {
-  constexpr std::size_t samples_min = 3;
+  constexpr std::uint64_t patience_ms = 2 * history::sample_step_ms;
   kafka_presence found{.since_ms = now_ms};
-  std::set<std::uint64_t> recent;
   for (const auto& [id, node] : all.nodes)
     for (const auto& each : node.of(history::subject::node)) {
       const auto* clients = each.find(history::node_key::kafka_clients);
-      if (clients == nullptr || each.to_ms <= started_ms)
+      if (clients == nullptr || each.from_ms + history::sample_step_ms <= started_ms)
         continue;
       found.since_ms = std::min(found.since_ms, each.to_ms);
-      if (each.to_ms + pattern_minute_ms >= now_ms) {
-        recent.insert(each.to_ms);
-        found.remote = found.remote || clients->values[1] > 0;
-      }
+      found.remote = found.remote || clients->values[1] > 0;
     }
-  return recent.size() >= samples_min ? std::optional{found} : std::nullopt;
+  return found.since_ms + patience_ms <= now_ms ? std::optional{found} : std::nullopt;
 }
 
 } // namespace lance::actors

@@ -31,8 +31,8 @@ struct kafka_presence {
   std::uint64_t since_ms = 0;
   bool remote = false; ///< Some of the clients run on other machines.
 };
-/// Returns nothing unless Kafka's clients were connected to any node in three samples of the last
-/// minute. Samples from before `started_ms` do not count.
+/// Returns nothing unless Kafka's clients came to any node after `started_ms`, and at least two
+/// samples ago. One visit is enough: librdkafka may never ask again after a wrong address.
 [[nodiscard]] std::optional<kafka_presence>
 find_kafka_presence(const history::contents& all, std::uint64_t started_ms, std::uint64_t now_ms);
 

@@ -123,25 +123,25 @@ TEST_CASE_METHOD(day_of_history, "patterns: a node without samples may have got 
 }
 
 TEST_CASE_METHOD(day_of_history,
-                 "patterns: Kafka's clients count after three samples of this run") {
+                 "patterns: Kafka's clients count after one visit in this run, and stay counted") {
   const auto started_ms = kept.now_ms();
   const auto present = [&](std::uint64_t since_ms) {
     return kept.read(
         [&](const auto& all) { return find_kafka_presence(all, since_ms, kept.now_ms()); });
   };
-  for (int step = 0; step < 3; ++step) {
-    CHECK_FALSE(present(started_ms));
-    pass_seconds(10);
-    const history::span taken{kept.now_ms() - history::sample_step_ms,
-                              kept.now_ms(),
-                              {history::point_of(history::node_key::kafka_clients, 2, 1)}};
-    for (const auto node : nodes)
-      kept.add({{{node, history::subject::node, taken}}});
-  }
+  pass_seconds(10);
+  CHECK_FALSE(present(started_ms));
+  const history::span taken{kept.now_ms() - history::sample_step_ms,
+                            kept.now_ms(),
+                            {history::point_of(history::node_key::kafka_clients, 2, 1)}};
+  kept.add({{{nodes.front(), history::subject::node, taken}}});
+  pass_seconds(10);
+  CHECK_FALSE(present(started_ms));
+  pass_seconds(10);
   CHECK(present(started_ms).value().remote);
   CHECK_FALSE(present(started_ms + 15'000));
-  pass_seconds(60);
-  CHECK_FALSE(present(started_ms));
+  pass_seconds(600);
+  CHECK(present(started_ms));
 }
 
 } // namespace
