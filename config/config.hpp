@@ -206,6 +206,13 @@ struct tee_section {
   std::string targets;
 };
 
+struct mirror_section {
+  std::string credentials_dir;
+  std::string targets;
+  std::uint64_t fetch_bytes = 8 * MiB;
+  std::uint64_t timeout_ms = 10'000;
+};
+
 struct config {
   node_section node;
   network_section network;
@@ -229,6 +236,7 @@ struct config {
   quota_section quota;
   log_section log;
   tee_section tee;
+  mirror_section mirror;
 };
 
 } // namespace lance::config

@@ -49,6 +49,8 @@
 //                          logins with the tokens of issuers, and the files `issuer-HASH.json`
 //                          reads from followers: the flag `for_readers` of Raft's messages, and
 //                          read_report
+//                          mirrors: their entries and commands, ingest format 7, the origins of
+//                          groups, and imported transactional ids
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -97,6 +99,7 @@ inline constexpr std::uint32_t idle_fetches_level = 5;
 inline constexpr std::uint32_t long_transactional_ids_level = 5;
 /// Users have Kafka's names, subjects of certificates are users, and rules may name groups.
 inline constexpr std::uint32_t principals_level = 5;
+inline constexpr std::uint32_t mirrors_level = 5;
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9, 2b7aa40 wrote 10.
 inline constexpr unsigned directory_uuid_version = 11;

@@ -151,6 +151,26 @@ enum class plant : std::uint8_t {
   reset_counts_again,       ///< A reset lists records that are listed or were read.
   fetched_called_unread,    ///< Records deleted between a fetch and its commit count as unread.
   late_commit_ignored,      ///< Such records stay listed after their commit.
+  // The next bugs are in mirrors.
+  mirror_end_unchecked,       ///< A mirrored batch is appended wherever the log ends.
+  mirror_stale_fetcher,       ///< A fetcher starts without asking the leader of `__meta`.
+  mirror_end_before_fence,    ///< A cut-over reads the ends before the fence holds.
+  mirror_checks_transactions, ///< A following log aborts transactions of the source.
+  mirror_local_abort,         ///< A cut-over does not wait for open transactions.
+  mirror_gap_in_sequence,     ///< The gap before a batch counts in its sequences.
+  mirror_producer_zero_lost,  ///< The producer id 0 counts as no producer.
+  mirror_epoch_unchecked,     ///< A fetcher does not look for a truncation.
+  mirror_offset_above_end,    ///< A copied offset lies above the end of the log.
+  mirror_copy_after_own,      ///< A copy moves the offsets of an own group.
+  mirror_fence_copied,        ///< The fence is copied with the ACLs.
+  mirror_forward_acked_early, ///< A forwarded batch is acknowledged when it is sent.
+  mirror_epochs_end_with_log, ///< The epochs of the source end with the log, not the fork.
+  mirror_watermark_as_end,    ///< A cut-over takes the high watermark for the end.
+  mirror_local_end_told,      ///< ListOffsets tells the local end while the copy lags.
+  mirror_idle_group_owned,    ///< An empty group becomes own though no client came.
+  mirror_name_unclaimed,      ///< A client creates a topic between two polls.
+  mirror_recopy_old_base,     ///< A recopy keeps the epoch base.
+  mirror_old_producers_kept,  ///< Copied producers fill the share of own ones.
   count
 };
 
@@ -168,6 +188,8 @@ inline constexpr plant first_compaction_plant = plant::horizon_of_leader_alone;
 inline constexpr plant first_failover_plant = plant::append_ends_patience;
 /// The bugs of gaps begin here.
 inline constexpr plant first_gap_plant = plant::gap_left_out_of_snapshot;
+/// The bugs of mirrors begin here.
+inline constexpr plant first_mirror_plant = plant::mirror_end_unchecked;
 
 #ifdef LANCE_PLANTS
 #ifndef LANCE_PLANT

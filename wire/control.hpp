@@ -39,7 +39,7 @@ enum class command : std::uint8_t {
   subscribe_ack = 0x23,
   commit_ack = 0x24,
 
-  // Ours, 30-7F: 40-4F groups, 50-5F administration, 60-6F tee, 71-7F transactions.
+  // Ours, 30-7F: 40-4F groups, 50-5F administration, 60-6F copies, 71-7F transactions.
   hello = 0x30,
   create_topic_x = 0x31,
   describe_topic = 0x32,
@@ -90,7 +90,15 @@ enum class command : std::uint8_t {
   list_tees = 0x61,
   change_tee = 0x62,
   delete_tee = 0x63,
-  report_tee = 0x64,             ///< between nodes only
+  report_tee = 0x64,    ///< between nodes only
+  change_mirror = 0x65, ///< wire/mirror_commands.hpp has the payloads of these three.
+  describe_mirrors = 0x66,
+  ask_mirror = 0x67,
+  report_mirror = 0x68, ///< Only nodes send these five, with wire/mirror_calls.hpp.
+  update_mirror = 0x69,
+  mirror_log = 0x6a,
+  mirror_groups = 0x6b,
+  import_transaction = 0x6c,
   delete_group_positions = 0x70, ///< payload as get_group_positions'
   transaction_request = 0x71,    ///< wire/transaction_commands.hpp has these payloads.
   join_transaction = 0x72,       ///< Only nodes send it.

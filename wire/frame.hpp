@@ -55,6 +55,9 @@ enum class payload_format : std::uint8_t {
   /// A restore, an import or a tee sends a record batch that another log has accepted, so the limit
   /// for its timestamps does not hold. The node that receives it stores and forwards format 1.
   copied_batch = 6,
+  /// A mirror sends a batch of its source to its own node, which never forwards it. The log has to
+  /// end at `timestamp_ns` (cluster/mirror/mirror_frames.hpp). The format needs level 5.
+  mirrored_batch = 7,
 };
 
 /// Hello names this feature if the server takes payload_format::copied_batch.

@@ -185,6 +185,7 @@ struct metadata_routes {
   caf::actor peers{};  ///< the directory of peers, of a node in a cluster
   caf::actor tees{};   ///< none: this node runs none
   caf::actor groups{}; ///< the coordinator of consumer groups
+  caf::actor mirrors{};
 };
 /// Metadata to its supervisor: whoever opens a log has been told, and whoever writes to one;
 /// clients may come.

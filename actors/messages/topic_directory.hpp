@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,6 +16,8 @@
 #include "runtime/types.hpp"
 
 namespace lance::actors {
+
+class mirror_view;
 
 struct known_topic {
   std::string name;
@@ -65,6 +68,12 @@ class topic_directory {
   void set_lease(const tables_lease& lease) noexcept { lease_ = lease; }
   [[nodiscard]] const tables_lease& lease() const noexcept { return lease_; }
 
+  void set_mirrors(std::shared_ptr<const mirror_view> view) noexcept { mirrors_ = std::move(view); }
+  /// The view is null on a node that never had a mirror. A coroutine copies the pointer.
+  [[nodiscard]] const std::shared_ptr<const mirror_view>& mirrors() const noexcept {
+    return mirrors_;
+  }
+
   [[nodiscard]] const known_topic* find(topic_id id) const {
     const auto known = topics_.find(id);
     return known == topics_.end() ? nullptr : &known->second;
@@ -109,6 +118,7 @@ class topic_directory {
   std::map<std::string, topic_id, std::less<>> by_name_;
   std::map<topic_id, std::string> former_; ///< deleted since this node began
   topic_id next_{};
+  std::shared_ptr<const mirror_view> mirrors_;
   tables_lease lease_{.granted = tables_status::current};
 };
 

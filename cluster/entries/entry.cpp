@@ -35,6 +35,11 @@ result<entry_kind> kind_of(byte_view entry) noexcept {
   case entry_kind::topic_with_long_settings_created:
   case entry_kind::topic_with_long_settings_kept:
   case entry_kind::long_settings_changed:
+  case entry_kind::mirror_link_kept:
+  case entry_kind::mirror_link_removed:
+  case entry_kind::mirror_topic_kept:
+  case entry_kind::mirror_marks_changed:
+  case entry_kind::mirror_offsets_saved:
     return kind;
   case entry_kind::summary_begins:
   case entry_kind::summary_ends:

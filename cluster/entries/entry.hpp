@@ -63,6 +63,11 @@ enum class entry_kind : std::uint8_t {
   tee_kept = 0x30,
   tee_moved = 0x31,
   tee_removed = 0x32,
+  mirror_link_kept = 0x33, ///< This kind and the next four need format level 5.
+  mirror_link_removed = 0x34,
+  mirror_topic_kept = 0x35,
+  mirror_marks_changed = 0x36,
+  mirror_offsets_saved = 0x37,
   topic_with_settings_created = 0x50, ///< from format level 3 on, as the next two
   topic_with_settings_kept = 0x51,
   settings_changed = 0x52,
@@ -78,6 +83,7 @@ enum class entry_family : std::uint8_t {
   security,
   consumer_offsets,
   tees,
+  mirrors,
   summary, ///< of all of them; no fields
 };
 
@@ -97,6 +103,8 @@ enum class entry_family : std::uint8_t {
   if (kind == entry_kind::removed_node_kept || kind == entry_kind::group_logs_recovered ||
       kind == entry_kind::throttles_kept)
     return entry_family::topology;
+  if (kind >= entry_kind::mirror_link_kept && kind <= entry_kind::mirror_offsets_saved)
+    return entry_family::mirrors;
   return number < 0x06 || number >= 0x50 || kind == entry_kind::begun_topic_created ||
                  kind == entry_kind::begun_topic_kept
              ? entry_family::metadata

@@ -27,6 +27,7 @@ OURS = {
 }
 # Single files that may see more than their folder.
 MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, and of its own node
+        "actors/mirror/*": ["client/"],
         "actors/net/own_node.*": ["client/"],
         "actors/history/*": ["client/"],
         "actors/health/*": ["client/net/", "client/records/"],
@@ -49,13 +50,13 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
 ROOMS = {
     "storage": ["disk", "format", "segments", "compaction", "wal", "node", "integrity", "recovery",
                 "log"],
-    "cluster": ["raft", "entries", "replica", "metadata", "groups", "transactions", "security",
-                "health"],
-    "client": ["records", "net", "admin", "producer", "consumer", "health", "schemas"],
+    "cluster": ["raft", "entries", "replica", "metadata", "mirror", "groups", "transactions",
+                "security", "health"],
+    "client": ["records", "net", "kafka", "admin", "producer", "consumer", "health", "schemas"],
     "client/cli": ["input", "output", "servers", "balance", "commands", "backup", "apply"],
     "actors": ["messages", "auth", "clients", "net", "kafka", "ops", "peers", "compaction", "shard",
-               "tees", "journal", "metadata", "transactions", "groups", "history", "health",
-               "console", "node", "doctor"],
+               "tees", "mirror", "journal", "metadata", "transactions", "groups", "history",
+               "health", "console", "node", "doctor"],
 }
 
 # The files that talk to the kernel; what stands beside them decides and can be tested without it.

@@ -1,0 +1,38 @@
+// The real source of a link, and the parts of a link that only a real cluster has.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "client/admin/admin.hpp"
+#include "client/net/connector.hpp"
+#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/mirror_source.hpp"
+
+namespace lance::actors {
+
+struct source_means {
+  /// The dialer judges each address by `mirror.targets`, and its connections end when the owner
+  /// stops the thread.
+  client::dialer dial{};
+  std::string credentials_dir{};
+  std::chrono::milliseconds timeout{10'000}; ///< The limit holds for each request.
+};
+
+/// Does not block. The source connects when it is asked, and reads the credentials each time.
+[[nodiscard]] std::unique_ptr<cluster::mirror_source>
+make_kafka_source(const wire::mirror_link& link, const source_means& means);
+
+/// Answers mirror_question::survey, and changes nothing. `own` is connected to this node. Blocks.
+[[nodiscard]] cluster::mirror_result<wire::mirror_survey>
+survey_source(const wire::mirror_link& link, const source_means& means, cluster::mirror_site& site,
+              client::admin& own);
+
+/// Copies the users, tokens and quotas of a LANCE source once, and returns notes on what it left
+/// out. Blocks.
+[[nodiscard]] cluster::mirror_result<std::vector<wire::mirror_note>>
+copy_users(const wire::mirror_link& link, const source_means& means, cluster::mirror_site& site,
+           client::admin& own);
+
+} // namespace lance::actors

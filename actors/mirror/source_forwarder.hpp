@@ -1,0 +1,38 @@
+// Sends the batches of clients to the source of one link, on a thread of its own, which starts with
+// the first batch. Any thread may call the functions.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "actors/messages/mirror_view.hpp"
+#include "cluster/mirror/mirror_source.hpp"
+
+namespace lance::actors {
+
+class source_forwarder final : public batch_forwarder {
+ public:
+  explicit source_forwarder(std::unique_ptr<cluster::mirror_source> source);
+  /// Stops as stop() does.
+  ~source_forwarder() override;
+
+  bool forward(cluster::source_partition to, std::vector<std::byte> batch,
+               completion done) override;
+  /// From now on the forwarder takes only batches of these topics.
+  void set_topics(std::set<std::string, std::less<>> topics);
+  /// Returns true if no batch of the topic is queued or under way.
+  [[nodiscard]] bool is_idle(std::string_view topic) const;
+  [[nodiscard]] std::uint64_t forwarded_bytes() const noexcept;
+  /// Answers all open batches with 19, and waits for the thread. The owner first ends the
+  /// connections of the source.
+  void stop();
+
+ private:
+  struct state;
+  std::unique_ptr<state> state_;
+};
+
+} // namespace lance::actors

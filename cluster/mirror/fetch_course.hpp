@@ -1,0 +1,52 @@
+// Copies the partitions of one link that this node leads. The end of each log is the only cursor.
+//
+// The class decides, and acts only through its source and its site, which outlive it. One thread
+// owns all three.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/mirror_source.hpp"
+
+namespace lance::cluster {
+
+struct fetched_log {
+  log_id log{};
+  std::string topic{};
+  wire::mirror_progress progress{};
+  std::uint64_t complete_ns = 0; ///< This is `progress.complete_ms` on the steady clock.
+  bool is_fetching = false;      ///< The source answers for the log, and the copy is not paused.
+};
+struct fetch_totals {
+  std::uint64_t bytes = 0;
+  std::uint64_t retries = 0;
+  std::uint64_t gap_offsets = 0;
+};
+
+class fetch_course {
+ public:
+  fetch_course(std::string link, mirror_source& source, mirror_site& site,
+               source_fetch_limits limits);
+  ~fetch_course();
+
+  /// Opens new logs, starts fetches, and appends their answers. Waits at most `wait_ns` for an
+  /// answer. Stores gaps, and stops topics whose copy cannot go on.
+  void step(std::uint64_t wait_ns);
+  /// The owner sends the progress with mirror_site::report().
+  [[nodiscard]] std::vector<fetched_log> logs() const;
+  [[nodiscard]] fetch_totals totals() const noexcept;
+
+ private:
+  struct state;
+  std::unique_ptr<state> state_;
+};
+
+/// ListOffsets that came at `asked_ns` may tell the end of this log.
+[[nodiscard]] bool has_reached_source(bool is_fetching, std::uint64_t complete_ns,
+                                      std::uint64_t asked_ns) noexcept;
+
+} // namespace lance::cluster

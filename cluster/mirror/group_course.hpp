@@ -1,0 +1,38 @@
+// Copies the offsets of the consumer groups of a link each second, and makes a group own when a
+// client waits for it here and it has ended at the source. It runs on the leader of `__meta`.
+//
+// The class decides, and acts only through its source and its site, which outlive it. One thread
+// owns all three.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/mirror_source.hpp"
+
+namespace lance::cluster {
+
+class group_course {
+ public:
+  group_course(std::string link, mirror_source& source, mirror_site& site);
+  ~group_course();
+
+  /// Carries out a round if one is due, and returns the steady time of the next one.
+  std::uint64_t step();
+  /// Sets the members about groups, and adds its notes.
+  void describe(wire::mirror_link_facts& facts) const;
+
+ private:
+  struct state;
+  std::unique_ptr<state> state_;
+};
+
+/// Makes the groups of the link own that have offsets in these topics, whatever members they have
+/// at the source. With a source their offsets are copied once more; a fail-over has none.
+[[nodiscard]] mirror_result<> release_groups(const std::string& link,
+                                             std::span<const std::string> topics,
+                                             mirror_source* source, mirror_site& site);
+
+} // namespace lance::cluster

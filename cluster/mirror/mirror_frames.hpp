@@ -1,0 +1,56 @@
+// Turns the source's batches into ingest frames of the format `mirrored_batch`, and such frames
+// into batches of a log. In the frame's header, `timestamp_ns` has `from`, `record_count` has
+// `count`, and the payload is a record batch with the source's base offset and leader epoch.
+//
+// The functions are pure, and run on the thread that owns their arguments.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "cluster/mirror/mirror_source.hpp"
+#include "runtime/bytes.hpp"
+#include "storage/log/appender.hpp"
+
+namespace lance::cluster {
+
+struct mirror_frame {
+  std::int64_t from = 0;   ///< The log has to end at this offset.
+  std::uint32_t count = 0; ///< The frame takes so many offsets, with the gap before its batch.
+  byte_view copied{};      ///< The payload lies in the source's answer, unless `made` has it.
+  std::vector<std::byte> made{};
+  [[nodiscard]] byte_view payload() const noexcept {
+    return made.empty() ? copied : byte_view{made};
+  }
+};
+
+struct framed_batches {
+  std::vector<mirror_frame> frames{};
+  std::int64_t end = 0;         ///< The log ends here after the frames.
+  std::int32_t last_epoch = -1; ///< The last batch of the source has this epoch.
+  bool has_gap = false;         ///< Offsets without a record lie before, between or in the batches.
+  /// The batch behind the frames is corrupt_batch, batch_too_large, old_format or bad_answer. The
+  /// cause is `truncated` if it begins below the end of a log that has records.
+  wire::mirror_trouble trouble{};
+};
+
+/// Frames the whole batches of an answer for a log that ends at `end`, and verifies their CRCs.
+/// Ignores batches below `end`, and a cut batch at the end.
+[[nodiscard]] framed_batches frame_batches(byte_view batches, std::int64_t end);
+/// Returns blank batches for the offsets from `from` to below `to`. Errors: bad_answer, if that
+/// takes more than 65,536 frames.
+[[nodiscard]] mirror_result<std::vector<mirror_frame>> blank_frames(std::int64_t from,
+                                                                    std::int64_t to);
+
+/// Appends a frame. The caller has set the payload, its checksum, `record_count`, the times and the
+/// formats of `request`. Errors: out_of_sequence (the log does not end at `from`), corrupt,
+/// invalid_request, and those of appender::append().
+[[nodiscard]] result<storage::sealed_batch>
+append_mirrored(storage::appender& log, storage::append_request request, std::int64_t from);
+/// Appends the deletion of mirror_log_verb::trim. `request` has the times and the formats.
+[[nodiscard]] result<storage::sealed_batch> trim_mirrored(storage::appender& log,
+                                                          storage::append_request request,
+                                                          std::int64_t before, bool overtaken);
+
+} // namespace lance::cluster

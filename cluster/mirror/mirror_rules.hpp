@@ -1,0 +1,59 @@
+// The rules by which a node answers clients and fetchers for a mirrored topic. The actors and the
+// simulator call the same functions. A null row stands for a topic that was never mirrored.
+//
+// Everything here is pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "runtime/result.hpp"
+#include "runtime/types.hpp"
+#include "wire/mirror_rows.hpp"
+
+namespace lance::cluster {
+
+/// The leader of a log keeps this in memory. A new term begins closed.
+class mirror_permit {
+ public:
+  /// Errors: fenced, as mirror_log_verb::open says.
+  [[nodiscard]] result<> open(term asked, term present, std::uint64_t revision) noexcept;
+  void seal(term present, std::uint64_t revision) noexcept;
+  [[nodiscard]] bool is_open(term present) const noexcept;
+
+ private:
+  std::optional<term> open_in_;
+  std::uint64_t sealed_revision_ = 0;
+};
+
+enum class mirror_write : std::uint8_t { store, forward, wait };
+/// `can_forward` is true for a batch of Kafka's protocol outside a transaction, while the node's
+/// tables are current.
+[[nodiscard]] mirror_write judge_write(const wire::mirror_topic* row, bool can_forward) noexcept;
+
+/// Returns whether the leader asks coordinators about open transactions, and aborts unknown ones.
+[[nodiscard]] bool checks_transactions(const wire::mirror_topic* row) noexcept;
+/// Returns whether a producer whose last batch begins at `last_offset` may skip sequences.
+[[nodiscard]] bool may_jump(const wire::mirror_topic* row, std::uint32_t partition,
+                            std::int64_t last_offset) noexcept;
+/// Returns whether ListOffsets waits for the source's end, and a Fetch beyond the end gets 78.
+[[nodiscard]] bool end_is_the_sources(const wire::mirror_topic* row) noexcept;
+
+/// Returns the leader epoch that clients see for a term.
+[[nodiscard]] std::int32_t shown_epoch(const wire::mirror_topic* row, term in_term) noexcept;
+
+struct epoch_answer {
+  enum class kind : std::uint8_t {
+    by_term, ///< The log says where `in_term` ends.
+    wait,    ///< The client gets 6, and asks again.
+    fixed,   ///< The epoch ends at `end`.
+  };
+  kind what = kind::by_term;
+  term in_term{};
+  std::int64_t end = -1;
+};
+/// Says how OffsetForLeaderEpoch is answered for an epoch that is not negative.
+[[nodiscard]] epoch_answer end_of_epoch(const wire::mirror_topic* row, std::uint32_t partition,
+                                        std::int32_t epoch) noexcept;
+
+} // namespace lance::cluster

@@ -1,0 +1,109 @@
+// The interface from the courses of a link to their own cluster. Its forms are a connection to the
+// node itself and the simulator's nodes.
+//
+// One thread owns a site. Calls block for a bounded time. A call that fails may have taken effect.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "cluster/mirror/mirror_frames.hpp"
+#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/mirrors.hpp"
+#include "wire/mirror_calls.hpp"
+
+namespace lance::cluster {
+
+struct mirrored_topic {
+  topic_id id{};
+  std::vector<log_id> logs{};      ///< The logs are in the order of the partitions.
+  wire::topic_settings settings{}; ///< These are the settings of the last mirror_shape.
+  std::uint32_t replicas = 1;
+};
+
+/// The tables as one node has applied them. They may be outdated, and never change.
+struct mirror_tables {
+  mirrors table{};
+  /// The map has each topic that exists and has a row.
+  std::map<std::string, mirrored_topic, std::less<>> topics{};
+};
+
+struct site_appended {
+  log_id log{};
+  std::int64_t end = 0; ///< The frames of one append() end here.
+  result<> outcome{};   ///< Success means committed. After an error the log's end is unknown.
+};
+
+/// The log has stored this batch at these offsets, which include a gap before the batch.
+struct site_batch {
+  std::int64_t from = 0;
+  std::int64_t end = 0;
+  bool aborted = false;
+  bool record_batch = true; ///< Otherwise the site has converted records of LWP into `bytes`.
+  /// The record batch has its base offset. Its leader epoch is the stored one, so that of a copied
+  /// batch is the source's.
+  std::vector<std::byte> bytes{};
+};
+struct site_extent {
+  std::int64_t start = 0;
+  std::int64_t stable = 0;
+  std::int64_t end = 0;
+};
+
+class mirror_site {
+ public:
+  virtual ~mirror_site() = default;
+
+  [[nodiscard]] virtual node_id self() const noexcept = 0;
+  [[nodiscard]] virtual std::uint64_t steady_ns() const noexcept = 0;
+  [[nodiscard]] virtual std::int64_t wall_ms() const noexcept = 0;
+  /// Does not block. The pointer stays the same until the tables change.
+  [[nodiscard]] virtual std::shared_ptr<const mirror_tables> tables() = 0;
+  /// Returns the mirrored logs that this node believes to lead, ascending. Does not block.
+  [[nodiscard]] virtual std::vector<log_id> led_logs() = 0;
+  /// Returns true while this node's disk is at `disk.warn`.
+  [[nodiscard]] virtual bool disk_is_short() = 0;
+
+  /// Sends UpdateMirror, in several requests if it is large.
+  [[nodiscard]] virtual mirror_result<wire::mirror_updated>
+  update(const wire::mirror_update& changes) = 0;
+  [[nodiscard]] virtual mirror_result<> report(const wire::mirror_report& report) = 0;
+  /// Returns what the leader of `__meta` knows of each partition of the topic.
+  [[nodiscard]] virtual mirror_result<std::vector<wire::mirror_progress>>
+  progress(const std::string& topic) = 0;
+
+  /// Sends the requests without waiting for each other's answers.
+  [[nodiscard]] virtual std::vector<result<wire::mirror_log_state>>
+  ask_logs(std::span<const wire::mirror_log_request> requests) = 0;
+  /// Sends or copies the frames, and does not wait for their commit.
+  virtual void append(log_id log, std::span<const mirror_frame> frames) = 0;
+  /// Returns one element for each append() that has ended, in the order of each log. Waits for the
+  /// first one at most `wait_ns`.
+  [[nodiscard]] virtual std::vector<site_appended> appended(std::uint64_t wait_ns) = 0;
+  [[nodiscard]] virtual std::vector<result<site_extent>> extents(std::span<const log_id> logs) = 0;
+  /// Reads about `bytes` from the batch that has `offset`, with markers and aborted batches. With
+  /// `stable` the read ends at the stable end, and only then `aborted` is set.
+  [[nodiscard]] virtual mirror_result<std::vector<site_batch>>
+  read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable) = 0;
+
+  /// Sends each change to its group's coordinator, asks every other coordinator for its wanted
+  /// groups, and joins the answers.
+  [[nodiscard]] virtual mirror_result<wire::mirror_groups_state>
+  change_groups(const std::string& link, std::span<const wire::mirror_group_change> changes) = 0;
+  /// Returns the offsets of all groups in this topic.
+  [[nodiscard]] virtual mirror_result<std::vector<wire::mirror_offset>>
+  group_offsets(const std::string& topic) = 0;
+  /// Shortens long ids, and returns when all are stored.
+  [[nodiscard]] virtual mirror_result<>
+  import_transactions(std::span<const wire::imported_transaction> transactions) = 0;
+
+  [[nodiscard]] virtual mirror_result<std::vector<wire::acl>> acls() = 0;
+  [[nodiscard]] virtual mirror_result<> change_acls(std::span<const wire::acl> added,
+                                                    std::span<const wire::acl> removed) = 0;
+};
+
+} // namespace lance::cluster

@@ -1,0 +1,186 @@
+// The interface to the source of a link. Its forms are a client of Kafka's protocol and the
+// simulator's model. No answer is trusted: a form bounds each length, returns only what was asked
+// for, and turns everything else into the cause `bad_answer`.
+//
+// One thread owns a source. Calls block for a bounded time, and repeat nothing that writes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "runtime/bytes.hpp"
+#include "runtime/result.hpp"
+#include "wire/acl.hpp"
+#include "wire/mirror_rows.hpp"
+#include "wire/topic_settings.hpp"
+
+namespace lance::cluster {
+
+template <class T = void>
+using mirror_result = tl::expected<T, wire::mirror_trouble>;
+/// The list has one result for each element of the request, in its order.
+template <class T>
+using mirror_results = std::vector<mirror_result<T>>;
+
+struct source_leader {
+  std::int32_t broker = -1; ///< The partition has no leader if the id is negative.
+  std::int32_t epoch = -1;
+};
+struct source_topic {
+  std::string name{};
+  std::string uuid{};
+  std::vector<source_leader> partitions{};
+  wire::mirror_trouble trouble{}; ///< With a trouble the other members may be empty.
+};
+struct source_catalog {
+  std::string cluster{};
+  std::vector<source_topic> topics{}; ///< The list lacks unknown and internal topics.
+};
+
+/// The source routes a request for a partition by its last catalog of the topic.
+struct source_partition {
+  std::string topic{};
+  std::uint32_t partition = 0;
+};
+struct source_offset {
+  source_partition at{};
+  std::int64_t offset = -1;
+};
+struct source_epoch {
+  source_partition at{};
+  std::int32_t epoch = -1;
+};
+struct source_epoch_end {
+  std::int32_t epoch = -1; ///< The source's greatest epoch that is not above the asked one.
+  std::int64_t end = -1;
+};
+enum class source_position : std::uint8_t { start, watermark, stable, time };
+
+struct source_aborted {
+  std::int64_t producer = -1;
+  std::int64_t first_offset = -1;
+};
+struct source_records {
+  source_offset asked{};
+  std::int16_t error = 0; ///< The code is Kafka's.
+  std::int64_t start = -1;
+  std::int64_t stable = -1;
+  std::int64_t watermark = -1;
+  std::vector<source_aborted> aborted{};
+  byte_view
+      batches{}; ///< The last batch may be cut. The bytes live until the next finish_fetches().
+};
+struct source_fetch_limits {
+  std::uint32_t wait_ms = 500;
+  std::uint32_t bytes = 8 * 1024 * 1024;
+  std::uint32_t partition_bytes = 1024 * 1024;
+  bool committed = false;
+};
+struct source_fetched {
+  std::int32_t broker = -1;
+  wire::mirror_trouble trouble{};
+  bool reconnected = false; ///< The broker had a new connection, so the epochs need a check first.
+  std::uint32_t throttle_ms = 0;
+  std::vector<source_records> partitions{};
+};
+
+struct source_produced {
+  std::uint64_t cookie = 0;
+  std::int16_t error = 0; ///< The code is Kafka's. An unknown outcome has 7.
+  std::int64_t offset = -1;
+  std::int64_t append_time_ms = -1;
+};
+
+struct source_producer {
+  std::int64_t producer = -1;
+  std::int32_t last_sequence = -1;
+  std::int64_t open_from = -1; ///< The producer's open transaction begins at this offset.
+};
+struct source_transaction {
+  std::string id{};
+  std::string state{}; ///< The word is Kafka's, such as `Ongoing` or `CompleteCommit`.
+  std::int64_t producer = -1;
+  std::int16_t epoch = -1;
+  std::int32_t timeout_ms = 0;
+  std::vector<std::string> topics{};
+};
+
+class mirror_source {
+ public:
+  virtual ~mirror_source() = default;
+
+  /// Asks for these topics, or for all without any. Creates none. Errors: other_cluster, if the
+  /// link has the id of another cluster.
+  [[nodiscard]] virtual mirror_result<source_catalog>
+  catalog(std::span<const std::string> topics) = 0;
+  /// Returns the effective settings, which include the broker's defaults.
+  [[nodiscard]] virtual mirror_results<wire::topic_settings>
+  settings(std::span<const std::string> topics) = 0;
+  /// Returns the bytes of one replica of each topic, with an estimate of its remote part.
+  [[nodiscard]] virtual mirror_results<std::uint64_t>
+  sizes(std::span<const std::string> topics) = 0;
+
+  /// For `time` the result is the first offset at or after `time_ms`, or the watermark.
+  [[nodiscard]] virtual mirror_results<std::int64_t>
+  offsets(std::span<const source_partition> partitions, source_position which,
+          std::int64_t time_ms) = 0;
+  /// Asks OffsetForLeaderEpoch. The leader's current epoch ends at the true end of its log.
+  [[nodiscard]] virtual mirror_results<source_epoch_end>
+  epoch_ends(std::span<const source_epoch> epochs) = 0;
+
+  /// Sends a Fetch to a broker that has none under way. Does not wait, not even for a connection.
+  /// The request names the leader epochs and topic ids of the last catalog.
+  virtual void start_fetch(std::int32_t broker, std::span<const source_offset> from,
+                           const source_fetch_limits& limits) = 0;
+  /// Returns the fetches that have ended. Waits for the first one at most `wait_ns`, or until
+  /// wake().
+  [[nodiscard]] virtual std::vector<source_fetched> finish_fetches(std::uint64_t wait_ns) = 0;
+
+  /// Sends a batch with `acks=all`. The batches of a partition keep their order, and when one
+  /// fails for its connection, all later ones that were started fail too. Does not wait.
+  virtual void start_produce(std::uint64_t cookie, const source_partition& to,
+                             std::vector<std::byte> batch) = 0;
+  /// Waits as finish_fetches() does. Each batch that was started is returned once.
+  [[nodiscard]] virtual std::vector<source_produced> finish_produces(std::uint64_t wait_ns) = 0;
+  /// Ends the present or the next wait of finish_*(). Any thread may call this function.
+  virtual void wake() noexcept = 0;
+
+  /// Returns the ACLs that this broker, or any for -1, knows. Errors: no_fence, without an
+  /// authorizer.
+  [[nodiscard]] virtual mirror_result<std::vector<wire::acl>> acls(const wire::acl_filter& filter,
+                                                                   std::int32_t broker) = 0;
+  [[nodiscard]] virtual mirror_result<> create_acls(std::span<const wire::acl> acls) = 0;
+  [[nodiscard]] virtual mirror_result<> delete_acls(std::span<const wire::acl> acls) = 0;
+
+  [[nodiscard]] virtual mirror_results<std::vector<source_producer>>
+  producers(std::span<const source_partition> partitions) = 0;
+  /// Lists and describes all transactional ids that the credentials may see.
+  [[nodiscard]] virtual mirror_result<std::vector<source_transaction>> transactions() = 0;
+  /// Sends InitProducerId, which aborts the open transaction and fences its producer.
+  [[nodiscard]] virtual mirror_result<> abort_transaction(const std::string& id) = 0;
+
+  /// Lists the consumer groups of all brokers, and fails if one broker does not answer.
+  [[nodiscard]] virtual mirror_result<std::vector<std::string>> groups() = 0;
+  /// Counts the members under both of Kafka's protocols. An unknown group has none.
+  [[nodiscard]] virtual mirror_results<std::uint32_t>
+  members(std::span<const std::string> groups) = 0;
+  /// Asks for stable offsets, so a group with offsets in an open transaction fails.
+  [[nodiscard]] virtual mirror_results<std::vector<wire::mirror_offset>>
+  group_offsets(std::span<const std::string> groups) = 0;
+  /// All offsets belong to one group, which has to be empty.
+  [[nodiscard]] virtual mirror_result<> commit(std::span<const wire::mirror_offset> offsets) = 0;
+};
+
+/// The fence of a topic denies `Write` to `User:*` from every host.
+[[nodiscard]] inline wire::acl fence_of(const std::string& topic) {
+  return {.resource = wire::acl_resource::topic,
+          .name = topic,
+          .principal = "User:*",
+          .operation = wire::acl_operation::write,
+          .permission = wire::acl_permission::deny};
+}
+
+} // namespace lance::cluster

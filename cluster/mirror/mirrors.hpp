@@ -1,0 +1,120 @@
+// The table of mirrors is a replicated state machine in `__meta`, beside that of topics. plan_*()
+// returns the entries that do what is asked, and apply() changes the table.
+//
+// The class is pure and has one owner. A copy shares the rows, and may be read on any thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "cluster/metadata/metadata.hpp"
+#include "runtime/result.hpp"
+#include "wire/mirror_calls.hpp"
+
+namespace lance::cluster {
+
+/// A link keeps at most so many marks, and so many saved offsets.
+inline constexpr std::size_t mirror_objects_max = 1'000'000;
+
+struct mirror_link_kept {
+  wire::mirror_link row{};
+  static constexpr auto kind = entry_kind::mirror_link_kept;
+  static void layout(auto& self, auto& io) { io(self.row); }
+};
+/// The rows of the link's topics stay without a link, because they have the ids and the epochs.
+struct mirror_link_removed {
+  std::string name{};
+  static constexpr auto kind = entry_kind::mirror_link_removed;
+  static void layout(auto& self, auto& io) { io(self.name); }
+};
+/// A row that leaves the steps of a recopy drops the offsets that were saved for its topic.
+struct mirror_topic_kept {
+  wire::mirror_topic row{};
+  static constexpr auto kind = entry_kind::mirror_topic_kept;
+  static void layout(auto& self, auto& io) { io(self.row); }
+};
+struct mirror_marks_changed {
+  std::string link{};
+  std::vector<wire::mirror_mark> marked{};
+  std::vector<wire::mirror_mark> unmarked{};
+  static constexpr auto kind = entry_kind::mirror_marks_changed;
+  static void layout(auto& self, auto& io) { io.all(self.link, self.marked, self.unmarked); }
+};
+struct mirror_offsets_saved {
+  std::vector<wire::mirror_offset> offsets{};
+  static constexpr auto kind = entry_kind::mirror_offsets_saved;
+  static void layout(auto& self, auto& io) { io(self.offsets); }
+};
+using mirror_entry = std::variant<mirror_link_kept, mirror_link_removed, mirror_topic_kept,
+                                  mirror_marks_changed, mirror_offsets_saved>;
+
+[[nodiscard]] std::vector<std::byte> encode(const mirror_entry& entry);
+/// Errors: unsupported, bad_format.
+[[nodiscard]] result<mirror_entry> decode_mirror_entry(byte_view bytes);
+
+struct mirror_refusal {
+  errc code = errc::invalid_request;
+  std::string sentence{};
+};
+
+class mirrors {
+ public:
+  template <class Row>
+  using by_name = std::map<std::string, std::shared_ptr<const Row>, std::less<>>;
+
+  struct planned_change {
+    std::vector<mirror_entry> entries{};
+    wire::mirror_changed answer{};
+  };
+  /// Plans an operator's command for all selected topics, or for none.
+  [[nodiscard]] tl::expected<planned_change, mirror_refusal>
+  plan_change(const wire::change_mirror_request& asked, const metadata& topics,
+              std::int64_t now_ms) const;
+  /// Plans the source's id, the marks, the saved offsets and the rows of an update. A row with
+  /// another revision than the next, or with a transition that the design lacks, goes to `refused`.
+  [[nodiscard]] tl::expected<std::vector<mirror_entry>, mirror_refusal>
+  plan_update(const wire::mirror_update& asked, const metadata& topics,
+              std::vector<wire::mirror_note>& refused) const;
+
+  /// Errors leave the table as it was: fenced (an earlier revision), throttled (a bound).
+  result<> apply(const mirror_entry& entry);
+  /// Marks the topic's row as deleted, or removes a row without a link. A row in a recopy stays as
+  /// it is. Returns true if the table has changed.
+  bool topic_deleted(std::string_view name);
+  [[nodiscard]] std::vector<std::vector<std::byte>> snapshot() const;
+
+  [[nodiscard]] const by_name<wire::mirror_link>& links() const noexcept { return links_; }
+  /// The rows include those of deleted topics.
+  [[nodiscard]] const by_name<wire::mirror_topic>& topics() const noexcept { return topics_; }
+  [[nodiscard]] const wire::mirror_link* find_link(std::string_view name) const noexcept;
+  /// Returns null for a topic without a row, and for a row of a deleted topic.
+  [[nodiscard]] const wire::mirror_topic* find_topic(std::string_view name) const noexcept;
+  /// Returns the link whose source may have this topic: its patterns match, and it has a topic that
+  /// is not own, or no topic yet. No client creates such a topic without asking the source.
+  [[nodiscard]] const wire::mirror_link* link_claiming(std::string_view topic) const noexcept;
+  /// Returns the first link whose patterns match the group.
+  [[nodiscard]] const wire::mirror_link* link_of_group(std::string_view group) const noexcept;
+  [[nodiscard]] std::vector<wire::mirror_mark> marks_of(std::string_view link) const;
+  /// Returns the offsets that the running recopies have saved, or null.
+  [[nodiscard]] const std::vector<wire::mirror_offset>* saved_offsets() const noexcept {
+    return saved_.get();
+  }
+
+  friend bool operator==(const mirrors& a, const mirrors& b) {
+    return a.snapshot() == b.snapshot();
+  }
+
+ private:
+  by_name<wire::mirror_link> links_;
+  by_name<wire::mirror_topic> topics_;
+  by_name<std::vector<wire::mirror_mark>> marks_;
+  std::shared_ptr<const std::vector<wire::mirror_offset>> saved_;
+};
+
+} // namespace lance::cluster
