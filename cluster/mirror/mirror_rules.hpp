@@ -9,6 +9,7 @@
 
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
+#include "storage/format/producer_table.hpp"
 #include "wire/mirror_rows.hpp"
 
 namespace lance::cluster {
@@ -36,6 +37,12 @@ enum class mirror_write : std::uint8_t { store, forward, wait };
 /// Returns whether a producer whose last batch begins at `last_offset` may skip sequences.
 [[nodiscard]] bool may_jump(const wire::mirror_topic* row, std::uint32_t partition,
                             std::int64_t last_offset) noexcept;
+/// Returns how many sequences a batch skips, if the table has judged it a gap and its producer may
+/// skip them. So many acknowledged records of the producer were lost in a fail-over.
+[[nodiscard]] std::optional<std::uint64_t> sequence_jump(const wire::mirror_topic* row,
+                                                         std::uint32_t partition,
+                                                         const storage::producer_table& producers,
+                                                         const storage::producer_stamp& stamp);
 /// Returns whether ListOffsets waits for the source's end, and a Fetch beyond the end gets 78.
 [[nodiscard]] bool end_is_the_sources(const wire::mirror_topic* row) noexcept;
 

@@ -285,7 +285,9 @@ void replica::tell_appended(const storage::sealed_run& run) {
   for (const auto& each : run.batches) {
     const auto& header = each.header;
     const auto end = batch_number{header.number.value + 1};
-    if (header.has(storage::batch_flag::control)) {
+    // Raft has not asked for a mirror's deletion, and must not take it for the batch that it
+    // awaits.
+    if (header.has(storage::batch_flag::control) && !header.has(storage::batch_flag::copied)) {
       flush();
       const auto control = decode_control(payload_in(run, each));
       LANCE_CHECK(control.has_value(), header.number.value);

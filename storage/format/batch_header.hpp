@@ -64,10 +64,15 @@ inline constexpr std::uint16_t transactional = 128;
 inline constexpr std::uint16_t marker = 256;
 /// The records of the record batch do not fill its record numbers. The flag needs format level 4.
 inline constexpr std::uint16_t sparse = 512;
+/// A mirror has copied the batch or the deletion from its source. The flag needs format level 5.
+inline constexpr std::uint16_t copied = 1024;
 inline constexpr std::uint16_t all = control | starts_segment | source_compressed | castagnoli |
                                      lost | record_batch | counts_records | transactional | marker |
-                                     sparse;
+                                     sparse | copied;
 } // namespace batch_flag
+
+/// A copied deletion has this producer epoch if the source's retention has overtaken the copy.
+inline constexpr std::uint32_t overtaken_deletion = 1;
 
 /// So that an index entry has room for it in seconds.
 inline constexpr std::uint64_t record_time_ms_max = 0xffff'ffffULL * 1000;

@@ -118,6 +118,10 @@ struct producer_table::stored_row {
     return open() == nullptr && marker() != nullptr &&
            (count == 0 || newest.number < marker()->batch);
   }
+  /// Returns the producer's newest batch, which may be a marker.
+  [[nodiscard]] batch_number last_batch() const noexcept {
+    return std::max(newest.number, marker() != nullptr ? marker()->batch : batch_number{});
+  }
   /// Returns false if the log cannot tell which sequence follows in the row's epoch.
   [[nodiscard]] bool knows_sequence() const noexcept {
     return count > 0 || (open() == nullptr && marker() != nullptr && !marker()->any_sequence);
@@ -342,6 +346,65 @@ void producer_table::forget_all(node_ptr& below, std::uint64_t now_ns) {
     below.reset();
 }
 
+// The times of copied records say nothing, because a producer may set any. One search forgets a
+// quarter of the idle producers, so the searches cost a constant time for each producer.
+void producer_table::forget_early_copies() {
+  const auto open = transactions_ == nullptr ? 0 : transactions_->size();
+  if (size_ < open + 2 * copied_rows_kept || !producer_memory_is_scarce() ||
+      runtime::planted(runtime::plant::mirror_old_producers_kept))
+    return;
+  std::vector<batch_number> idle;
+  for (std::vector<const node*> next{root_.get()}; !next.empty();) {
+    const auto* at = next.back();
+    next.pop_back();
+    if (at == nullptr)
+      continue;
+    for (const auto& row : at->rows)
+      if (row.open() == nullptr)
+        idle.push_back(row.last_batch());
+    if (at->children != nullptr)
+      for (const auto& each : *at->children)
+        next.push_back(each.get());
+  }
+  const auto first_kept = idle.begin() + std::ssize(idle) / 4;
+  std::ranges::nth_element(idle, first_kept);
+  forget_before(root_, *first_kept);
+}
+
+void producer_table::forget_before(node_ptr& below, batch_number first_kept) {
+  if (below == nullptr)
+    return;
+  auto& mine = own(below);
+  if (mine.children != nullptr) {
+    for (auto& each : *mine.children)
+      forget_before(each, first_kept);
+    return;
+  }
+  size_ -= std::erase_if(mine.rows, [first_kept](const stored_row& row) {
+    return row.open() == nullptr && row.last_batch() < first_kept;
+  });
+  mine.recount();
+  if (mine.rows.empty())
+    below.reset();
+}
+
+// The markers of these transactions may have been in the gap. A transaction with a batch behind
+// the gap is open at the source. The newest one ends first, so that the list of ending transactions
+// gets one entry for the deletion.
+void producer_table::forget_overtaken(record_number first, batch_number deletion_at) {
+  const auto all = transactions();
+  for (auto each = all.rbegin(); each != all.rend(); ++each) {
+    auto& row = row_of(each->producer, std::nullopt);
+    const auto& last = row.newest;
+    if (row.count > 0 && last.first_record != stored_batch::no_record &&
+        last.first_record.value + (last.last_sequence - last.first_sequence) >= first.value)
+      continue;
+    own_transactions().end({each->first, deletion_at});
+    *row.transactions = {std::nullopt, last_marker{each->number, deletion_at, false}};
+    silence_.last_batch = deletion_at;
+  }
+}
+
 // Rows have the elapsed time of the leaders that wrote them, which this node's clock does not show.
 // So the present is taken to be the time of the last batch, plus what has passed here since.
 //
@@ -453,10 +516,15 @@ void producer_table::appended(const producer_stamp& stamp, batch_number number,
 // Elapsed time leaps when the next leader's machine has run for longer than the one before: nobody
 // was silent for that.
 void producer_table::appended(const batch_header& header) {
-  if (const auto first = header.deletes_before())
+  if (const auto first = header.deletes_before()) {
     deleted_.appended({header.number, *first});
+    if (header.has(batch_flag::copied) && header.producer_epoch == overtaken_deletion)
+      forget_overtaken(*first, header.number);
+  }
   if (header.producer_id == 0)
     return;
+  if (header.has(batch_flag::copied) && !knows(header.producer_id))
+    forget_early_copies();
   const moment now{header.append_time_ns, header.key.timestamp_ns()};
   const auto before = std::exchange(silence_.newest, now);
   const auto by_wall = now.wall_ns - std::min(before.wall_ns, now.wall_ns);

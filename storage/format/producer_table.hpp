@@ -22,7 +22,8 @@
 //
 // Above half of the bound, tables forget the producers whose transactions have ended. Their next
 // batch needs a join, so the coordinator still fences them. Flink takes a new producer for each
-// transaction, and these rows would otherwise fill any bound.
+// transaction, and these rows would otherwise fill any bound. A mirror copies a week of dead
+// producers in minutes, so its table then also forgets those that came first in the log.
 //
 // A copy takes no longer than a pointer, and may be read on another thread: both share what neither
 // has changed since. Rows lie in small leaves below a tree over scattered ids; what changes is
@@ -51,6 +52,14 @@ namespace lance::storage {
 /// A header with the producer id 0 has no producer, but Kafka gives that id to its first one. The
 /// log knows such a producer under this id, which none of Kafka's 63-bit ids can have.
 inline constexpr std::uint64_t kafka_producer_zero = std::uint64_t{1} << 63U;
+
+/// Returns the id under which a log knows a producer of Kafka, whose id is not negative.
+[[nodiscard]] constexpr std::uint64_t stored_id_of(std::int64_t kafka_id) noexcept {
+  return kafka_id == 0 ? kafka_producer_zero : static_cast<std::uint64_t>(kafka_id);
+}
+[[nodiscard]] constexpr std::int64_t kafka_id_of(std::uint64_t stored_id) noexcept {
+  return stored_id == kafka_producer_zero ? 0 : static_cast<std::int64_t>(stored_id);
+}
 
 /// As a batch's header has it.
 struct producer_stamp {
@@ -181,6 +190,8 @@ class producer_table {
   /// While memory is scarce, a producer is forgotten so long after its marker. After the first
   /// transaction of its id it is forgotten at once.
   static constexpr std::uint64_t keep_finished_ns = 60 * s_in_ns;
+  /// A log that takes copied batches keeps at least its latest so many producers.
+  static constexpr std::size_t copied_rows_kept = 64;
 
   /// Sets the bound of all tables of this process, before a log is opened. Any thread.
   static void set_bytes_max(std::uint64_t bytes_max) noexcept;
@@ -295,6 +306,9 @@ class producer_table {
   [[nodiscard]] bool changes_by(const node& below, std::uint64_t now_ns) const noexcept;
   void forget_in(node& leaf, std::uint64_t now_ns);
   void forget_all(node_ptr& below, std::uint64_t now_ns);
+  void forget_early_copies();
+  void forget_before(node_ptr& below, batch_number first_kept);
+  void forget_overtaken(record_number first, batch_number deletion_at);
 
   node_ptr root_;
   std::size_t size_ = 0;

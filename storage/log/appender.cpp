@@ -27,8 +27,8 @@ bool flags_hold(const append_request& request) noexcept {
   using namespace batch_flag;
   constexpr auto of_kafka = record_batch | counts_records;
   const auto has = [&](std::uint32_t flag) { return (request.flags & flag) != 0; };
-  if (has(~std::uint32_t{control | source_compressed | of_kafka | transactional | marker |
-                         sparse}) ||
+  if (has(~std::uint32_t{control | source_compressed | of_kafka | transactional | marker | sparse |
+                         copied}) ||
       (request.flags & (sparse | record_batch)) == sparse)
     return false;
   if (has(transactional | marker)) {
@@ -78,6 +78,8 @@ result<sealed_batch> appender::append(const append_request& request) {
   static_assert(runtime::compaction_level == runtime::transactions_level);
   if ((request.flags & (batch_flag::transactional | batch_flag::sparse)) != 0 &&
       request.formats < runtime::transactions_level)
+    return fail(errc::unsupported);
+  if ((request.flags & batch_flag::copied) != 0 && request.formats < runtime::mirrors_level)
     return fail(errc::unsupported);
   const auto where = find_place(batch_header_bytes + length, rolling::when_ready,
                                 request.urgent || (request.flags & batch_flag::marker) != 0);
@@ -276,7 +278,8 @@ result<sealed_batch> appender::seal(const place& where, batch_header& header,
   LANCE_CHECK(filling_.chunks.back().file_end() == at_.position, at_.position);
   filling_.batches.push_back(batch);
   producers_.appended(header);
-  if (header.has(batch_flag::marker)) // Only the log's own table needs to know the stable end.
+  // Only the log's own table needs to know the stable end.
+  if (header.has(batch_flag::marker) || header.deletes_before())
     producers_.settle(batch_number{header.number.value + 1});
 
   at_.previous_crc = header.header_crc;

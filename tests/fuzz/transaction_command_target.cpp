@@ -29,7 +29,7 @@ void of_groups(byte_view payload) {
 
 void placeholder(byte_view payload) {
   const bool is_marker = wire::kafka::marker_commits(payload).has_value();
-  LANCE_CHECK(!is_marker || payload.size() == wire::kafka::marker_batch_bytes, payload.size());
+  LANCE_CHECK(!is_marker || payload.size() <= wire::kafka::marker_batch_bytes_max, payload.size());
   if (const auto head = wire::kafka::placeholder_head(payload))
     LANCE_CHECK(head->control ? is_marker : head->is_blank(), head->records);
 }

@@ -24,7 +24,7 @@ void append_marker_batch(std::vector<std::byte>& to, const marker_fields& marker
 }
 
 std::optional<bool> marker_commits(byte_view batch) noexcept {
-  if (batch.size() != marker_batch_bytes)
+  if (batch.size() < marker_batch_bytes || batch.size() > marker_batch_bytes_max)
     return std::nullopt;
   const auto head = read_batch_head(batch.data());
   if (!head.control || !head.transactional || head.compression != codec::none ||

@@ -12,6 +12,9 @@
 namespace lance::wire::kafka {
 
 inline constexpr std::size_t marker_batch_bytes = 78;
+/// Kafka's compaction puts a delete horizon into the head, and the record's time becomes a distance
+/// from it of up to 10 bytes.
+inline constexpr std::size_t marker_batch_bytes_max = marker_batch_bytes + 9;
 
 struct marker_fields {
   std::int64_t producer = -1;

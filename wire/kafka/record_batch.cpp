@@ -172,7 +172,7 @@ judged<batch_head> judge_batch_head(byte_view payload, std::size_t payload_bytes
   if (head.producer >= 0 && (head.producer_epoch < 0 || head.first_sequence < 0))
     return refuse(error_code::invalid_record,
                   "the record batch of an idempotent producer has no epoch or no sequence");
-  if (head.producer <= 0 && head.transactional)
+  if (head.producer < 0 && head.transactional)
     return refuse(error_code::invalid_record, "a transactional record batch needs a producer id");
   return head;
 }
