@@ -47,6 +47,7 @@ struct site_batch {
   /// The record batch has its base offset. Its leader epoch is the stored one, so that of a copied
   /// batch is the source's.
   std::vector<std::byte> bytes{};
+  std::int64_t appended_ms = 0; ///< The leader appended the batch at this time, if it is not 0.
 };
 struct site_extent {
   std::int64_t start = 0;
