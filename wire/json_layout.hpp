@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <nlohmann/json.hpp>
@@ -181,6 +182,13 @@ class json_reader {
       const auto value = from.get<std::uint64_t>();
       to = static_cast<T>(value);
       return value >= rule.least && value <= rule.most && to == value;
+    } else if constexpr (std::signed_integral<T>) {
+      if (!from.is_number_integer() ||
+          (from.is_number_unsigned() && !std::in_range<T>(from.get<std::uint64_t>())))
+        return false;
+      const auto value = from.get<std::int64_t>();
+      to = static_cast<T>(value);
+      return to == value;
     } else if constexpr (is_strong<T>) {
       return read(from, to.value, rule);
     } else if constexpr (worded<T>) {

@@ -343,7 +343,8 @@ bool goes_by_caller(const access_book& book, command code) noexcept {
   if (!book.enabled)
     return false;
   if (code == command::describe_access || code == command::change_access ||
-      code == command::create_tee || code == command::change_tee || code == command::set_topic)
+      code == command::create_tee || code == command::change_tee || code == command::set_topic ||
+      code == command::ask_mirror || code == command::describe_mirrors)
     return true; // auth.write_only does not open these
   return book.rules && (!book.write_only || book.acls.has_denials());
 }

@@ -2,6 +2,7 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/topic_commands.hpp"
+#include "actors/messages/mirror_view.hpp"
 #include "wire/batch_commands.hpp"
 
 namespace lance::actors::kafka {
@@ -14,6 +15,13 @@ constexpr std::int64_t to_end = -1;
 
 using partition_result =
     delete_records_response::delete_records_topic_result::delete_records_partition_result;
+
+// A mirror deletes records when its source does.
+bool follows_its_source(request_context& host, std::string_view topic) {
+  const auto mirrors = host.view().topics.mirrors();
+  const auto* row = mirrors ? mirrors->table().find_topic(topic) : nullptr;
+  return row != nullptr && !row->is_forked();
+}
 
 task<partition_result> delete_before(
     request_context& host, std::string_view topic,
@@ -55,6 +63,8 @@ task<delete_records_response> handle_delete_records(request_context& host,
     auto why = known ? error_code::none : known.error().code;
     if (known && wire::is_compacted(known->policy.settings) &&
         !wire::has_retention(known->policy.settings))
+      why = error_code::policy_violation;
+    if (known && follows_its_source(host, each.name))
       why = error_code::policy_violation;
     topic.partitions.reserve(each.partitions.size());
     for (const auto& one : each.partitions) {

@@ -11,6 +11,7 @@
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/transactional_ids.hpp"
 #include "actors/messages/group_logs.hpp"
+#include "actors/messages/mirror_view.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "cluster/metadata/metadata.hpp"
 #include "wire/control_json.hpp"
@@ -182,6 +183,13 @@ task<error_code> create_missing(request_context& host, std::string_view name, bo
   const auto tables = host.view().tables;
   if (!allowed || !host.chosen().auto_create || tables != tables_status::current)
     co_return code_of_missing(tables, error_code::leader_not_available);
+  // The source of a mirror may have the topic, or get it soon. One topic would then become two.
+  if (const auto mirrors = host.view().topics.mirrors())
+    if (const auto* link = mirrors->table().link_claiming(name);
+        link != nullptr && wire::valid_topic_name(name)) {
+      mirrors->board()->note_refused_name(link->name, name);
+      co_return error_code::leader_not_available;
+    }
   const auto why = co_await create_topic(host, name);
   const bool exists = why == error_code::none || why == error_code::topic_already_exists;
   co_return exists ? error_code::leader_not_available : why; // This node is about to hear of it.

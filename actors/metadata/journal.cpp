@@ -45,6 +45,7 @@ result<applied_entry> apply_topic(journal_contents& to, byte_view entry) {
     for (const auto log : done.logs)
       (void)to.offsets.apply(cluster::offsets_dropped{log});
     done.tees = to.tees.topic_deleted(gone->id);
+    done.mirrors = done.topic && to.mirrors.topic_deleted(done.topic->row.name);
   }
   return done;
 }
@@ -107,6 +108,19 @@ result<applied_entry> apply_tee(journal_contents& to, byte_view entry) {
   return done;
 }
 
+result<applied_entry> apply_mirror(journal_contents& to, byte_view entry) {
+  const auto decoded = cluster::decode_mirror_entry(entry);
+  if (!decoded)
+    return tl::unexpected{decoded.error()};
+  applied_entry done;
+  if (const auto taken = to.mirrors.apply(*decoded); !taken)
+    done.refusal = taken.error().code;
+  const auto* marks = std::get_if<cluster::mirror_marks_changed>(&*decoded);
+  const bool only_confirms = marks != nullptr && marks->marked.empty() && marks->unmarked.empty();
+  done.mirrors = done.refusal == errc{} && !only_confirms;
+  return done;
+}
+
 void pass_summary(journal_contents& to, bool begins) {
   if (to.whole)
     return;
@@ -116,6 +130,7 @@ void pass_summary(journal_contents& to, bool begins) {
     to.offsets = cluster::consumer_offsets{};
     to.rights = cluster::security{};
     to.tees = cluster::tees{};
+    to.mirrors = cluster::mirrors{};
   }
   to.whole = !begins && to.summing;
   to.summing = begins;
@@ -140,6 +155,9 @@ result<applied_entry> apply_entry(journal_contents& to, byte_view entry) {
     break;
   case cluster::entry_family::tees:
     done = apply_tee(to, entry);
+    break;
+  case cluster::entry_family::mirrors:
+    done = apply_mirror(to, entry);
     break;
   case cluster::entry_family::summary:
     pass_summary(to, *kind == cluster::entry_kind::summary_begins);
@@ -174,6 +192,7 @@ std::vector<std::vector<std::byte>> table_entries_of(const journal_contents& tab
   add(tables.offsets.snapshot());
   add(tables.rights.snapshot());
   add(tables.tees.snapshot());
+  add(tables.mirrors.snapshot());
   return entries;
 }
 
@@ -181,7 +200,7 @@ bool journal_contents::empty() const {
   const auto& made = places.internal_starts(); // those of consumer groups, with the first of them
   return topics.topics().empty() && offsets == cluster::consumer_offsets{} &&
          rights.tokens().rows().empty() && rights.rules().rules().empty() &&
-         rights.quotas().empty() && tees == cluster::tees{} &&
+         rights.quotas().empty() && tees == cluster::tees{} && mirrors.links().empty() &&
          std::ranges::none_of(made, [](const auto& each) { return is_group_log(each.first); });
 }
 

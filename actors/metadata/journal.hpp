@@ -12,6 +12,7 @@
 #include "cluster/metadata/metadata.hpp"
 #include "cluster/metadata/tees.hpp"
 #include "cluster/metadata/topology.hpp"
+#include "cluster/mirror/mirrors.hpp"
 #include "cluster/security/security.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/result.hpp"
@@ -31,6 +32,7 @@ struct journal_contents {
   cluster::topology places{};
   cluster::security rights{}; ///< beside those in the node's own files
   cluster::tees tees{};
+  cluster::mirrors mirrors{};
   /// No entry is missing before those that were applied. After a compaction some are, until a
   /// snapshot was applied as a whole. On a running node the internal_log keeps track of this.
   bool whole = true;
@@ -52,6 +54,7 @@ struct applied_entry {
   std::optional<node_id> removed_node{}; ///< it has left that table
   bool rights = false;                   ///< tokens or rules have
   bool tees = false;                     ///< that of tees
+  bool mirrors = false;                  ///< The table of mirrors has changed.
 };
 
 /// One entry onto the tables. Errors: bad_format, unsupported: the journal is from a newer build.

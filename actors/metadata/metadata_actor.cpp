@@ -9,8 +9,10 @@
 #include "actors/messages/node_call_messages.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/metadata/metadata_cluster.hpp"
+#include "actors/metadata/metadata_mirrors.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/security/acl_flaws.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/log.hpp"
@@ -50,7 +52,7 @@ metadata_actor::metadata_actor(caf::actor_config& config, const metadata_options
                            [this](bool leads) { cluster_->leadership_changed(leads); }}),
       journal_(meta_log, options.member.self.id, *this), news_(contents_),
       leaders_(options.member.self.id), cluster_(std::make_unique<cluster_part>(*this)),
-      tees_(std::make_unique<tee_part>(*this)) {
+      tees_(std::make_unique<tee_part>(*this)), mirrors_(std::make_unique<mirror_part>(*this)) {
   journal_.attach(machine_);
 }
 
@@ -78,6 +80,7 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const journal_state& what) { options_.journal_writable(what.writable); },
       [this](const disk_changed& what) {
         disk_full_ = what.level == storage::disk_level::stop_writes;
+        mirrors_->disk_changed(what.level != storage::disk_level::ok);
       },
       [this](const log_described& what) {
         if (auto found = describing_.find(what.cookie); found != describing_.end()) {
@@ -91,6 +94,7 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const log_led& what) {
         cluster_->led(what);
         tees_->look();
+        mirrors_->led(what.log);
       },
       [this](const journal_settled& what) { cluster_->settled(what); },
       [this](const leadership_confirmed& what) { cluster_->confirmed(what); },
@@ -99,7 +103,13 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const member_tick&) { cluster_->tick(); },
       [this](const groups_wanted&) { make_group_logs(); },
       [this](const leader_report& what) { cluster_->reported(what); },
-      [this](const node_answers& what) { cluster_->reports_answered(what.list.size()); },
+      [this](const node_answers& what) {
+        // Reports to the leader of `__meta` have the cookie 0.
+        if (const auto reports = std::ranges::count(what.list, 0U, &node_answer::cookie))
+          cluster_->reports_answered(static_cast<std::size_t>(reports));
+        for (const auto& each : what.list)
+          mirrors_->answered(each);
+      },
       [this](const peer_link& what) { cluster_->linked(what); },
       [this](const peer_wrote& what) { cluster_->wrote(what); },
       [this](const peer_seen& what) { cluster_->seen(what); },
@@ -272,7 +282,7 @@ void metadata_actor::refuse(const reply_address& to, errc code, const std::strin
 void metadata_actor::handle(control_request& request) {
   const auto& to = request.from;
   const byte_view payload{request.payload};
-  if (cluster_->handle(request) || tees_->handle(request))
+  if (cluster_->handle(request) || tees_->handle(request) || mirrors_->handle(request))
     return;
   const auto bad = [&](errc code, const char* sentence) { refuse(to, code, sentence); };
   switch (request.code) {
@@ -413,6 +423,7 @@ void metadata_actor::handle(control_request& request) {
       answer.features.emplace_back(wire::copied_batches_feature);
     if (directory_.formats().level() >= runtime::idle_fetches_level)
       answer.features.emplace_back(wire::idle_fetches_feature);
+    answer.features.emplace_back(wire::mirrors_feature);
     if (options_.access != nullptr && options_.access->current()->kafka_principals)
       answer.features.emplace_back(cluster::kafka_principals_feature);
     answer.backend = options_.backend;
@@ -495,6 +506,8 @@ void metadata_actor::create(const reply_address& to, wire::topic_change_request 
 
 void metadata_actor::plan_creation(const reply_address& to, const wire::topic_change_request& asked,
                                    wire::topic_form form) {
+  if (mirrors_->holds_creation(to, asked, form))
+    return;
   const auto planned =
       cluster::plan_topic_creation(topic_facts(), asked, clock_.wall_ns() / s_in_ns);
   const auto* known = contents_.topics.find(asked.name);
@@ -581,6 +594,10 @@ void metadata_actor::remove(const reply_address& to, topic_id id) {
       return refuse(to, planned.error().code,
                     id.value == 0 ? "the default topic cannot be deleted"
                                   : "Topic " + std::to_string(id.value) + " not found");
+    if (const auto why =
+            cluster::why_not_deleted(contents_.mirrors, contents_.topics.find(id)->name);
+        !why.empty())
+      return refuse(to, errc::invalid_request, why);
     change(to, *planned, {}, [this, to, id](const applied_entry& applied) {
       await_gone(id, applied.logs,
                  [this, to, id](bool, errc) { reply_json(to, wire::encode_deleted(id)); });
@@ -611,6 +628,10 @@ void metadata_actor::set_policy(const control_request& from, topic_id id,
     if (!planned)
       return refuse_topic(to, asked, planned.error());
     const auto& before = *contents_.topics.find(id);
+    if (auto why = cluster::why_not_changed(contents_.mirrors, before, asked.policy); !why.empty())
+      return refuse_topic(
+          to, asked,
+          {errc::invalid_request, wire::kafka::error_code::policy_violation, std::move(why)});
     const auto tees_follow = [&](std::uint32_t partitions) {
       const auto any_producer = [] { return std::uint64_t{1}; };
       return asked.validate_only

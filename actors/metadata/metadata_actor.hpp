@@ -137,6 +137,7 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   class health_part;
   class admin_part;
   class tee_part;
+  class mirror_part;
 
   // -- journal_host
   void write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) override;
@@ -276,6 +277,7 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   leader_map leaders_;
   std::unique_ptr<cluster_part> cluster_;
   std::unique_ptr<tee_part> tees_;
+  std::unique_ptr<mirror_part> mirrors_;
   std::uint64_t next_cookie_ = 1;
   std::unordered_map<std::uint64_t, continuation> waiting_;
   std::unordered_map<std::uint32_t, std::vector<continuation>> awaited_; ///< by log

@@ -9,6 +9,7 @@
 #include "actors/messages/node_call_messages.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
+#include "actors/metadata/metadata_mirrors.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "actors/metadata/tables_observer.hpp"
 #include "runtime/log.hpp"
@@ -31,11 +32,13 @@ constexpr const char* not_ready = "Leader not ready: the metadata is being read"
 
 bool makes_logs(command code) noexcept {
   return code == command::create_topic || code == command::create_topic_with_retention ||
-         code == command::create_topic_x || code == command::set_topic;
+         code == command::create_topic_x || code == command::set_topic ||
+         code == command::update_mirror;
 }
 
 bool is_report_of_node(command code) noexcept {
-  return code == command::report_logs || code == command::report_tee;
+  return code == command::report_logs || code == command::report_tee ||
+         code == command::report_mirror;
 }
 
 // A leader that was paused may have a successor. A change finds that out when it is written, but
@@ -43,7 +46,7 @@ bool is_report_of_node(command code) noexcept {
 bool only_reads_tables(command code) noexcept {
   return code == command::get_topic || code == command::describe_topic ||
          code == command::describe_cluster || code == command::describe_access ||
-         code == command::list_tees;
+         code == command::list_tees || code == command::describe_mirrors;
 }
 
 } // namespace
@@ -105,12 +108,14 @@ void metadata_actor::cluster_part::linked(const peer_link& what) {
   nodes_.linked(what);
   state_.linked(what, was_connected);
   health_.linked(what, was_connected);
+  actor_.mirrors_->publish();
   leader_.check_soon();
   publish();
 }
 
 void metadata_actor::cluster_part::heard(const peer_leaders& what) {
   state_.heard(what);
+  actor_.mirrors_->publish();
   serve_waiting();
 }
 
@@ -177,7 +182,13 @@ void metadata_actor::cluster_part::settled(const journal_settled& what) {
 
 void metadata_actor::cluster_part::confirmed(const leadership_confirmed& what) {
   state_.confirmed(what);
+  actor_.mirrors_->publish();
   serve_waiting();
+}
+
+void metadata_actor::cluster_part::leadership_changed(bool leads) {
+  actor_.mirrors_->leadership_changed();
+  leader_.leadership_changed(leads);
 }
 
 // Something has changed: what follows from it.
@@ -195,6 +206,7 @@ void metadata_actor::cluster_part::follow_up() {
   }
   state_.judge_tables();
   actor_.journal_.check_leadership(actor_.clock_.steady_ns());
+  actor_.mirrors_->publish();
   leader_.work();
   publish();
   serve_waiting();
@@ -205,6 +217,7 @@ void metadata_actor::cluster_part::follow_up() {
 // Everything that the entries would have caused, had this node applied them one by one.
 void metadata_actor::cluster_part::complete_tables() {
   actor_.journal_.complete();
+  actor_.mirrors_->completed();
   nodes_.tell_age();
   actor_.tell_rights();
   nodes_.take_table();
@@ -225,6 +238,7 @@ void metadata_actor::cluster_part::complete_tables() {
 void metadata_actor::cluster_part::applied(const applied_entry& what) {
   if (!journal_.complete())
     return; // complete_tables() looks at everything
+  actor_.mirrors_->applied(what);
   if (auto* observer = actor_.options_.observer)
     observer->applied(actor_.contents_, what, leads() || tables() == tables_status::current);
   if (what.rights)
@@ -310,6 +324,7 @@ void metadata_actor::cluster_part::tick() {
   serve_waiting();
   admin_.answer_changes();
   health_.tick();
+  actor_.mirrors_->tick();
   if (auto* observer = actor_.options_.observer; observer != nullptr && journal_.complete()) {
     std::vector<tables_observer::peer> peers;
     for (const auto& [id, row] : actor_.contents_.places.nodes())

@@ -58,7 +58,7 @@ class metadata_actor::cluster_part {
   void reported(leaders_reported what) { state_.reported(std::move(what.logs)); }
   void tick();
 
-  void leadership_changed(bool leads) { leader_.leadership_changed(leads); }
+  void leadership_changed(bool leads);
   /// An entry of `__meta` was applied.
   void applied(const applied_entry& what);
   /// Puts the topic's last partitions on these nodes, before the leader's duties choose others.
@@ -73,6 +73,7 @@ class metadata_actor::cluster_part {
   /// This node leads `__meta`, and may plan changes.
   [[nodiscard]] bool leads() const noexcept { return journal_.leads(); }
   [[nodiscard]] tables_status tables() const { return state_.tables(); }
+  [[nodiscard]] bool is_up(node_id node) const { return state_.is_up(node); }
   [[nodiscard]] wire::cluster_status status() const { return health_.status(); }
   [[nodiscard]] const cluster::health_report& judged(bool with_names) {
     return health_.judged(with_names);

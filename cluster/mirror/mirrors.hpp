@@ -39,6 +39,7 @@ struct mirror_topic_kept {
   static constexpr auto kind = entry_kind::mirror_topic_kept;
   static void layout(auto& self, auto& io) { io(self.row); }
 };
+/// An entry without marks changes nothing. A leader commits it to confirm its leadership.
 struct mirror_marks_changed {
   std::string link{};
   std::vector<wire::mirror_mark> marked{};
@@ -62,6 +63,7 @@ struct mirror_refusal {
   errc code = errc::invalid_request;
   std::string sentence{};
 };
+[[nodiscard]] mirror_refusal unknown_link(std::string_view name);
 
 class mirrors {
  public:
@@ -111,6 +113,12 @@ class mirrors {
   }
 
  private:
+  result<> change(const mirror_link_kept& entry);
+  result<> change(const mirror_link_removed& entry);
+  result<> change(const mirror_topic_kept& entry);
+  result<> change(const mirror_marks_changed& entry);
+  result<> change(const mirror_offsets_saved& entry);
+
   by_name<wire::mirror_link> links_;
   by_name<wire::mirror_topic> topics_;
   by_name<std::vector<wire::mirror_mark>> marks_;

@@ -13,6 +13,7 @@
 #include "wire/control.hpp"
 #include "wire/control_json.hpp"
 #include "wire/error_reply.hpp"
+#include "wire/mirror_commands.hpp"
 #include "wire/move_throttles.hpp"
 #include "wire/tee_commands.hpp"
 
@@ -186,6 +187,12 @@ constexpr std::array decoders{
     plain<wire::decode_report_tee>,
     plain<wire::decode_tee_list>,
     plain<wire::decode_set_throttles>,
+    plain<wire::decode_change_mirror>,
+    plain<wire::decode_describe_mirrors>,
+    plain<wire::decode_ask_mirror>,
+    plain<wire::decode_mirror_list>,
+    plain<wire::decode_mirror_survey>,
+    plain<wire::decode_missing_page>,
 };
 
 } // namespace

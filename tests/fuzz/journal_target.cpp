@@ -9,6 +9,7 @@
 #include "cluster/metadata/metadata.hpp"
 #include "cluster/metadata/tees.hpp"
 #include "cluster/metadata/topology.hpp"
+#include "cluster/mirror/mirrors.hpp"
 #include "cluster/security/security.hpp"
 #include "tests/fuzz/target.hpp"
 
@@ -21,6 +22,7 @@ struct tables {
   cluster::topology places;
   cluster::security callers;
   cluster::tees tees;
+  cluster::mirrors mirrors;
   cluster::consumer_offsets offsets{8, 8}; // few, so that the bound is met
 };
 
@@ -45,6 +47,7 @@ bool apply(tables& to, byte_view entry, bool thorough) {
   const auto caller_entry = cluster::decode_security(entry);
   const auto offset_entry = cluster::decode_offset(entry);
   const auto tee_entry = cluster::decode_tee_entry(entry);
+  const auto mirror_entry = cluster::decode_mirror_entry(entry);
   const auto only_of = [&](entry_family family, bool decoded) {
     LANCE_CHECK(!decoded || (kind && cluster::family_of(*kind) == family), entry.size());
   };
@@ -53,6 +56,7 @@ bool apply(tables& to, byte_view entry, bool thorough) {
   only_of(entry_family::security, caller_entry.has_value());
   only_of(entry_family::consumer_offsets, offset_entry.has_value());
   only_of(entry_family::tees, tee_entry.has_value());
+  only_of(entry_family::mirrors, mirror_entry.has_value());
   if (offset_entry) {
     LANCE_CHECK(same(cluster::encode(*offset_entry), entry), entry.size());
     return to.offsets.apply(*offset_entry).has_value();
@@ -60,7 +64,8 @@ bool apply(tables& to, byte_view entry, bool thorough) {
   return change(to.topics, topic_entry, entry, thorough) ||
          change(to.places, place_entry, entry, thorough) ||
          change(to.callers, caller_entry, entry, thorough) ||
-         change(to.tees, tee_entry, entry, thorough);
+         change(to.tees, tee_entry, entry, thorough) ||
+         change(to.mirrors, mirror_entry, entry, thorough);
 }
 
 void apply_snapshot(const tables& of, tables& to) {
@@ -75,6 +80,8 @@ void apply_snapshot(const tables& of, tables& to) {
   for (const auto& entry : of.callers.snapshot())
     LANCE_CHECK(apply(to, entry, false), entry.size());
   for (const auto& entry : of.tees.snapshot())
+    LANCE_CHECK(apply(to, entry, false), entry.size());
+  for (const auto& entry : of.mirrors.snapshot())
     LANCE_CHECK(apply(to, entry, false), entry.size());
   for (const auto& entry : of.offsets.snapshot())
     LANCE_CHECK(apply(to, entry, false), entry.size());
@@ -102,16 +109,20 @@ void one_input(byte_view input) {
   LANCE_CHECK(fresh.places == all.places, taken.size());
   LANCE_CHECK(fresh.callers == all.callers, taken.size());
   LANCE_CHECK(fresh.tees == all.tees, taken.size());
+  LANCE_CHECK(fresh.mirrors == all.mirrors, taken.size());
   LANCE_CHECK(fresh.offsets == all.offsets, taken.size());
 
   tables latter;
   for (auto at = std::min(latter_from, taken.size()); at < taken.size(); ++at)
     (void)apply(latter, taken[at], false);
+  // A node empties an incomplete table of mirrors, so a snapshot meets only none or all of it.
+  latter.mirrors = all.mirrors;
   apply_snapshot(all, latter);
   LANCE_CHECK(latter.topics == all.topics, taken.size(), latter_from);
   LANCE_CHECK(latter.places == all.places, taken.size(), latter_from);
   LANCE_CHECK(latter.callers == all.callers, taken.size(), latter_from);
   LANCE_CHECK(latter.tees == all.tees, taken.size(), latter_from);
+  LANCE_CHECK(latter.mirrors == all.mirrors, taken.size(), latter_from);
 }
 
 } // namespace lance::fuzz

@@ -124,6 +124,11 @@ const std::map<command, needs> table{
     {command::change_tee, needs::admin},
     {command::delete_tee, needs::admin},
     {command::report_tee, needs::being_a_node},
+    {command::change_mirror, needs::admin_of_all},
+    {command::describe_mirrors, needs::knowing},
+    {command::ask_mirror, needs::knowing},
+    {command::report_mirror, needs::being_a_node},
+    {command::update_mirror, needs::being_a_node},
     {command::offset_lookup, needs::any},
     {command::delete_records, needs::admin},
     {command::fetch_batches, needs::consume},
@@ -347,6 +352,7 @@ TEST_CASE("who asks for a tee is told to the node that answers") {
   CHECK_FALSE(goes_by_caller(book, command::list_topics));
   CHECK(goes_by_caller(book, command::create_tee));
   CHECK(goes_by_caller(book, command::change_tee));
+  CHECK(goes_by_caller(book, command::ask_mirror));
   CHECK(goes_by_caller(book, command::set_topic)); // whose new partitions a tee's target gets, too
   CHECK(goes_by_caller(book, command::change_access));
   CHECK(goes_by_caller(book, command::describe_access));

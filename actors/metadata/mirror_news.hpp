@@ -1,0 +1,44 @@
+// The metadata actor tells the other actors of its node about mirrors. This class says when a
+// message is due, and makes it.
+//
+// The class is plain, and has one owner.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "actors/messages/mirror_messages.hpp"
+#include "actors/messages/mirror_view.hpp"
+#include "actors/metadata/journal.hpp"
+
+namespace lance::actors {
+
+class mirror_news {
+ public:
+  /// `tables` outlives this object.
+  explicit mirror_news(const journal_contents& tables) : tables_(tables) {}
+
+  /// Notes an entry. Returns true if the next view has to be sent at once, because it has a new
+  /// topic or log. Other changes wait, so that one view serves many entries.
+  [[nodiscard]] bool applied(const applied_entry& what);
+  void tables_replaced() noexcept { is_outdated_ = true; }
+
+  /// Returns nothing if the previous message still holds, or if the node never had a mirror.
+  [[nodiscard]] std::optional<mirrors_seen> next_view(bool tables_current);
+  /// Returns nothing if the previous message had the same members.
+  [[nodiscard]] std::optional<mirror_duties> unless_told(mirror_duties duties);
+
+  /// Returns the view that was sent last, or null.
+  [[nodiscard]] const mirror_view* view() const noexcept { return view_.get(); }
+  [[nodiscard]] mirror_board& board() const noexcept { return *board_; }
+
+ private:
+  const journal_contents& tables_;
+  const std::shared_ptr<mirror_board> board_ = std::make_shared<mirror_board>();
+  std::shared_ptr<const mirror_view> view_;
+  std::optional<mirror_duties> told_;
+  bool is_outdated_ = false;
+  bool was_current_ = false;
+};
+
+} // namespace lance::actors

@@ -1,0 +1,146 @@
+#include "cluster/mirror/mirrors_reports.hpp"
+
+#include <algorithm>
+#include <limits>
+
+namespace lance::cluster {
+
+void mirror_reports::take(const wire::mirror_report& report, const mirrors& table,
+                          const metadata& topics, std::uint64_t now_ns) {
+  if (table.find_link(report.link) == nullptr)
+    return;
+  const auto row_of = [&](const std::string& name) {
+    const auto* row = table.find_topic(name);
+    return row != nullptr && row->link == report.link ? row : nullptr;
+  };
+  node_is_up(report.node, now_ns);
+  auto& link = links_[report.link];
+  if (!report.facts.empty())
+    link.facts = report.facts.front();
+  for (const auto& name : report.refused_names)
+    if (link.refused_ns.size() < refused_names_max || link.refused_ns.contains(name))
+      link.refused_ns[name] = now_ns;
+  for (const auto& each : report.topics)
+    if (const auto* row = row_of(each.name); row != nullptr && each.revision <= row->revision)
+      take_topic(report.node, each, *row, topics.find(each.name), now_ns);
+  for (const auto& each : report.excess)
+    if (row_of(each.topic) != nullptr)
+      topics_[each.topic].beyond_fork = each.beyond_fork;
+}
+
+void mirror_reports::take_topic(node_id node, const wire::mirror_topic_report& report,
+                                const wire::mirror_topic& row, const topic* known,
+                                std::uint64_t now_ns) {
+  auto& heard = topics_[row.name];
+  if (known != nullptr && heard.id != known->id) {
+    if (heard.id != topic_id{})
+      heard = {.first_revision = row.revision, .nodes = heard.nodes};
+    heard.id = known->id;
+  }
+  auto& from = heard.nodes[node];
+  from.revision = std::max(from.revision, report.revision);
+  // A lower count comes from a node that has restarted.
+  heard.jumped += report.jumped >= from.jumped ? report.jumped - from.jumped : report.jumped;
+  from.jumped = report.jumped;
+  if (known == nullptr || report.revision < heard.first_revision)
+    return;
+  for (const auto& each : report.partitions) {
+    if (each.partition >= known->policy.partitions)
+      continue;
+    // What a former leader has committed stays true, but its successor does not know it.
+    auto& [progress, heard_ns] = heard.partitions[each.partition];
+    progress.end = std::max(progress.end, each.end);
+    progress.complete_ms = std::max(progress.complete_ms, each.complete_ms);
+    if (each.source_end >= 0)
+      progress.source_end = each.source_end;
+    progress.trouble = each.trouble;
+    heard_ns = now_ns;
+  }
+}
+
+void mirror_reports::prune(const mirrors& table, const metadata& topics, std::uint64_t now_ns) {
+  std::erase_if(links_, [&](const auto& each) { return table.find_link(each.first) == nullptr; });
+  std::erase_if(topics_, [&](const auto& each) { return table.find_topic(each.first) == nullptr; });
+  for (auto& [name, link] : links_)
+    std::erase_if(link.refused_ns, [&](const auto& each) {
+      return now_ns > each.second + refused_name_lasts_ns || topics.find(each.first) != nullptr ||
+             table.link_claiming(each.first) == nullptr;
+    });
+}
+
+wire::mirror_standing mirror_reports::standing_of(const wire::mirror_topic& row,
+                                                  std::span<const node_id> nodes,
+                                                  std::span<const node_id> holders,
+                                                  std::uint64_t now_ns) const {
+  const auto heard = topics_.find(row.name);
+  const auto knows = [&](node_id node) {
+    if (heard == topics_.end())
+      return false;
+    const auto found = heard->second.nodes.find(node);
+    return found != heard->second.nodes.end() && found->second.revision >= row.revision;
+  };
+  const auto knows_or_is_away = [&](node_id node) {
+    const auto up = up_ns_.find(node);
+    return knows(node) || now_ns > (up == up_ns_.end() ? began_ns_ : up->second) + away_ns;
+  };
+  return {row.name, row.revision, row.is_fetched(), std::ranges::all_of(nodes, knows_or_is_away),
+          std::ranges::all_of(holders, knows)};
+}
+
+wire::mirror_link_status mirror_reports::status_of(const wire::mirror_link& link) const {
+  wire::mirror_link_status status{.link = link};
+  if (const auto heard = links_.find(link.name); heard != links_.end()) {
+    status.facts = heard->second.facts;
+    for (const auto& [name, refused_ns] : heard->second.refused_ns)
+      status.refused_names.push_back(name);
+  }
+  return status;
+}
+
+wire::mirror_topic_status mirror_reports::status_of(const wire::mirror_topic& row,
+                                                    const metadata& topics, bool partitions,
+                                                    std::uint64_t now_ns) const {
+  wire::mirror_topic_status status{.row = row, .trouble = row.trouble};
+  if (!partitions)
+    status.row.partitions.clear();
+  const auto* known = row.deleted ? nullptr : topics.find(row.name);
+  if (known == nullptr)
+    return status;
+  static const heard_topic silent;
+  const auto found = topics_.find(row.name);
+  const auto& heard = found == topics_.end() ? silent : found->second;
+  status.partition_count = known->policy.partitions;
+  status.jumped = heard.jumped;
+  status.beyond_fork = row.state == wire::mirror_state::own ? heard.beyond_fork : 0;
+  status.complete_ms = std::numeric_limits<std::int64_t>::max();
+  bool has_lag = !row.is_forked();
+  std::uint64_t lag = 0;
+  for (std::uint32_t partition = 0; partition < status.partition_count; ++partition) {
+    wire::mirror_progress progress;
+    if (row.is_forked() && partition < row.partitions.size()) {
+      const auto& fork = row.partitions[partition];
+      progress = {.end = fork.fork, .source_end = fork.source_end, .complete_ms = fork.complete_ms};
+    } else if (const auto at = heard.partitions.find(partition);
+               at != heard.partitions.end() && heard.id == known->id) {
+      progress = at->second.progress;
+      if (!row.is_fetched() || now_ns > at->second.heard_ns + trouble_lasts_ns)
+        progress.trouble = {};
+    }
+    progress.partition = partition;
+    has_lag = has_lag && progress.end >= 0 && progress.source_end >= 0;
+    if (has_lag && progress.source_end > progress.end)
+      lag += static_cast<std::uint64_t>(progress.source_end - progress.end);
+    // A partition that was added after the fork has nothing of the source.
+    if (!row.is_forked() || partition == 0 || partition < row.partitions.size())
+      status.complete_ms = std::min(status.complete_ms, progress.complete_ms);
+    if (!status.trouble.is_set())
+      status.trouble = progress.trouble;
+    if (partitions)
+      status.partitions.push_back(std::move(progress));
+  }
+  if (has_lag)
+    status.lag = lag;
+  return status;
+}
+
+} // namespace lance::cluster

@@ -1,0 +1,77 @@
+// The leader of `__meta` joins what the nodes report about mirrors. Nothing here is stored: a new
+// leader begins with an empty object, and has all reports again within seconds.
+//
+// The class is pure and has one owner. Times are steady.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "cluster/mirror/mirrors.hpp"
+
+namespace lance::cluster {
+
+class mirror_reports {
+ public:
+  /// A node that has been away for so long has no current tables, so it forwards nothing.
+  static constexpr std::uint64_t away_ns = 5 * s_in_ns;
+  /// A node repeats its report within five seconds while it leads the partition.
+  static constexpr std::uint64_t trouble_lasts_ns = 15 * s_in_ns;
+  static constexpr std::uint64_t refused_name_lasts_ns = 600 * s_in_ns;
+  static constexpr std::size_t refused_names_max = 100;
+
+  /// The leadership began at this time.
+  explicit mirror_reports(std::uint64_t now_ns = 0) noexcept : began_ns_(now_ns) {}
+
+  void take(const wire::mirror_report& report, const mirrors& table, const metadata& topics,
+            std::uint64_t now_ns);
+  /// The owner calls this function each second, and before standing_of(), for each running node.
+  void node_is_up(node_id node, std::uint64_t now_ns) { up_ns_[node] = now_ns; }
+  /// Forgets what the tables lack, and names that were refused long ago or exist now.
+  void prune(const mirrors& table, const metadata& topics, std::uint64_t now_ns);
+
+  /// `nodes` are all nodes of the cluster, and `holders` those with a replica of the topic.
+  [[nodiscard]] wire::mirror_standing standing_of(const wire::mirror_topic& row,
+                                                  std::span<const node_id> nodes,
+                                                  std::span<const node_id> holders,
+                                                  std::uint64_t now_ns) const;
+  [[nodiscard]] wire::mirror_link_status status_of(const wire::mirror_link& link) const;
+  [[nodiscard]] wire::mirror_topic_status status_of(const wire::mirror_topic& row,
+                                                    const metadata& topics, bool partitions,
+                                                    std::uint64_t now_ns) const;
+
+ private:
+  struct heard_node {
+    std::uint64_t revision = 0;
+    std::uint64_t jumped = 0;
+  };
+  struct heard_partition {
+    wire::mirror_progress progress{};
+    std::uint64_t heard_ns = 0;
+  };
+  struct heard_topic {
+    topic_id id{};
+    std::uint64_t first_revision = 0; ///< An earlier report may be about a topic before a recopy.
+    std::map<node_id, heard_node> nodes{};
+    std::map<std::uint32_t, heard_partition> partitions{};
+    std::uint64_t jumped = 0;
+    std::uint64_t beyond_fork = 0;
+  };
+  struct heard_link {
+    wire::mirror_link_facts facts{};
+    std::map<std::string, std::uint64_t> refused_ns{};
+  };
+
+  void take_topic(node_id node, const wire::mirror_topic_report& report,
+                  const wire::mirror_topic& row, const topic* known, std::uint64_t now_ns);
+
+  std::uint64_t began_ns_;
+  std::map<node_id, std::uint64_t> up_ns_;
+  std::map<std::string, heard_link> links_;
+  std::map<std::string, heard_topic> topics_;
+};
+
+} // namespace lance::cluster

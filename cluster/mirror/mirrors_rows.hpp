@@ -1,0 +1,50 @@
+// The rules for one row of the table of mirrors: what an operator's verb makes of it, which changes
+// a course may write, and what clients may do with its topic. design.md has the states.
+//
+// The functions are pure. An empty text means that nothing is refused.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cluster/mirror/mirrors.hpp"
+
+namespace lance::cluster {
+
+[[nodiscard]] bool is_in_recopy(const wire::mirror_topic& row) noexcept;
+/// A return that renumbers saves offsets already before its recopy.
+[[nodiscard]] bool has_saved_offsets(const wire::mirror_topic& row) noexcept;
+
+/// Returns why the link cannot be stored.
+[[nodiscard]] std::string flaw_of_link(const wire::mirror_link& link);
+
+/// Returns the row after a verb for topics, or nothing if the row has the goal or is on its way
+/// there. The error is a sentence. `exists` says whether a topic has the row's name.
+[[nodiscard]] tl::expected<std::optional<wire::mirror_topic>, std::string>
+row_after_verb(const wire::mirror_topic& row, const wire::change_mirror_request& asked, bool exists,
+               std::int64_t now_ms);
+
+/// Returns whether a course may take a row from one state and step to the other.
+[[nodiscard]] bool may_follow(const wire::mirror_topic& before,
+                              const wire::mirror_topic& after) noexcept;
+
+enum class mirror_creation : std::uint8_t {
+  free,
+  ask_source, ///< The topic may be created if the source does not have it.
+  wait,       ///< The link is about to create the topic.
+};
+struct mirror_claim {
+  mirror_creation what = mirror_creation::free;
+  std::string link{};
+};
+/// Judges a client's request for a topic that does not exist.
+[[nodiscard]] mirror_claim claim_on(const mirrors& table, std::string_view topic);
+
+[[nodiscard]] std::string why_not_deleted(const mirrors& table, std::string_view topic);
+/// Replicas, mode, durability and local settings belong to this cluster, and may always change.
+[[nodiscard]] std::string why_not_changed(const mirrors& table, const topic& current,
+                                          const wire::topic_policy& changes);
+
+} // namespace lance::cluster
