@@ -1,5 +1,6 @@
 lance_library(actors BY_ROOM
-  PUBLIC lance::runtime lance::wire lance::storage lance::cluster lance::config lance_client caf::core caf::io
+  PUBLIC lance::runtime lance::wire lance::storage lance::cluster lance::config lance_client
+    lance::kafka_client caf::core caf::io
   PRIVATE lance::schemas nlohmann_json::nlohmann_json prometheus-cpp::core PkgConfig::RE2
     OpenSSL::Crypto)
 

@@ -13,6 +13,8 @@
 namespace lance::client::kafka {
 
 enum class sasl_mechanism : std::uint8_t { none, plain, scram_sha_256, scram_sha_512 };
+/// Returns the name that SASL and the file have for a mechanism.
+[[nodiscard]] std::string_view name_of(sasl_mechanism mechanism) noexcept;
 
 struct credentials {
   sasl_mechanism mechanism = sasl_mechanism::none;

@@ -100,7 +100,7 @@ FOREIGN = {
     "re2/*": ["actors/auth/principal_rules.cpp",
               "actors/groups/topic_pattern.cpp", "actors/kafka/transaction_reports.cpp"],
     "toml++/*": ["config/load.cpp", "config/issuer_tables.hpp",
-                 "client/cli/apply/manifest_reader.cpp"],
+                 "client/cli/apply/manifest_reader.cpp", "client/kafka/credentials.cpp"],
     "CLI/*": ["client/cli/*", "actors/main.cpp"],
     "tl/expected.hpp": ["runtime/result.hpp", "runtime/saved_text.hpp"],
     "catch2/*": [],

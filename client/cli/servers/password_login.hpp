@@ -2,13 +2,9 @@
 // not leave the process.
 #pragma once
 
-#include <string>
-
 #include "client/cli/output/context.hpp"
 
 namespace lance::client::cli {
-
-[[nodiscard]] login_procedure password_login(std::string user, std::string password);
 
 /// Sets the login of the context's user. The password comes from --password-file, from
 /// LANCE_PASSWORD, or from the terminal.

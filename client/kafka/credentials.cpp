@@ -1,0 +1,135 @@
+#include "client/kafka/credentials.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <toml++/toml.h>
+
+#include "runtime/saved_text.hpp"
+#include "wire/mirror_rows.hpp"
+
+namespace lance::client::kafka {
+
+namespace {
+
+constexpr std::size_t credentials_bytes_max = 64 * KiB;
+/// The parser recurses for each dot of a key, and no valid file has a long line.
+constexpr std::size_t credentials_line_bytes_max = 4 * KiB;
+
+tl::unexpected<failure> flaw_in_line(std::size_t line, const std::string& sentence) {
+  return refuse(errc::bad_config, "line " + std::to_string(line) + ": " + sentence);
+}
+
+outcome<toml::table> credentials_table(std::string_view text) {
+  for (std::size_t begin = 0, line = 1; begin < text.size(); ++line) {
+    const auto end = std::min(text.find('\n', begin), text.size());
+    if (end - begin > credentials_line_bytes_max)
+      return flaw_in_line(line, "a line has at most 4,096 bytes");
+    begin = end + 1;
+  }
+  try {
+    return toml::parse(text);
+  } catch (const toml::parse_error& broken) {
+    // The parser's description quotes the file, which may be the password.
+    return flaw_in_line(broken.source().begin.line, "this is not TOML: write key = \"value\"");
+  }
+}
+
+std::optional<sasl_mechanism> mechanism_named(std::string_view name) {
+  using enum sasl_mechanism;
+  for (const auto each : {plain, scram_sha_256, scram_sha_512})
+    if (name == name_of(each))
+      return each;
+  return std::nullopt;
+}
+
+outcome<> check_complete(const credentials& read) {
+  const bool logs_in = read.mechanism != sasl_mechanism::none;
+  if (logs_in && (read.user.empty() || read.password.empty()))
+    return refuse(errc::bad_config, "the key mechanism needs the keys user and password");
+  if (!logs_in && (!read.user.empty() || !read.password.empty()))
+    return refuse(errc::bad_config, "the keys user and password need the key mechanism");
+  if (read.tls && read.tls->cert.empty() != read.tls->key.empty())
+    return refuse(errc::bad_config, "the keys cert and key need each other");
+  return {};
+}
+
+} // namespace
+
+std::string_view name_of(sasl_mechanism mechanism) noexcept {
+  constexpr std::array<std::string_view, 4> names{"", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"};
+  return names[static_cast<std::size_t>(mechanism)];
+}
+
+outcome<credentials> parse_credentials(std::string_view text, const std::string& directory) {
+  const auto table = credentials_table(text);
+  if (!table)
+    return tl::unexpected{table.error()};
+  credentials read;
+  tls_options tls;
+  std::string mechanism;
+  std::optional<bool> wants_tls;
+  const std::array<std::pair<std::string_view, std::string*>, 7> texts{
+      {{"mechanism", &mechanism},
+       {"user", &read.user},
+       {"password", &read.password},
+       {"ca", &tls.ca},
+       {"cert", &tls.cert},
+       {"key", &tls.key},
+       {"server_name", &tls.server_name}}};
+  for (const auto& [key, node] : *table) {
+    const std::string name{key.str()};
+    const std::size_t line = node.source().begin.line;
+    if (name == "tls") {
+      wants_tls = node.value_exact<bool>();
+      if (!wants_tls)
+        return flaw_in_line(line, "the key tls is true or false");
+      continue;
+    }
+    const auto* const known =
+        std::ranges::find_if(texts, [&](const auto& each) { return each.first == name; });
+    if (known == texts.end()) // A misplaced password may stand here, so the error omits the key.
+      return flaw_in_line(line, "the keys are mechanism, user, password, tls, ca, cert, key and "
+                                "server_name");
+    auto value = node.value_exact<std::string>();
+    if (!value || value->empty() || value->find('\0') != std::string::npos)
+      return flaw_in_line(line, "the key " + name + " needs a text in quotes");
+    if (name == "mechanism" && !mechanism_named(*value))
+      return flaw_in_line(line, "the key mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+    *known->second = *std::move(value);
+  }
+  read.mechanism = mechanism_named(mechanism).value_or(sasl_mechanism::none);
+  bool implies_tls = !tls.server_name.empty();
+  for (auto* path : {&tls.ca, &tls.cert, &tls.key}) {
+    implies_tls = implies_tls || !path->empty();
+    if (!path->empty() && !path->starts_with('/') && !directory.empty())
+      *path = directory + '/' + *path;
+  }
+  if (implies_tls && !wants_tls.value_or(true))
+    return refuse(errc::bad_config, "tls = false excludes the keys ca, cert, key and server_name");
+  if (wants_tls.value_or(implies_tls))
+    read.tls = std::move(tls);
+  if (const auto complete = check_complete(read); !complete)
+    return tl::unexpected{complete.error()};
+  return read;
+}
+
+outcome<credentials> read_credentials(const std::string& directory, const std::string& name) {
+  if (!wire::valid_mirror_name(name))
+    return refuse(errc::bad_config, "the name of credentials has 1 to 64 of A-Z a-z 0-9 - _");
+  if (directory.empty())
+    return refuse(errc::bad_config, "this node has no mirror.credentials_dir: set it to the "
+                                    "directory of " +
+                                        name + ".toml");
+  const auto path = directory + '/' + name + ".toml";
+  const auto text = runtime::read_saved_file(path, credentials_bytes_max);
+  if (!text)
+    return refuse(errc::bad_config, text.error());
+  auto read = parse_credentials(*text, directory);
+  if (!read)
+    read.error().sentence.insert(0, path + ": ");
+  return read;
+}
+
+} // namespace lance::client::kafka
