@@ -94,8 +94,10 @@ response answer_now(const request& asked) {
     return tl::unexpected{found.error()};
   if (!found->judged)
     found->notice = "cannot judge a cluster that an older version leads: see lnc cluster health";
-  if (found->notice.empty())
+  if (found->notice.empty()) {
     std::ranges::move(client::waiting_tees(servers), std::back_inserter(found->findings));
+    client::add_mirror_findings(servers, *found);
+  }
   auto seen = client::diagnose(servers, *found, asked.serves_records && !asked.hides_payloads);
   for (auto& problem : seen.problems)
     for (auto& each : problem.commands)

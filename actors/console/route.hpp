@@ -118,6 +118,7 @@ struct route {
 [[nodiscard]] std::span<const route> history_routes();
 [[nodiscard]] std::span<const route> client_routes();
 [[nodiscard]] std::span<const route> topic_routes();
+[[nodiscard]] std::span<const route> mirror_routes();
 [[nodiscard]] std::span<const route> record_routes();
 [[nodiscard]] std::span<const route> change_routes();
 

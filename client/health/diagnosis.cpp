@@ -9,6 +9,7 @@
 #include "client/health/acknowledgements.hpp"
 #include "client/health/client_problems.hpp"
 #include "client/health/group_problems.hpp"
+#include "client/health/mirror_problems.hpp"
 #include "client/health/node_problems.hpp"
 #include "client/health/share_problems.hpp"
 #include "client/records/units.hpp"
@@ -176,6 +177,11 @@ diagnosis diagnose(const connection_options& servers, const cluster_findings& fo
   }
   add_group_problems(made, open);
   std::ranges::move(share_problems(made.symptoms), std::back_inserter(made.problems));
+  if (found.mirrors)
+    std::ranges::move(mirror_problems(*found.mirrors), std::back_inserter(made.problems));
+  else
+    made.symptoms.notices.push_back("The mirrors could not be listed: " +
+                                    to_text(found.mirrors.error()));
   std::ranges::for_each(made.problems, make_safe_to_paste);
   for (auto& each : made.problems)
     each.id = id_of(each);

@@ -1,11 +1,15 @@
 #include "client/health/survey.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
+#include "client/admin/mirrors.hpp"
 #include "client/admin/tee_copy.hpp"
 #include "client/admin/transactions.hpp"
+#include "client/health/mirror_problems.hpp"
 #include "client/records/units.hpp"
+#include "runtime/formats.hpp"
 
 namespace lance::client {
 
@@ -68,6 +72,15 @@ std::vector<wire::finding> waiting_tees(const connection_options& servers) {
                      .concerns = {copy[0].topic},
                      .age_secs = copy[0].retrying_secs});
   return found;
+}
+
+void add_mirror_findings(const connection_options& servers, cluster_findings& to) {
+  if (to.status.formats < runtime::mirrors_level)
+    return;
+  admin server{servers};
+  to.mirrors = find_mirrors(server);
+  if (to.mirrors)
+    std::ranges::move(stopped_mirrors(*to.mirrors), std::back_inserter(to.findings));
 }
 
 cluster_symptoms ask_symptoms(admin& servers, const wire::symptoms_query& query,

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/admin/clients.hpp"
+#include "wire/mirror_commands.hpp"
 #include "wire/symptoms.hpp"
 #include "wire/transaction_commands.hpp"
 
@@ -22,6 +23,8 @@ struct cluster_findings {
   std::vector<wire::finding> findings{};
   bool judged = false;  ///< Older servers make no findings.
   std::string notice{}; ///< The sentence says why the leader has not answered.
+  /// add_mirror_findings() stores the list, or the failure to get it.
+  outcome<wire::mirror_list> mirrors{};
 };
 
 /// Asks one node, and then the leader, for which it waits `election_wait` if the node knows none.
@@ -30,6 +33,8 @@ struct cluster_findings {
                                                      std::chrono::milliseconds election_wait);
 /// Returns a finding for each tee that cannot copy.
 [[nodiscard]] std::vector<wire::finding> waiting_tees(const connection_options& servers);
+/// Asks for the mirrors, and adds a finding for the stopped ones.
+void add_mirror_findings(const connection_options& servers, cluster_findings& to);
 
 struct cluster_symptoms {
   std::map<node_id, wire::node_symptoms> nodes{}; ///< The groups of the nodes are in `groups`.

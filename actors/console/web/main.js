@@ -18,6 +18,7 @@ import { clientsPage, refusedPage } from "./pages/clients.js";
 import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
 import { loginPage } from "./pages/login.js";
+import { mirrorsPage } from "./pages/mirrors.js";
 import { nodesPage } from "./pages/nodes.js";
 import { nowPage } from "./pages/now.js";
 import { recordsPage } from "./pages/records.js";
@@ -42,6 +43,7 @@ const MENU = {
   Groups: { groups: groupsPage, group: groupPage },
   Clients: { clients: clientsPage, refused: refusedPage },
   Access: { access: accessPage },
+  Mirrors: { mirrors: mirrorsPage },
   Nodes: { nodes: nodesPage },
   Changes: { changes: timelinePage },
 };

@@ -7,7 +7,9 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include "client/admin/mirrors.hpp"
 #include "client/cli/apply/apply_effects.hpp"
+#include "client/cli/apply/apply_mirrors.hpp"
 #include "client/cli/apply/apply_plan.hpp"
 #include "client/cli/apply/stored_manifest.hpp"
 #include "client/cli/commands/commands.hpp"
@@ -91,9 +93,16 @@ class apply_run {
   exit_code run() {
     if (const auto read = read_cluster(); !read)
       return shared_.give_up(read.error());
-    const auto changes = plan_apply(wanted_, current_, prune_, caller_);
+    auto changes = plan_apply(wanted_, current_, prune_, caller_);
     if (!changes)
       return shared_.give_up(changes.error());
+    const auto mirrors = changes->empty() ? outcome<wire::mirror_list>{} : find_mirrors(server_);
+    if (!mirrors)
+      return shared_.give_up(mirrors.error());
+    const auto spared = spare_mirrors(*changes, *mirrors);
+    if (!spared)
+      return shared_.give_up(spared.error());
+    show_apply_warnings(shared_, *spared);
     const auto usual = current_.topics.empty() ? wire::topic_policy{} : read_usual_policy(server_);
     show_apply_warnings(shared_, warnings_of_run(wanted_, current_, *changes, caller_, usual));
     if (changes->empty()) {

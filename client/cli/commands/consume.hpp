@@ -1,6 +1,6 @@
 // What the ways in which `lnc consume` reads have in common: its options, records as text, and what
-// it says of records that were gone and of partitions that cannot be read. For consume.cpp and
-// consume_group.cpp only.
+// it says of records that were gone and of partitions that cannot be read. `lnc mirror missing`
+// prints records in the same way.
 #pragma once
 
 #include <chrono>

@@ -12,6 +12,7 @@
 #include <sys/utsname.h>
 
 #include "client/admin/admin.hpp"
+#include "client/admin/mirrors.hpp"
 #include "client/cli/commands/child_process.hpp"
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/commands/support_filter.hpp"
@@ -19,6 +20,7 @@
 #include "client/cli/input/plain_file.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/cluster_text.hpp"
+#include "client/cli/output/mirror_text.hpp"
 #include "client/cli/servers/cluster_look.hpp"
 #include "client/cli/servers/contexts.hpp"
 #include "client/cli/servers/http_get.hpp"
@@ -81,6 +83,7 @@ class support_file {
     add_versions();
     add_status();
     add_topics();
+    add_mirrors();
     add_configuration();
     add_doctor();
     add_metrics();
@@ -161,6 +164,18 @@ class support_file {
     if (!topics)
       return miss("topics", to_text(topics.error()));
     add("topics", topics->empty() ? "(none)\n" : table(*topics));
+  }
+
+  // A cluster without mirrors gets no section. A link has only the name of its credentials.
+  void add_mirrors() {
+    if (!unreachable_.empty())
+      return;
+    admin server{servers_};
+    const auto list = find_mirrors(server);
+    if (!list)
+      return miss("mirrors", to_text(list.error()));
+    if (!list->links.empty() || !list->topics.empty())
+      add("mirrors", without_secrets(mirror_status_text(*list)));
   }
 
   // --- of the node on this machine -------------------------------------------------------------

@@ -27,7 +27,7 @@ constexpr std::array<std::string_view, 21> plain_settings{
 
 // Fields that the node fills itself: ids, names of topics and nodes, paths, words and sentences of
 // its own source.
-constexpr std::array<std::string_view, 93> plain_fields{"address",
+constexpr std::array<std::string_view, 94> plain_fields{"address",
                                                         "auth",
                                                         "backend",
                                                         "batch",
@@ -74,6 +74,7 @@ constexpr std::array<std::string_view, 93> plain_fields{"address",
                                                         "lane",
                                                         "lanes",
                                                         "leader",
+                                                        "link",
                                                         "log",
                                                         "log_level",
                                                         "logs",

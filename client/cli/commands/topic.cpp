@@ -7,12 +7,14 @@
 #include <nlohmann/json.hpp>
 
 #include "client/admin/admin.hpp"
+#include "client/admin/mirrors.hpp"
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/commands/topic_list.hpp"
 #include "client/cli/commands/topic_set.hpp"
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/losses.hpp"
+#include "client/cli/output/mirror_text.hpp"
 #include "client/cli/output/retention_notice.hpp"
 #include "client/cli/output/setting_notice.hpp"
 #include "client/cli/output/topic_text.hpp"
@@ -148,14 +150,25 @@ wire::cluster_description cluster_of(admin& server, const wire::topic_descriptio
 }
 
 std::string as_json(const wire::topic_description& topic,
-                    const std::vector<wire::cluster_log>& logs) {
+                    const std::vector<wire::cluster_log>& logs, const wire::mirror_list& mirror) {
   auto object = nlohmann::json::parse(wire::encode(topic));
+  if (!mirror.topics.empty())
+    object["mirror"] = nlohmann::json::parse(mirror_list_json(mirror))["topics"][0];
   for (auto& partition : object["partitions"])
     for (const auto& log : logs)
       if (partition["log_id"] == log.log.value)
         for (const auto voter : log.voters)
           partition["voters"].push_back(voter.value);
   return object.dump();
+}
+
+// The description is worth more than this line, so a failure only leaves the line out.
+wire::mirror_list mirror_of(const context& shared, const std::string& name) {
+  admin server{impatient(shared)};
+  auto found = find_mirrors(server, {.topics = {name}}).value_or(wire::mirror_list{});
+  std::erase_if(found.topics,
+                [](const auto& each) { return each.row.link.empty() || each.row.deleted; });
+  return found;
 }
 
 // They are news for a minute, and said beside the description.
@@ -181,10 +194,14 @@ exit_code describe(context& shared, const topic_options& options) {
   const auto cluster = cluster_of(server, *topic);
   take_deletions(shared, *topic);
   leader_compactions{shared.brief()}.complete(*topic);
+  const auto mirror =
+      server.offers(wire::mirrors_feature) ? mirror_of(shared, options.name) : wire::mirror_list{};
   const bool tabular = options.table || (!options.in_full && shared.io.output_is_terminal());
-  shared.io.out.put(shared.json ? printable_json(as_json(*topic, cluster.logs)) + "\n"
+  shared.io.out.put(shared.json ? printable_json(as_json(*topic, cluster.logs, mirror)) + "\n"
                                 : printable(tabular ? line_per_partition(*topic, cluster)
                                                     : many_lines(*topic, cluster)));
+  if (!shared.json && !mirror.topics.empty())
+    shared.io.out.put(mirror_topic_line(mirror.topics.front(), mirror.now_ms));
   return exit_code::done;
 }
 

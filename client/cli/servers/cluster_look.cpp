@@ -121,6 +121,8 @@ outcome<cluster_picture> look_at_cluster(const connection_options& servers, dead
       each.remedy = printable_in_line(each.remedy);
       picture.findings.push_back(std::move(each));
     }
+  if (notice.empty())
+    add_mirror_findings(bounded, picture);
   return picture;
 }
 

@@ -31,6 +31,7 @@ import { pager, paging, table } from "../lib/table.js";
 import { deleteTopic, editSetting, editTopic, keepFor, sendRecord } from "../lib/topic_changes.js";
 import { clientList } from "./clients.js";
 import { groupList } from "./groups.js";
+import { mirrorNotice } from "./mirrors.js";
 
 /**
  * @typedef {{partition: number, state: string, leader?: number, replicas?: number[],
@@ -164,6 +165,7 @@ export function topicPage({ name = "" }) {
     loaded(answer, ({ topic, partitions, total, command, outliers }) => [
       Boolean(topic.unavailable) &&
         notice("bad", `No leader answers for ${topic.unavailable} of ${total} partitions.`),
+      mirrorNotice(name),
       figures({
         Records: count(topic.records),
         Size: bytes(topic.bytes),
