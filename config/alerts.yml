@@ -270,3 +270,29 @@ groups:
             lnc tee list shows the tees and their last error. No records are lost as long as retention keeps them:
             raise it (lnc topic set --max-age, --max-bytes) if the target is unavailable for long. Pause or delete a
             tee that is no longer needed.
+      - alert: LanceMirrorBehind
+        expr: lance_mirror_age_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the copy of link {{ $labels.link }} on {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
+          runbook: >-
+            A fail-over would lose the newer records. lnc mirror status names the cause and the remedy. Without one,
+            the link is too slow: check its --rate, the network, the quotas at the source and the disks here.
+      - alert: LanceMirrorStopped
+        expr: lance_mirror_topics{state="stopped"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "link {{ $labels.link }} has stopped copying {{ $value }} topics"
+          runbook: >-
+            lnc mirror status names the cause. The records here stay readable, and may be the only ones.
+            lnc mirror recopy deletes them and copies the topic again; lnc mirror failover keeps them.
+      - alert: LanceMirrorGap
+        expr: increase(lance_mirror_gap_records_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "the source of link {{ $labels.link }} has deleted records before they were copied"
+          runbook: >-
+            lnc mirror status lists the ranges. Tell the readers of these topics. A longer retention at the source,
+            or a higher --rate of the link, prevents further gaps.

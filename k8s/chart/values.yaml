@@ -141,6 +141,13 @@ registry:
   passwordSecret: ""
   caSecret: ""
 
+# Mirrors copy topics from Kafka or another LANCE. The source also needs networkPolicy.extraEgress.
+mirror:
+  # The Secret has a key NAME.toml for each source, and the certificates that these files name.
+  credentialsSecret: ""
+  # Links may connect to these hosts, addresses and networks. An empty list allows public addresses.
+  targets: []
+
 monitoring:
   # A ServiceMonitor and a PrometheusRule need the Prometheus operator.
   serviceMonitor: false
@@ -161,7 +168,7 @@ networkPolicy:
     - namespaceSelector: {matchLabels: {lance.console: "true"}}
   # Nodes reach the port of registry.url at these peers, or anywhere if the list is empty.
   registry: []
-  # Tees to other clusters and services need further egress rules.
+  # Mirrors, and tees to other clusters and services, need further egress rules.
   extraEgress: []
 
 # Further settings of lance.toml go here by section, such as {kafka: {num_partitions: 6}}.

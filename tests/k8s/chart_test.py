@@ -171,6 +171,18 @@ class Chart(harness.Test):
         self.assertEqual(last_rule("--set", "registry.url=http://r,networkPolicy.registry[0].ipBlock.cidr="
                                             "192.0.2.0/24")["to"], [{"ipBlock": {"cidr": "192.0.2.0/24"}}])
 
+    def test_nodes_get_the_credentials_of_mirrors(self):
+        options = ("--set", "mirror.credentialsSecret=old,mirror.targets={10.1.0.0/16,kafka-1}")
+        pod = one(chart(*options), "StatefulSet")["spec"]["template"]
+        self.assertIn({"name": "mirror", "secret": {"secretName": "old", "defaultMode": 0o440}},
+                      pod["spec"]["volumes"])
+        self.assertIn({"name": "mirror", "mountPath": "/etc/lance-mirror", "readOnly": True},
+                      pod["spec"]["containers"][0]["volumeMounts"])
+        self.assertIn('[mirror]\ncredentials_dir = "/etc/lance-mirror"\ntargets = "10.1.0.0/16,kafka-1"',
+                      pod["metadata"]["annotations"]["lance/config"])
+        plain = one(chart(), "StatefulSet")["spec"]["template"]
+        self.assertNotIn("mirror", plain["metadata"]["annotations"]["lance/config"])
+
     def test_the_certificate_has_every_name_that_clients_use(self):
         spec = one(chart(*ALL_VALUES), "Certificate")["spec"]
         self.assertLessEqual({"lance-client", "lance-client.shop", "lance-client.shop.svc",

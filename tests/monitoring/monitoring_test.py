@@ -67,6 +67,11 @@ FIRES = {
         'lance_consumer_group_last_gap_timestamp_seconds{group="a"}': "30" + FLAT,
         'lance_consumer_group_last_gap_timestamp_seconds{group="b"}': "0" + FLAT}, 1),
     "LanceTeeStuck": ({"lance_tees_retrying": "1" + FLAT}, 16),
+    "LanceMirrorBehind": ({'lance_mirror_age_seconds{link="a"}': "61" + FLAT,
+                           'lance_mirror_age_seconds{link="b"}': "1" + FLAT}, 6),
+    "LanceMirrorStopped": ({'lance_mirror_topics{link="a",state="stopped"}': "1" + FLAT,
+                            'lance_mirror_topics{link="a",state="own"}': "1" + FLAT}, 6),
+    "LanceMirrorGap": ({'lance_mirror_gap_records_total{link="a"}': "0+1x90"}, 5),
 }
 
 

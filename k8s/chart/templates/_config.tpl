@@ -43,6 +43,13 @@
 {{- end -}}
 {{- $_ := set $config "registry" $registry -}}
 {{- end -}}
+{{- with .Values.mirror -}}
+{{- $mirror := dict -}}
+{{- range $key, $value := dict "credentials_dir" (and .credentialsSecret "/etc/lance-mirror") "targets" (join "," .targets) -}}
+{{- if $value }}{{ $_ := set $mirror $key $value }}{{ end -}}
+{{- end -}}
+{{- $_ := set $config "mirror" $mirror -}}
+{{- end -}}
 {{- range $section, $keys := mergeOverwrite $config .Values.config -}}
 {{- if $keys }}
 [{{ $section }}]

@@ -121,7 +121,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/lance}
             - {name: settings, mountPath: /etc/lance, readOnly: true}
-            {{- range $volume, $used := dict "tls" .Values.tls.enabled "admin" .Values.auth.enabled "zone" .Values.zones.fromNode "registry-password" .Values.registry.passwordSecret "registry-ca" .Values.registry.caSecret "account" (include "lance.trustsAccounts" .) }}
+            {{- range $volume, $used := dict "tls" .Values.tls.enabled "admin" .Values.auth.enabled "zone" .Values.zones.fromNode "registry-password" .Values.registry.passwordSecret "registry-ca" .Values.registry.caSecret "mirror" (.Values.mirror).credentialsSecret "account" (include "lance.trustsAccounts" .) }}
             {{- if $used }}
             - {name: {{ $volume }}, mountPath: /etc/lance-{{ $volume }}, readOnly: true}
             {{- end }}
@@ -144,6 +144,9 @@ spec:
         {{- end }}
         {{- with .Values.registry.caSecret }}
         - {name: registry-ca, secret: {secretName: {{ quote . }}, defaultMode: 0440, items: [{key: ca.crt, path: ca.crt}]}}
+        {{- end }}
+        {{- with (.Values.mirror).credentialsSecret }}
+        - {name: mirror, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
         {{- end }}
         {{- if .Values.zones.fromNode }}
         - {name: zone, emptyDir: {sizeLimit: 8Mi}}
