@@ -51,7 +51,8 @@ void session::refuse_forbidden_partitions() {
       continue;
     if (std::exchange(checked_topic, each.topic) != each.topic) {
       const auto& named = fetch_session_.topics()[each.topic];
-      const auto id = named.name.empty() ? topic_of(named.id, node.nodes.cluster) : std::nullopt;
+      const auto id =
+          named.name.empty() ? topic_of(named.id, node.nodes.cluster, node.topics) : std::nullopt;
       const auto name = id ? node.topics.name_of(*id) : named.name;
       refusal = name.empty() ? error_code::none : topic_refusal(name);
     }

@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "actors/messages/replies.hpp"
 #include "runtime/check.hpp"
 #include "wire/error_reply.hpp"
 
@@ -125,6 +126,7 @@ void fetch_answer::add_shard(const fetched_partitions::shard_answer& from) {
   for (const auto& part : reply.parts) {
     auto& to = lists_->sources[from.parts[part.at]];
     to.came = part.became != read_part::outcome::nothing;
+    to.beyond_end = part.beyond_end;
     if (part.became == read_part::outcome::refused)
       to.error = wire::kafka::code_of_fetch(part.refusal);
     if (part.became != read_part::outcome::read)
@@ -162,6 +164,7 @@ void fetch_answer::add_node(const fetched_partitions::node_answer& from,
     to.came = true;
     if (answer.outcome == wire::partition_outcome::refused) {
       to.error = wire::kafka::code_of_fetch(wire::parse_error(as_text(answer.payload)).code);
+      to.beyond_end = as_text(answer.payload).ends_with(beyond_end_words);
       continue;
     }
     const auto read = wire::decode_batches(answer, both_ends_);
@@ -218,6 +221,11 @@ void fetch_answer::place_sources(fetch_session& list) {
     if (!one.log) {
       to.came = true;
       to.error = one.error;
+    } else if (to.beyond_end && one.offset >= 0 &&
+               cluster::end_is_the_sources(find_mirrored(list.mirrors(), *one.log).row)) {
+      to.error = error_code::offset_not_available; // The consumer is ahead of the copy, and waits.
+    } else if (to.batches > 0 && list.mirrors() != nullptr) {
+      to.in_term = term{static_cast<std::uint64_t>(epoch_of(list.mirrors(), *one.log, to.in_term))};
     } else if (to.error == error_code::unknown_topic_or_partition) {
       one.log.reset(); // another topic may have the name by now
     }

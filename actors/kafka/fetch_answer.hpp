@@ -73,6 +73,7 @@ class fetch_answer {
   /// What came for a partition.
   struct source {
     bool came = false;
+    bool beyond_end = false; ///< The offset is out of range, but not below the log's start.
     wire::kafka::error_code error{};
     std::int64_t high_watermark = -1;
     std::int64_t last_stable = -1;

@@ -263,6 +263,8 @@ void fetch_session::renumber(std::size_t place, former_topics& former) {
 
 void fetch_session::resolve(const topic_directory& topics, std::string_view cluster,
                             tables_status tables) {
+  if (mirrors_ != topics.mirrors())
+    mirrors_ = topics.mirrors();
   std::optional<std::uint32_t> looked_up; // the topic that `id` belongs to
   std::optional<topic_id> id;
   for (auto& each : partitions_) {
@@ -270,7 +272,7 @@ void fetch_session::resolve(const topic_directory& topics, std::string_view clus
       continue;
     const auto& named = topics_[each.topic];
     if (std::exchange(looked_up, each.topic) != each.topic)
-      id = named.name.empty() ? topic_of(named.id, cluster) : topics.find(named.name);
+      id = named.name.empty() ? topic_of(named.id, cluster, topics) : topics.find(named.name);
     each.read_replica = -1;
     const auto before = std::exchange(each.log, std::nullopt);
     if (id && each.index >= 0)
@@ -294,7 +296,8 @@ bool fetch_session::fence(const leader_map& leaders) {
   for (auto& each : partitions_) {
     const bool before = each.fenced;
     each.fenced = each.log && each.leader_epoch > 0 &&
-                  is_fenced(each.leader_epoch, epoch_of(leaders.leader_term(*each.log)));
+                  is_fenced(each.leader_epoch,
+                            epoch_of(mirrors(), *each.log, leaders.leader_term(*each.log)));
     if (!each.fenced)
       continue;
     news = news || !before;

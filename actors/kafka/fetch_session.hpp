@@ -13,6 +13,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <memory_resource>
 #include <optional>
 #include <span>
@@ -112,6 +113,8 @@ class fetch_session {
   [[nodiscard]] std::size_t asked_count() const noexcept { return asked_.size(); }
   [[nodiscard]] std::vector<partition>& partitions() noexcept { return partitions_; }
   [[nodiscard]] const std::vector<topic>& topics() const noexcept { return topics_; }
+  /// Returns the mirrors as of the last resolve(), or null.
+  [[nodiscard]] const mirror_view* mirrors() const noexcept { return mirrors_.get(); }
   /// Work on all partitions of a wide session takes too long for one turn of the lane.
   [[nodiscard]] bool is_wide() const noexcept { return partitions_.size() > narrow_partitions_max; }
   /// Only partitions with news are named in the answer.
@@ -171,6 +174,7 @@ class fetch_session {
   std::optional<std::uint64_t> unfenced_in_;
   /// clear() keeps these, because a client ends its session when all partitions have left.
   read_redirects redirects_;
+  std::shared_ptr<const mirror_view> mirrors_;
   bool known_ = false; ///< the node remembers them
 };
 

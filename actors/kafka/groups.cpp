@@ -183,12 +183,21 @@ task<describe_groups_response> handle_describe_groups(request_context& host,
 namespace {
 
 // Between nodes topics have the ids of a cluster without a name.
-void change_ids(auto& topics, std::string_view from, std::string_view to) {
+void to_inner_ids(auto& topics, const node_view& node) {
   std::erase_if(topics, [&](auto& each) {
-    const auto topic = topic_of(each.topic_id, from);
+    const auto topic = topic_of(each.topic_id, node.nodes.cluster, node.topics);
     if (topic)
-      each.topic_id = uuid_of(*topic, to);
+      each.topic_id = uuid_of(*topic, {});
     return !topic; // it was deleted, with its cluster
+  });
+}
+
+void to_client_ids(auto& topics, const node_view& node) {
+  std::erase_if(topics, [&](auto& each) {
+    const auto topic = topic_of(each.topic_id, {});
+    if (topic)
+      each.topic_id = uuid_of(*topic, node.nodes.cluster, node.topics);
+    return !topic;
   });
 }
 
@@ -233,9 +242,8 @@ handle_consumer_group_heartbeat(request_context& host,
     co_return answer;
   }
   auto reply = asked;
-  const auto cluster = host.view().nodes.cluster;
   if (reply.topic_partitions)
-    change_ids(*reply.topic_partitions, cluster, {});
+    to_inner_ids(*reply.topic_partitions, host.view());
   const auto body = body_of(reply, head.version);
   const auto heard = co_await host.ask(command::classic_group,
                                        encode(request_of(host, asked.group_id, head, body)));
@@ -250,7 +258,7 @@ handle_consumer_group_heartbeat(request_context& host,
   else
     answer.error_code = number_of(error_code::coordinator_not_available);
   if (answer.assignment)
-    change_ids(answer.assignment->topic_partitions, {}, cluster);
+    to_client_ids(answer.assignment->topic_partitions, host.view());
   co_return answer;
 }
 
@@ -260,12 +268,11 @@ handle_consumer_group_describe(request_context& host,
   auto answer = co_await describe<consumer_group_describe_response>(
       host, asked.group_ids, consumer_group_describe_request{},
       &consumer_group_describe_request::group_ids, request_head{}.version);
-  const auto cluster = host.view().nodes.cluster;
   for (auto& group : answer.groups)
     for (auto& member : group.members) {
       member.member_type = speaks_consumer_protocol;
-      change_ids(member.assignment.topic_partitions, {}, cluster);
-      change_ids(member.target_assignment.topic_partitions, {}, cluster);
+      to_client_ids(member.assignment.topic_partitions, host.view());
+      to_client_ids(member.target_assignment.topic_partitions, host.view());
     }
   co_return answer;
 }

@@ -10,6 +10,7 @@
 #include "actors/kafka/locate.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/time_lookup.hpp"
+#include "wire/mirror_calls.hpp"
 
 namespace lance::actors::kafka {
 
@@ -46,19 +47,48 @@ void complete_listed_offset(Entry& to, const located_record& found, wire::isolat
     to.offset = static_cast<std::int64_t>(std::min(found.record, end).value);
 }
 
+// Streams and Connect restore their state up to the end, once. So the end of a mirrored log is told
+// only when the log has what its source had. Returns the error of each log.
+task<std::vector<error_code>> await_sources(request_context& host, std::span<const log_id> logs) {
+  constexpr std::uint64_t patience_ns = 10 * s_in_ns;
+  std::vector<error_code> errors;
+  while (errors.size() < logs.size() && host.request_age_ns() < patience_ns) {
+    const auto round = logs.subspan(
+        errors.size(), std::min(logs.size() - errors.size(), overlapping_commands_max));
+    std::vector<std::vector<std::byte>> payloads;
+    payloads.reserve(round.size());
+    for (const auto log : round)
+      payloads.push_back(wire::encode_mirror_call(
+          wire::mirror_log_request{.log = log,
+                                   .verb = wire::mirror_log_verb::await_source,
+                                   .offset = static_cast<std::int64_t>(host.request_age_ns())}));
+    const auto replies = co_await host.ask_all(command::mirror_log, std::move(payloads));
+    for (const auto& reply : replies)
+      errors.push_back(reply ? error_code::none
+                       : reply.error().code == errc::throttled
+                           ? error_code::offset_not_available
+                           : error_code::not_leader_or_follower);
+  }
+  errors.resize(logs.size(), error_code::offset_not_available);
+  co_return errors;
+}
+
 } // namespace
 
 task<list_offsets_response> handle_list_offsets(request_context& host,
                                                 const list_offsets_request& request,
                                                 std::int16_t version) {
   constexpr std::int16_t has_newest_record = 7;
+  constexpr std::int16_t has_offset_not_available = 5;
   list_offsets_response answer;
   std::vector<wire::wanted_partition> ends;
   struct place {
     std::size_t topic = 0;
     std::size_t partition = 0;
   };
-  std::vector<place> places; // of the ends, and of records whose epoch is wanted
+  std::vector<place> places;   // of the ends, and of records whose epoch is wanted
+  std::vector<log_id> mirrors; // The ends of these logs are those of their sources.
+  std::vector<std::size_t> mirror_places;
   for (const auto& each : request.topics) {
     co_await host.share_lane();
     auto& topic = answer.topics.emplace_back();
@@ -79,6 +109,11 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
         found = co_await find_newest_record(host, *log);
       const bool of_an_end = one.timestamp == of_end || one.timestamp == of_begin;
       if (found.error == error_code::none && (of_an_end || found.offset >= 0)) {
+        if (one.timestamp == of_end &&
+            cluster::end_is_the_sources(find_mirrored(host.view().topics, *log).row)) {
+          mirrors.push_back(*log);
+          mirror_places.push_back(places.size());
+        }
         places.push_back({answer.topics.size() - 1, topic.partitions.size()});
         ends.push_back(wire::wanted_partition::at(*log, position_to_locate(one.timestamp, found)));
       }
@@ -89,7 +124,15 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
     }
   }
   if (!ends.empty()) {
-    const auto found = co_await locate(host, std::move(ends));
+    std::vector<error_code> waits;
+    if (!mirrors.empty())
+      waits = co_await await_sources(host, mirrors);
+    auto found = co_await locate(host, std::move(ends));
+    for (std::size_t i = 0; i < waits.size(); ++i)
+      if (waits[i] == error_code::offset_not_available && version < has_offset_not_available)
+        found[mirror_places[i]].error = error_code::leader_not_available;
+      else if (waits[i] != error_code::none)
+        found[mirror_places[i]].error = waits[i];
     for (std::size_t i = 0; i < places.size(); ++i) {
       auto& to = answer.topics[places[i].topic].partitions[places[i].partition];
       complete_listed_offset(to, found[i], wire::isolation_of(request.isolation_level == 0));
@@ -122,7 +165,7 @@ task<> look_up_epoch_ends(request_context& host, std::span<const epoch_lookup> r
       to.error_code = number_of(wire::kafka::code_of_fetch(end.error().code));
       continue;
     }
-    to.leader_epoch = epoch_of(end->ended_term());
+    to.leader_epoch = epoch_of(host.view().topics, round[at].wanted.log, end->ended_term());
     to.end_offset = static_cast<std::int64_t>(end->first_record.value);
   }
 }
@@ -154,10 +197,19 @@ handle_offset_for_leader_epoch(request_context& host,
       to.error_code = number_of(why);
       if (why != error_code::none || one.leader_epoch < 0)
         continue;
-      round.push_back({{.log = *log,
-                        .kind = wire::lookup_kind::term_end,
-                        .value = static_cast<std::uint64_t>(one.leader_epoch)},
-                       &to});
+      const auto mirrored = find_mirrored(host.view().topics, *log);
+      const auto end = cluster::end_of_epoch(mirrored.row, mirrored.partition, one.leader_epoch);
+      if (end.what == cluster::epoch_answer::kind::wait) {
+        to.error_code = number_of(error_code::not_leader_or_follower);
+        continue;
+      }
+      if (end.what == cluster::epoch_answer::kind::fixed) {
+        to.leader_epoch = one.leader_epoch;
+        to.end_offset = end.end;
+        continue;
+      }
+      round.push_back(
+          {{.log = *log, .kind = wire::lookup_kind::term_end, .value = end.in_term.value}, &to});
       if (round.size() == overlapping_commands_max) {
         co_await look_up_epoch_ends(host, round);
         round.clear();

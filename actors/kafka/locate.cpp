@@ -9,12 +9,14 @@ namespace lance::actors::kafka {
 
 namespace {
 
-located_record located_by(const wire::partition_answer& answer, bool both_ends) {
+located_record located_by(const wire::partition_answer& answer, bool both_ends,
+                          const topic_directory& topics, log_id log) {
   const auto read = wire::decode_batches(answer, both_ends);
   if (!read)
     return {.error = wire::kafka::code_of(wire::parse_error(as_text(answer.payload)).code)};
   const auto& head = read->batches.head();
-  return {error_code::none, head.next, head.start_record, epoch_of(term{head.leader_epoch}),
+  return {error_code::none, head.next, head.start_record,
+          epoch_of(topics, log, term{head.leader_epoch}),
           read->ends ? std::optional{read->ends->stable} : std::nullopt};
 }
 
@@ -44,7 +46,8 @@ locate(request_context& host, std::vector<wire::wanted_partition> partitions, bo
       const auto answer = (*view)[at];
       if (answer.partition >= count)
         break;
-      found[from + answer.partition] = located_by(answer, wanted.both_ends);
+      found[from + answer.partition] = located_by(answer, wanted.both_ends, host.view().topics,
+                                                  wanted.partitions[answer.partition].log);
     }
   }
   co_return found;

@@ -62,7 +62,9 @@ std::optional<node_id> leader_of(request_context& host, log_id log) {
 // Behind one address each connection may reach another node, which calls itself the leader. A
 // client that got a lower epoch from it would discard its metadata as outdated.
 std::int32_t leader_epoch_of(request_context& host, log_id log) {
-  return host.stands_alone() ? no_epoch : epoch_of(find_leader(host.view(), log).in_term);
+  return host.stands_alone()
+             ? no_epoch
+             : epoch_of(host.view().topics, log, find_leader(host.view(), log).in_term);
 }
 
 namespace {
@@ -79,7 +81,7 @@ partition_response describe(request_context& host, std::size_t index, log_id log
   const auto leader = find_leader(node, log);
   auto replicas = find_replicas(node, log, leader);
   one.leader_id = leader.node ? reachable(host, leader.node)->value : -1;
-  one.leader_epoch = epoch_of(leader.in_term);
+  one.leader_epoch = epoch_of(node.topics, log, leader.in_term);
   one.error_code = number_of(leader.node ? error_code::none : error_code::leader_not_available);
   one.replica_nodes = std::move(replicas.all);
   one.isr_nodes = std::move(replicas.in_sync);
@@ -92,7 +94,7 @@ topic_response describe(request_context& host, topic_id id) {
   const auto& known = *node.topics.find(id);
   topic_response topic;
   topic.name = host.keep(known.name);
-  topic.topic_id = uuid_of(id, node.nodes.cluster);
+  topic.topic_id = uuid_of(id, node.nodes.cluster, node.topics);
   for (std::size_t i = 0; i < known.logs.size(); ++i)
     topic.partitions.push_back(describe(host, i, known.logs[i]));
   if (topic.partitions.empty()) // it is being made
@@ -164,7 +166,7 @@ std::vector<known_broker> brokers_of(request_context& host, bool names_topics) {
 // Returns the topic that has this id, if the client may see it.
 std::optional<topic_id> visible_topic(request_context& host, const uuid& asked) {
   const auto node = host.view();
-  const auto id = topic_of(asked, node.nodes.cluster);
+  const auto id = topic_of(asked, node.nodes.cluster, node.topics);
   const auto* known = id ? node.topics.find(*id) : nullptr;
   return known != nullptr && host.may_describe(known->name) ? id : std::nullopt;
 }

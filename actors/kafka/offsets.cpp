@@ -215,7 +215,8 @@ task<> drop_unreached_epochs(request_context& host, std::span<group_state> state
       const auto node = host.view();
       const auto log = node.topics.log_of({at.topic, at.partition});
       if (log && offset.leader_epoch &&
-          std::cmp_greater(*offset.leader_epoch, epoch_of(find_leader(node, *log).in_term))) {
+          std::cmp_greater(*offset.leader_epoch,
+                           epoch_of(node.topics, *log, find_leader(node, *log).in_term))) {
         ends.push_back({.log = *log, .start = wire::partition_end});
         of_ends.push_back(&offset);
       }

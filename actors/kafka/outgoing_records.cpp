@@ -96,6 +96,8 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
   cursor.take(batches * wire::batch_entry_bytes, [&](byte_span some) { entries = some; });
   std::array<std::byte, sizeof no_epoch> epoch;
   wire::kafka::store_be(epoch.data(), epoch_of(in_term));
+  std::array<std::byte, sizeof no_epoch> without_epoch;
+  wire::kafka::store_be(without_epoch.data(), no_epoch);
   auto& payload = payload_;
   std::optional<wire::kafka::batch_head> last_blank;
   // A copy of a compacted log has blank batches for its gaps. The next batch takes the consumer
@@ -119,8 +121,17 @@ void outgoing_records::take(std::span<const byte_span> from, std::uint32_t batch
       overwrite(payload, epoch_at, epoch);
       if (const auto blank = head_if_blank(payload)) {
         last_blank = blank;
+        // A mirror of this log would abort the transaction of a batch that compaction has emptied.
+        if (entry->sparse) {
+          last_blank->producer = -1;
+          last_blank->producer_epoch = -1;
+        }
         continue;
       }
+      // The missing epoch tells a mirror of this log that the batch is committed, and that its
+      // marker may be removed.
+      if (entry->sparse && head_of_batch(payload).transactional)
+        overwrite(payload, epoch_at, without_epoch);
       end_blanks();
       for (const auto& some : payload)
         add(some);

@@ -70,8 +70,8 @@ class request_context {
   [[nodiscard]] virtual task<command_answer> ask(wire::command code,
                                                  std::vector<std::byte> payload) = 0;
   /// Sends up to overlapping_commands_max commands at once, and returns the answers in the order of
-  /// the payloads. The command is offset_lookup, describe_producers, or one that coordinators
-  /// answer.
+  /// the payloads. The command is offset_lookup, describe_producers, mirror_log, or one that
+  /// coordinators answer.
   [[nodiscard]] virtual task<std::vector<command_answer>>
   ask_all(wire::command code, std::vector<std::vector<std::byte>> payloads) = 0;
   /// A pause costs no allocation, and no stack while the turn lasts.
@@ -106,6 +106,8 @@ class request_context {
   /// Returns true if the client's connection is open, and the current request is not older than
   /// `age_ns_max`.
   [[nodiscard]] virtual bool client_waits(std::uint64_t age_ns_max) const = 0;
+  /// Returns a time that has at least passed since the current request came.
+  [[nodiscard]] virtual std::uint64_t request_age_ns() const { return 0; }
   /// Counts an error code of the response in the metrics of the current request.
   virtual void count_error(std::int16_t code) = 0;
   /// Notes the last error of the response for the list of clients. Each name may be empty.

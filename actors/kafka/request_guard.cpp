@@ -34,7 +34,7 @@ auto& refuse_partitions(Topics& to, const Topic& topic, std::int16_t code) {
 /// Returns an empty name if no topic has the id.
 std::string name_of_topic_id(request_context& node, const uuid& id) {
   const auto known = node.view();
-  const auto topic = topic_of(id, known.nodes.cluster);
+  const auto topic = topic_of(id, known.nodes.cluster, known.topics);
   return topic ? known.topics.name_of(*topic) : std::string{};
 }
 

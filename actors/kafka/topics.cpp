@@ -220,8 +220,8 @@ task<> create_one_topic(request_context& node, const creatable_topic& topic, boo
 
 task<> delete_one_topic(request_context& node, delete_topics_response::deletable_topic_result& to) {
   const auto tables = node.view();
-  const auto id =
-      to.name ? tables.topics.find(*to.name) : topic_of(to.topic_id, tables.nodes.cluster);
+  const auto id = to.name ? tables.topics.find(*to.name)
+                          : topic_of(to.topic_id, tables.nodes.cluster, tables.topics);
   if (!id || tables.topics.find(*id) == nullptr) {
     to.error_code = number_of(code_of_missing(tables.tables, error_code::not_controller,
                                               to.name ? error_code::unknown_topic_or_partition
@@ -229,7 +229,7 @@ task<> delete_one_topic(request_context& node, delete_topics_response::deletable
     co_return;
   }
   auto name = tables.topics.name_of(*id);
-  const auto topic_uuid = uuid_of(*id, tables.nodes.cluster);
+  const auto topic_uuid = uuid_of(*id, tables.nodes.cluster, tables.topics);
   const auto bytes = wire::encode_topic_id(*id);
   const auto gone = co_await node.ask(command::delete_topic, {bytes.begin(), bytes.end()});
   if (!gone)

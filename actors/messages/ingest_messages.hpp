@@ -47,8 +47,10 @@ struct incoming_batch {
   std::uint64_t record_time_ms = 0; ///< of such a batch: the greatest time of its records
   bool control = false;             ///< a record of an internal log: takes no stream offsets
   transaction_part transaction = transaction_part::none;
-  bool sparse = false; ///< The record batch may have fewer records than `record_count`.
-  /// A batch's key is the hash of its transactional id; a marker's is its transaction's number.
+  bool sparse = false;   ///< The record batch may have fewer records than `record_count`.
+  bool mirrored = false; ///< A mirror has copied the record batch, which is not judged yet.
+  /// A batch's key is the hash of its transactional id; a marker's is its transaction's number. The
+  /// key of a mirrored batch is the record number at which the log has to end.
   std::uint64_t transaction_key = 0;
   storage::producer_stamp producer; ///< of nobody, or of an idempotent producer
   std::uint32_t first_piece = 0;

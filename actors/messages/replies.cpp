@@ -193,7 +193,7 @@ std::string refusal_text(const read_part& part, log_id log) {
     return wire::error_text(errc::corrupt, damage_sentence(log, part.damaged, part.damaged_end));
   if (part.refusal == errc::unsupported)
     return wire::error_text(errc::unsupported, part.compacted ? reader_needs_gaps : reader_too_old);
-  return refusal_text(part.refusal, log.value);
+  return refusal_text(part.refusal, log.value).append(part.beyond_end ? beyond_end_words : "");
 }
 
 std::vector<std::byte> text_frame(wire::checksum_kind kind, std::string_view text) {

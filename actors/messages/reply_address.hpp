@@ -16,6 +16,7 @@ struct reply_address {
   static constexpr std::uint16_t internal = 0xffff;
   static constexpr std::uint16_t nobody = 0xfffe; ///< waits for no answer
   static constexpr std::uint16_t actor = 0xfffd;  ///< The forwarder answers a node_call.
+  static constexpr std::uint16_t shard = 0xfffc;  ///< The shard's own ingestion awaits a commit.
 };
 
 } // namespace lance::actors

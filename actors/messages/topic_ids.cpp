@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/messages/mirror_view.hpp"
+
 namespace lance::actors::kafka {
 
 namespace {
@@ -28,6 +30,20 @@ wire::kafka::uuid uuid_of(topic_id topic, std::string_view cluster) noexcept {
 std::optional<topic_id> topic_of(const wire::kafka::uuid& id, std::string_view cluster) noexcept {
   const topic_id topic{wire::kafka::load_be<std::uint32_t>(id.data() + number_at)};
   return uuid_of(topic, cluster) == id ? std::optional{topic} : std::nullopt;
+}
+
+wire::kafka::uuid uuid_of(topic_id topic, std::string_view cluster,
+                          const topic_directory& topics) noexcept {
+  const auto& mirrors = topics.mirrors();
+  const auto of_source = mirrors == nullptr ? std::nullopt : mirrors->uuid_of(topic);
+  return of_source ? *of_source : uuid_of(topic, cluster);
+}
+
+std::optional<topic_id> topic_of(const wire::kafka::uuid& id, std::string_view cluster,
+                                 const topic_directory& topics) noexcept {
+  const auto& mirrors = topics.mirrors();
+  const auto mirrored = mirrors == nullptr ? std::nullopt : mirrors->topic_of(id);
+  return mirrored ? mirrored : topic_of(id, cluster);
 }
 
 } // namespace lance::actors::kafka

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "actors/messages/mirrored_logs.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/net/batch_timestamps.hpp"
@@ -261,7 +262,7 @@ bool lwp_protocol::dispatch_ingest(received_bytes& from) {
       return refuse(*route.refusal);
     if (forwarded_.would_be_overtaken(log.value, route.way))
       return false; // the answer that is awaited looks at it again
-    run_ = {log, route};
+    run_ = {log, route, nullptr, refusing_mirror(log) != nullptr};
   }
   const auto standing = run_->route.has_quota ? ask_quota() : quota::within;
   if (standing == quota::held)
@@ -270,7 +271,12 @@ bool lwp_protocol::dispatch_ingest(received_bytes& from) {
     slot.retry_after_ms = static_cast<std::uint32_t>(quota_wait_ms_);
     return refuse(errc::throttled);
   }
-  if (published_) // which may send anything there
+  const bool mirrored = is_mirrored(header);
+  if (mirrored && run_->route.way.at == place::node) // Only the leader's own fetcher may append.
+    return refuse(errc::not_leader);
+  if (!mirrored && run_->refuses_clients)
+    return refuse(errc::forward_failed);
+  if (published_ || mirrored) // The first may send anything there, and the shard judges the second.
     header.format = wire::payload_format::plain;
   const auto records = judge_records(header, slot);
   if (!records)
@@ -284,6 +290,11 @@ bool lwp_protocol::dispatch_ingest(received_bytes& from) {
   const auto pieces = assembler_.pieces();
   auto batch = batch_of(header, kind, line_.client.producer, line_.address(ticket));
   batch.in_runs = true;
+  if (mirrored) {
+    batch.mirrored = true;
+    batch.transaction_key = header.timestamp_ns;
+    batch.producer = {};
+  }
   if (*records)
     take_record_batch(batch, header.format, **records);
   bool taken = false;
@@ -307,6 +318,17 @@ bool lwp_protocol::dispatch_ingest(received_bytes& from) {
     host_.wants_memory(line_);
   }
   return taken;
+}
+
+bool lwp_protocol::is_mirrored(const wire::frame_header& header) const noexcept {
+  return header.format == wire::payload_format::mirrored_batch && line_.client.inner &&
+         line_.client.who != nullptr && line_.client.who->node &&
+         (header.flags & wire::flag::compressed) == 0;
+}
+
+const wire::mirror_topic* lwp_protocol::refusing_mirror(log_id log) const {
+  const auto* row = find_mirrored(host_.view().topics, log).row;
+  return row == nullptr || row->stores_writes() ? nullptr : row;
 }
 
 // The head of a Kafka record batch, nothing of other payloads. The header of a copied batch gets
@@ -518,6 +540,10 @@ bool lwp_protocol::encode(const reply_slot& slot) {
     auto text = slot.retry_after_ms > 0
                     ? wire::error_text(slot.refusal, quota_sentence(slot.retry_after_ms))
                     : batch_refusal_text(slot.refusal, slot.topic);
+    if (slot.refusal == errc::forward_failed)
+      if (const auto* row = refusing_mirror(log_id{slot.topic}))
+        text = wire::error_text(slot.refusal,
+                                mirror_sentence(*row) + "; " + std::string{wire::not_stored});
     if (slot.dated_ahead)
       text = wire::error_text(slot.refusal, dated_ahead_sentence);
     if (published_)

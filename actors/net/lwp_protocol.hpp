@@ -12,6 +12,7 @@
 #include "actors/net/frame_assembler.hpp"
 #include "actors/net/protocol.hpp"
 #include "runtime/formats_in_use.hpp"
+#include "wire/mirror_rows.hpp"
 
 namespace lance::actors {
 
@@ -47,6 +48,10 @@ class lwp_protocol final : public client_protocol {
   [[nodiscard]] client_frame frame() const noexcept {
     return {assembler_.header(), assembler_.kind(), assembler_.pieces(), line_.client.producer};
   }
+  /// Returns true if the frame has a batch that the node's own mirror has copied.
+  [[nodiscard]] bool is_mirrored(const wire::frame_header& header) const noexcept;
+  /// Returns the row of a log that stores no client's batch now, or null.
+  [[nodiscard]] const wire::mirror_topic* refusing_mirror(log_id log) const;
   bool encode(const reply_slot& slot);
   /// Notes an error reply to the request in hand for the list of clients.
   void note_error(std::string_view text, std::optional<log_id> log = {});
@@ -61,7 +66,8 @@ class lwp_protocol final : public client_protocol {
   struct batch_run {
     log_id log;
     batch_route route;
-    frames* to = nullptr; ///< where the last one went
+    frames* to = nullptr;         ///< where the last one went
+    bool refuses_clients = false; ///< The log is a mirror that stores no client's batch now.
   };
   std::optional<batch_run> run_;
   bool published_ = true; // it may be a client of LWP v1, which understands fewer answers

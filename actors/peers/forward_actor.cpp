@@ -617,7 +617,7 @@ bool forward_actor::serve_batch(arrival& what, const wire::frame_header& header)
 void forward_actor::serve_read(const arrival& what, wire::command code, byte_view payload) {
   if (code == wire::command::fetch_partitions)
     return fetch_partitions(what, payload);
-  if (code == wire::command::describe_producers) {
+  if (code == wire::command::describe_producers || code == wire::command::mirror_log) {
     if (what.what.log.value > client_log_max)
       return refuse(what.what, errc::topic_not_found);
     return send(

@@ -9,8 +9,7 @@ namespace {
 wire::producer_info producer_info_of(const storage::producer_row& row, const storage::moment& now) {
   const auto silent_ns = now.elapsed_ns - std::min(row.seen_ns, now.elapsed_ns);
   const auto last_ns = now.wall_ns - std::min(silent_ns, now.wall_ns);
-  const std::uint64_t producer = row.producer == storage::kafka_producer_zero ? 0 : row.producer;
-  wire::producer_info info{.producer = static_cast<std::int64_t>(producer),
+  wire::producer_info info{.producer = storage::kafka_id_of(row.producer),
                            .epoch = static_cast<std::int32_t>(row.epoch),
                            .last_time_ms = static_cast<std::int64_t>(last_ns / ms_in_ns)};
   if (row.count > 0)

@@ -92,6 +92,10 @@ result<fetcher::plan> fetcher::plan_compacted_file(const storage::located_batch&
         !has_room(planned.bytes(), entry))
       break;
     entries_.push_back(entry_for(entry));
+    // The marker of this batch is removed, and a mirror of this log must not wait for it.
+    if (entry.transactional && fetch().record &&
+        request_->isolation == wire::isolation::uncommitted)
+      entries_.back().sparse = true;
     planned.end = byte_offset{planned.end.value + entry.payload_length};
     planned.entry_bytes += wire::batch_entry_bytes;
     reply_->next = entry.original_end();

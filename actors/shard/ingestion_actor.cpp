@@ -7,10 +7,12 @@
 #include "actors/messages/group_logs.hpp"
 #include "actors/shard/acks.hpp"
 #include "actors/shard/record_count.hpp"
+#include "cluster/mirror/mirror_frames.hpp"
 #include "cluster/replica/control_entry.hpp"
 #include "cluster/transactions/ending_entries.hpp"
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
+#include "wire/kafka/record_batch.hpp"
 
 namespace lance::actors {
 
@@ -25,9 +27,22 @@ std::optional<std::uint32_t> records_of(const incoming_batch& batch,
                                         std::span<const byte_view> payload) {
   if (batch.control)
     return 0;
-  if (batch.record_batch)
+  if (batch.record_batch || batch.mirrored)
     return batch.record_count > 0 ? std::optional{batch.record_count} : std::nullopt;
   return count_to_store(payload, batch.record_count, batch.count_promised);
+}
+
+// The payload is a record batch, whose head ends with the number of its records.
+std::uint32_t records_in_batch(std::span<const byte_view> payload) noexcept {
+  std::uint32_t last_four = 0;
+  auto left = wire::kafka::batch_head_bytes;
+  for (const auto piece : payload) {
+    const auto some = piece.first(std::min(left, piece.size()));
+    for (const auto each : some.last(std::min(some.size(), sizeof last_four)))
+      last_four = last_four << 8U | std::to_integer<std::uint32_t>(each);
+    left -= some.size();
+  }
+  return last_four;
 }
 
 std::uint16_t flags_of(const incoming_batch& batch) noexcept {
@@ -81,7 +96,12 @@ caf::behavior ingestion_actor::make_behavior() {
         slot.appender.set_term(led.in_term);
         slot.led_in = led.in_term;
         slot.alone = led.alone;
-        watch_inherited(slot);
+        follow_mirror_row(slot);
+      },
+      [this](mirrors_seen& what) { see_mirrors(std::move(what)); },
+      [this](const appended& what) { take_commit(what); },
+      [this](const leadership_confirmed& what) {
+        mirrors_.requests.confirmed(what.log, what.cookie, what.leads);
       },
       [this](const leads_alone& what) {
         if (const auto found = logs_.find(what.log.value);
@@ -114,7 +134,12 @@ caf::behavior ingestion_actor::make_behavior() {
         stopped_ = what.level == storage::disk_level::stop_writes;
         blocked_ = false;
       },
-      [this](const control_request& request) { describe_producers(request); },
+      [this](const control_request& request) {
+        if (request.code == wire::command::mirror_log)
+          take_mirror_request(request);
+        else
+          describe_producers(request);
+      },
       [this](const shard_idle&) { make_room(); },
       [this](const enforce_retention&) {
         auto rows_left =
@@ -139,6 +164,7 @@ caf::behavior ingestion_actor::make_behavior() {
         seal();           // what was appended is answered by the storage actor
         forget(gone.log.value, errc::topic_not_found);
         absent_.erase(gone.log.value);
+        mirrors_.logs.erase(gone.log);
         send(routes_.storage, std::move(gone));
       },
   };
@@ -155,6 +181,7 @@ void ingestion_actor::forget(std::uint32_t log, errc why) {
       refuse(run.to, log_id{log}, why);
   joining_.fail_log(log_id{log}, why);
   checks_.forget_log(log_id{log});
+  forget_mirrored(slot, why);
   std::erase(touched_, &slot);
   if (slot.holds_buffer)
     std::erase(buffer_holders_, &slot);
@@ -192,6 +219,8 @@ bool ingestion_actor::poll() {
   append_waiting();
   if (calls_due_ns() != never_ns)
     call_coordinators();
+  if (!mirrors_.requests.empty())
+    answer_mirror_requests();
   seal();
   refusals_.send(routes_.networks, 0, context());
   return true;
@@ -276,22 +305,33 @@ std::size_t ingestion_actor::append(std::span<const incoming_batch> run,
   for (std::size_t i = 0; i < run.size(); ++i) {
     const auto& batch = run[i];
     const auto payload = pieces.subspan(batch.first_piece, batch.piece_count);
-    if (batch.transaction == transaction_part::none
-            ? !append(slot, batch, payload, now)
-            : !take_transactional(slot, batch, payload, now))
+    // Raft's own control batches pass, but the deletions of clients do not.
+    if (slot.refuses_clients && !batch.mirrored && (!batch.control || batch.producer.sequence != 0))
+      refuse(batch.from, batch.log, errc::forward_failed);
+    else if (batch.mirrored && !is_open_for_mirror(slot))
+      refuse(batch.from, batch.log, errc::fenced);
+    else if (batch.transaction == transaction_part::none
+                 ? !append(slot, batch, payload, now)
+                 : !take_transactional(slot, batch, payload, now))
       return i;
   }
   return run.size();
 }
 
 void ingestion_actor::refuse_absent(std::span<const incoming_batch> run) {
-  const auto log = run.front().log;
-  const auto absent = absent_.find(log.value);
-  if (absent != absent_.end() && absent->second.why == errc::log_opening &&
-      !std::exchange(absent->second.asked_for, true))
-    send(routes_.storage, log_wanted{log});
+  const auto why = why_absent(run.front().log);
   for (const auto& batch : run)
-    refuse(batch.from, log, absent == absent_.end() ? errc::topic_not_found : absent->second.why);
+    refuse(batch.from, batch.log, why);
+}
+
+// A log that is still to be opened gets its turn earlier.
+errc ingestion_actor::why_absent(log_id log) {
+  const auto absent = absent_.find(log.value);
+  if (absent == absent_.end())
+    return errc::topic_not_found;
+  if (absent->second.why == errc::log_opening && !std::exchange(absent->second.asked_for, true))
+    send(routes_.storage, log_wanted{log});
+  return absent->second.why;
 }
 
 bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
@@ -307,7 +347,8 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
   }
   const bool in_transaction =
       batch.transaction != transaction_part::none; // The caller has judged it.
-  if (batch.producer.producer != 0 && !in_transaction && judge(slot, batch, now))
+  std::uint64_t jump = 0;
+  if (batch.producer.producer != 0 && !in_transaction && judge(slot, batch, now, jump))
     return true;
   if (stopped_ && batch.from.network < reply_address::nobody && !in_transaction) {
     refuse_for_full_disk(slot, batch);
@@ -331,12 +372,18 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
     request.urgent = batch.control
                          ? !controls_.empty() && controls_.front().urgent
                          : is_group_log(batch.log) && cluster::ends_transaction(payload.front());
-  auto sealed_at = slot.appender.append(request);
+  const auto append_now = [&] {
+    return batch.mirrored
+               ? cluster::append_mirrored(slot.appender, request,
+                                          static_cast<std::int64_t>(batch.transaction_key))
+               : slot.appender.append(request);
+  };
+  auto sealed_at = append_now();
   if (!sealed_at && sealed_at.error().code == errc::exhausted) {
     // Either the last runs are not collected, or the pool is dry, or a grant is under way.
     seal();
     make_room();
-    sealed_at = slot.appender.append(request);
+    sealed_at = append_now();
   }
   if (!sealed_at) {
     if (sealed_at.error().code == errc::exhausted) {
@@ -354,26 +401,34 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
   }
   if (batch.from.network != reply_address::nobody) {
     const auto& header = sealed_at->header;
-    const pending_ack ack{batch.from, header.number, 0, header.first_record, 1,
-                          *records,   in_transaction};
+    const pending_ack ack{batch.from,
+                          header.number,
+                          0,
+                          header.first_record,
+                          1,
+                          *records,
+                          in_transaction || batch.mirrored};
     if (!batch.in_runs || slot.acks.empty() || !extend(slot.acks.back(), ack))
       slot.acks.push(ack);
   }
-  touch(slot);
-  if (slot.appender.holds_buffer() && !std::exchange(slot.holds_buffer, true))
-    buffer_holders_.push_back(&slot);
+  note_appended(slot);
+  if (jump != 0)
+    report_jump(batch, jump);
   if (batch.from.network != reply_address::internal && !batch.control) {
-    metrics_.add(counter::records_ingested, *records);
+    // The record numbers of a mirror's gap are no records, and may be billions.
+    metrics_.add(counter::records_ingested, batch.mirrored ? records_in_batch(payload) : *records);
     metrics_.add(counter::bytes_ingested, batch.payload_bytes);
   }
   return true;
 }
 
-bool ingestion_actor::judge(log_slot& slot, const incoming_batch& batch,
-                            const storage::moment& now) {
+bool ingestion_actor::judge(log_slot& slot, const incoming_batch& batch, const storage::moment& now,
+                            std::uint64_t& jump) {
   const auto judged =
       slot.appender.judge(batch.producer, now.elapsed_ns, runtime::level_of(options_.formats));
-  if (judged.verdict != storage::producer_verdict::fresh) {
+  if (judged.verdict == storage::producer_verdict::gap)
+    jump = find_jump(slot, batch).value_or(0);
+  if (judged.verdict != storage::producer_verdict::fresh && jump == 0) {
     answer_judged(slot, batch, judged);
     return true;
   }
@@ -432,6 +487,12 @@ void ingestion_actor::refuse_for_full_disk(const log_slot& slot, const incoming_
 void ingestion_actor::touch(log_slot& slot) {
   if (!std::exchange(slot.touched, true))
     touched_.push_back(&slot);
+}
+
+void ingestion_actor::note_appended(log_slot& slot) {
+  touch(slot);
+  if (slot.appender.holds_buffer() && !std::exchange(slot.holds_buffer, true))
+    buffer_holders_.push_back(&slot);
 }
 
 void ingestion_actor::make_room() {
@@ -511,6 +572,8 @@ void ingestion_actor::refuse(const reply_address& to, log_id log, errc why) {
                                             controls_.front().what.deletes_before.has_value()});
     return;
   }
+  if (to.network == reply_address::shard) // forget_mirrored() fails the request that waits.
+    return;
   if (to.network == reply_address::internal) {
     send(is_group_log(log) ? routes_.groups : routes_.metadata,
          appended{log, to.ticket, batch_number{}, false, why});

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -16,11 +17,15 @@
 #include "actors/messages/control_request.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "actors/messages/messages.hpp"
+#include "actors/messages/mirror_messages.hpp"
 #include "actors/messages/node_call_messages.hpp"
+#include "actors/messages/state_messages.hpp"
 #include "actors/shard/joining_batches.hpp"
 #include "actors/shard/log_finder.hpp"
+#include "actors/shard/mirror_requests.hpp"
 #include "actors/shard/outcome_post.hpp"
 #include "actors/shard/transaction_checks.hpp"
+#include "cluster/mirror/mirror_rules.hpp"
 #include "runtime/lane.hpp"
 #include "runtime/metrics.hpp"
 #include "storage/disk/ring.hpp"
@@ -80,9 +85,11 @@ class ingestion_actor final : public runtime::resident_actor<>, private runtime:
     std::optional<storage::segment_id> ended; ///< the storage actor hears it behind the last run
     std::uint64_t received_ns = 0;
     term led_in;
-    bool alone = false;     ///< no other node could lead it
-    bool held = false;      ///< another node is about to lead it
-    bool held_owed = false; ///< and the storage actor hears so behind the last run
+    bool alone = false;               ///< no other node could lead it
+    bool held = false;                ///< another node is about to lead it
+    bool held_owed = false;           ///< and the storage actor hears so behind the last run
+    bool refuses_clients = false;     ///< The log is a mirror that stores no client's change now.
+    bool checks_transactions = false; ///< checks_ watches the log's open transactions.
   };
 
   bool append_waiting();
@@ -96,13 +103,18 @@ class ingestion_actor final : public runtime::resident_actor<>, private runtime:
   /// True when the batch is done with.
   bool append(log_slot& slot, const incoming_batch& batch, std::span<const byte_view> payload,
               const storage::moment& now);
-  /// True when a batch of an idempotent producer is done with: here already, or refused.
-  bool judge(log_slot& slot, const incoming_batch& batch, const storage::moment& now);
+  /// True when a batch of an idempotent producer is done with: here already, or refused. A fresh
+  /// batch may skip `jump` sequences after a fail-over.
+  bool judge(log_slot& slot, const incoming_batch& batch, const storage::moment& now,
+             std::uint64_t& jump);
   /// Acknowledges or refuses a batch that is not fresh.
   void answer_judged(log_slot& slot, const incoming_batch& batch,
                      const storage::producer_judgement& judged);
   void refuse_for_full_disk(const log_slot& slot, const incoming_batch& batch);
   void touch(log_slot& slot);
+  void note_appended(log_slot& slot);
+  /// Returns why this shard takes nothing for a log that has no slot.
+  [[nodiscard]] errc why_absent(log_id log);
   void forget(std::uint32_t log, errc why);
   void seal();
   /// Adds the log's runs to `message`, which may be empty. Returns false if no message is free.
@@ -137,6 +149,36 @@ class ingestion_actor final : public runtime::resident_actor<>, private runtime:
   void describe_producers(const control_request& request);
   void expired(std::uint64_t) override { feed(this); }
 
+  // -- mirrors (ingestion_mirrors.cpp)
+  void see_mirrors(mirrors_seen what);
+  void follow_mirror_row(log_slot& slot);
+  [[nodiscard]] bool is_open_for_mirror(const log_slot& slot) const;
+  void forget_mirrored(const log_slot& slot, errc why);
+  [[nodiscard]] std::optional<std::uint64_t> find_jump(const log_slot& slot,
+                                                       const incoming_batch& batch) const;
+  void report_jump(const incoming_batch& batch, std::uint64_t sequences);
+  void take_mirror_request(const control_request& request);
+  result<> carry_out(log_slot& slot, const wire::mirror_log_request& asked, std::uint64_t cookie);
+  result<> trim_mirrored(log_slot& slot, const wire::mirror_log_request& asked,
+                         std::uint64_t cookie);
+  void take_commit(const appended& what);
+  [[nodiscard]] bool may_answer(const mirror_requests::request& what) const;
+  void answer_mirror_requests();
+  void answer_mirror_request(const mirror_requests::answer& what);
+
+  struct mirror_state {
+    /// This state of a log outlives its terms, and ends with the log.
+    struct of_log {
+      cluster::mirror_permit permit{};
+      std::uint64_t trim_cookie = 0; ///< The deletion of this request may be uncommitted.
+    };
+    mirrors_seen seen{};
+    std::map<log_id, of_log> logs{};
+    mirror_requests requests{};
+    std::uint64_t last_cookie = 0;
+    event_limit jump_lines;
+  };
+
   const ingestion_options options_;
   ingestion_memory& memory_;
   runtime::metric_set& metrics_;
@@ -158,6 +200,7 @@ class ingestion_actor final : public runtime::resident_actor<>, private runtime:
   outcome_post refusals_;
   joining_batches joining_;
   transaction_checks checks_;
+  mirror_state mirrors_;
   event_limit missing_markers_;
   event_limit full_lines_; // of producers for which there is no room
   bool stopped_ = false;   // the disk is too full for clients' batches

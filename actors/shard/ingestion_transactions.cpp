@@ -39,6 +39,10 @@ ingestion_actor::admission ingestion_actor::append_in_transaction(
     refuse(batch.from, batch.log, errc::not_leader);
     return admission::done;
   }
+  if (slot.refuses_clients) { // A return has begun to hold the log while the batch was joining.
+    refuse(batch.from, batch.log, errc::forward_failed);
+    return admission::done;
+  }
   const auto judged = slot.appender.judge_transactional(
       batch.producer, joined, batch.transaction == transaction_part::joining, now.elapsed_ns);
   const partition_producer key{batch.log, batch.producer.producer};

@@ -7,7 +7,7 @@ namespace lance::actors {
 namespace {
 
 wire::join_transaction_request join_request_of(const incoming_batch& batch) {
-  return {.producer = static_cast<std::int64_t>(batch.producer.producer),
+  return {.producer = storage::kafka_id_of(batch.producer.producer),
           .epoch = static_cast<std::int16_t>(batch.producer.epoch),
           .kind = batch.transaction == transaction_part::joining ? wire::join_kind::add
                                                                  : wire::join_kind::verify,

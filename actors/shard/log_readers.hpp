@@ -112,6 +112,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   void read_on(log_watches::watch& fetch);
   void send_parts(log_watches::watch& fetch);
   [[nodiscard]] bool waits_in_vain(const log_watches::watch& fetch);
+  [[nodiscard]] bool lies_beyond_end(const read_request& request, errc refusal);
   bool part_is(const read_request& request, read_part::outcome became, errc refusal = {});
   void part_fetched(fetcher& by);
 

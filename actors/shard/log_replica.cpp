@@ -410,7 +410,7 @@ void log_replica::report_confirmation() {
   const bool confirmed = leads_ && led_at(confirmation_->asked_ns);
   if (!confirmed && leads_)
     return; // The followers' answers settle the log again.
-  shard_.send(shard_.user_of(log_.id),
+  shard_.send(shard_.confirmer_of(log_.id),
               leadership_confirmed{log_.id, confirmation_->cookie, confirmed});
   confirmation_.reset();
 }

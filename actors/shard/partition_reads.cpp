@@ -211,6 +211,16 @@ bool log_readers::waits_in_vain(const log_watches::watch& fetch) {
   return shard_.now_ns() > fetch.now.began_ns + confirm_patience_ns;
 }
 
+// The log may have grown since the refusal, so its start decides.
+bool log_readers::lies_beyond_end(const read_request& request, errc refusal) {
+  const auto* data = request.fetch();
+  if (refusal != errc::offset_out_of_range || data == nullptr || !data->record)
+    return false;
+  const auto* log = shard_.find(request.log);
+  return log != nullptr && log->files != nullptr &&
+         *data->record >= log->replica.visible().first_of(*log->files);
+}
+
 // `request` may be gone afterwards. True, as of serve().
 bool log_readers::part_is(const read_request& request, read_part::outcome became, errc refusal) {
   if (auto* fetch = watches_.find(fetch_of(request))) {
@@ -218,6 +228,7 @@ bool log_readers::part_is(const read_request& request, read_part::outcome became
     part.at = *request.part;
     part.became = became;
     part.refusal = refusal;
+    part.beyond_end = lies_beyond_end(request, refusal);
     fetch->now.reply->parts.push_back(part);
     read_on(*fetch);
   }
@@ -239,6 +250,7 @@ void log_readers::part_fetched(fetcher& by) {
                 : later     ? read_part::outcome::nothing
                             : read_part::outcome::refused;
   part.refusal = answer.refusal;
+  part.beyond_end = !answer.done && lies_beyond_end(by.request(), answer.refusal);
   part.compacted = answer.compacted;
   part.next = answer.next;
   part.end = answer.end;

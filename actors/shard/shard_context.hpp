@@ -70,6 +70,10 @@ struct shard_context final : private catch_up_host {
   [[nodiscard]] caf::actor self() { return caf::actor_cast<caf::actor>(&actor); }
   /// The actor that appends to an internal log, and reads it.
   [[nodiscard]] const caf::actor& user_of(log_id internal) const noexcept;
+  /// Returns the actor that asks whether this node leads the log. Ingestion asks for mirrors.
+  [[nodiscard]] const caf::actor& confirmer_of(log_id log) const noexcept {
+    return log.value <= client_log_max ? routes.ingestion : user_of(log);
+  }
   /// The actor has another turn, although no message comes.
   void turn_again() noexcept { has_turn.exchange(true, std::memory_order_relaxed); }
 

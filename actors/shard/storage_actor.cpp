@@ -116,7 +116,8 @@ caf::behavior storage_actor::make_behavior() {
         if (auto* log = shard_.find(asked.log))
           log->replica.confirm_leadership(asked.cookie);
         else
-          send(shard_.user_of(asked.log), leadership_confirmed{asked.log, asked.cookie, false});
+          send(shard_.confirmer_of(asked.log),
+               leadership_confirmed{asked.log, asked.cookie, false});
       },
       [this](const reports_wanted&) { shard_.reports->report_all(); },
       // -- logs
@@ -298,8 +299,9 @@ void storage_actor::answer(const pending_ack& ack, log_id log, bool durable, err
   const auto& to = ack.to;
   if (refusal == errc::outcome_unknown)
     shard_.metrics.add(counter::quorum_failures);
-  if (to.network == reply_address::internal) {
-    send(shard_.user_of(log), appended{log, to.ticket, ack.batch, durable, refusal});
+  if (to.network == reply_address::internal || to.network == reply_address::shard) {
+    send(to.network == reply_address::shard ? shard_.routes.ingestion : shard_.user_of(log),
+         appended{log, to.ticket, ack.batch, durable, refusal});
     return;
   }
   answers_.add(to, {.done = durable,

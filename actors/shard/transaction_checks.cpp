@@ -1,12 +1,14 @@
 #include "actors/shard/transaction_checks.hpp"
 
+#include "storage/format/producer_table.hpp"
+
 namespace lance::actors {
 
 namespace {
 
 node_call call_to_check(std::uint64_t cookie, const partition_producer& key,
                         const transaction_checks::transaction& which) {
-  const wire::join_transaction_request check{.producer = static_cast<std::int64_t>(key.producer),
+  const wire::join_transaction_request check{.producer = storage::kafka_id_of(key.producer),
                                              .epoch = static_cast<std::int16_t>(which.epoch),
                                              .kind = wire::join_kind::check,
                                              .number = which.number,

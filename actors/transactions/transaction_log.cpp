@@ -75,7 +75,7 @@ void transaction_log::confirm_leadership(std::uint64_t cookie) {
 bool transaction_log::serves(command code) noexcept {
   return code == command::transaction_request || code == command::join_transaction ||
          code == command::list_transactions || code == command::describe_transaction ||
-         code == command::abort_transaction;
+         code == command::abort_transaction || code == command::import_transaction;
 }
 
 void transaction_log::handle(const control_request& request) {
@@ -96,6 +96,11 @@ result<> transaction_log::dispatch(const control_request& request) {
     return wire::from_bytes<wire::transaction_name>(request.payload).map([&](const auto& name) {
       coordinator_.abort(ticket_for(request.from), name.id);
     });
+  case command::import_transaction:
+    return wire::decode_mirror_call<wire::imported_transaction>(request.payload)
+        .map([&](const auto& imported) {
+          coordinator_.import_row(*imports_.insert(ticket_for(request.from)).first, imported);
+        });
   default:
     return list(request);
   }
@@ -155,7 +160,26 @@ void transaction_log::reply_to(std::uint64_t ticket, byte_view payload) {
   host_.reply(waiting.mapped(), command::transaction_reply, payload);
 }
 
+void transaction_log::answer_import(std::uint64_t ticket, wire::kafka::error_code outcome) {
+  using wire::kafka::error_code;
+  const auto waiting = tickets_.extract(ticket);
+  LANCE_CHECK(!waiting.empty(), ticket);
+  const auto& to = waiting.mapped();
+  if (outcome == error_code::none)
+    host_.reply(to, command::topic_response, {});
+  else if (outcome == error_code::invalid_request)
+    host_.refuse(to, errc::invalid_request,
+                 "the transactional id has an invalid name, producer id or epoch");
+  else if (outcome == error_code::throttling_quota_exceeded)
+    host_.refuse(to, errc::throttled,
+                 "there is no memory for more transactional ids; raise node.memory_bytes");
+  else
+    host_.refuse(to, errc::forward_failed, "the transaction's coordinator has changed; try again");
+}
+
 void transaction_log::answer(std::uint64_t ticket, const wire::transaction_reply& reply) {
+  if (imports_.erase(ticket) > 0)
+    return answer_import(ticket, reply.error);
   reply_to(ticket, wire::to_bytes(reply));
 }
 

@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <random>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -122,6 +123,7 @@ class transaction_log final : private state_machine, private cluster::transactio
   result<> list(const control_request& request);
   [[nodiscard]] std::uint64_t ticket_for(const reply_address& to);
   void reply_to(std::uint64_t ticket, byte_view payload);
+  void answer_import(std::uint64_t ticket, wire::kafka::error_code outcome);
   [[nodiscard]] bool is_deleted(log_id partition);
 
   internal_log& log_;
@@ -134,6 +136,7 @@ class transaction_log final : private state_machine, private cluster::transactio
   cluster::transaction_coordinator coordinator_{table_, *this};
   std::uint64_t serial_ = 0;
   std::unordered_map<std::uint64_t, reply_address> tickets_;
+  std::set<std::uint64_t> imports_; // These tickets belong to ImportTransaction.
   std::unordered_map<std::uint64_t, sent_marker> markers_; // Markers outlive their term.
   std::map<log_id, missing_partition> missing_;
   std::random_device chance_;

@@ -12,8 +12,8 @@ namespace {
 /// Checks what the members of an entry say about each other.
 struct transaction_entry_validator {
   bool operator()(const transaction_row& row) const {
-    if (row.id.empty() || row.revision == 0 || row.producer <= 0 || row.epoch < 0 ||
-        row.epoch == exhausted_epoch || row.timeout_ms <= 0 || row.begin_ms < -1 ||
+    if (row.id.empty() || row.revision == 0 || row.producer < (row.is_imported() ? 0 : 1) ||
+        row.epoch < 0 || row.epoch == exhausted_epoch || row.timeout_ms <= 0 || row.begin_ms < -1 ||
         row.changed_ms < 0)
       return false;
     if (row.decision && (row.decision->producer <= 0 || row.decision->epoch < 0))

@@ -24,6 +24,10 @@ inline constexpr std::size_t transaction_rows_per_entry = 1'000;
 /// Only a marker has this epoch. The client gets a new producer id instead.
 inline constexpr std::int16_t exhausted_epoch = std::numeric_limits<std::int16_t>::max();
 
+/// A row has this number for its cluster if a cut-over has imported it from the source of a mirror.
+/// Such a row only answers repeated ends, until a producer initializes the id.
+inline constexpr std::uint64_t imported_cluster = 0x6465'7472'6f70'6d69;
+
 /// Deadlines follow the steady clock. Rows have the wall clock's time, which outlasts a restart.
 struct transaction_time {
   std::uint64_t steady_ns = 0;
@@ -77,6 +81,7 @@ struct transaction_row {
     return state == wire::transaction_state::committing ||
            state == wire::transaction_state::aborting;
   }
+  [[nodiscard]] bool is_imported() const noexcept { return cluster == imported_cluster; }
   [[nodiscard]] bool is_open() const noexcept { return is_ongoing() || is_decided(); }
 
   static void layout(auto& self, auto& io) {

@@ -49,6 +49,10 @@ class transaction_coordinator {
   void request(std::uint64_t ticket, wire::transaction_request asked);
   void join(std::uint64_t ticket, wire::join_transaction_request asked);
   void abort(std::uint64_t ticket, const std::string& id);
+  /// Takes ImportTransaction. The answer is THROTTLING_QUOTA_EXCEEDED without room for the id.
+  void import_row(std::uint64_t ticket, const wire::imported_transaction& imported) {
+    enqueue(imported.id, ticket, imported);
+  }
 
   /// `applied` says that the entry is committed, and that the table has accepted it. Otherwise its
   /// outcome may be unknown.

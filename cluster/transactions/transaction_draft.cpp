@@ -40,6 +40,8 @@ transaction_answer error_answer(const transaction_input& request, wire::kafka::e
 transaction_verdict transaction_draft::judge(const transaction_input& request) {
   if (const auto* join = std::get_if<wire::join_transaction_request>(&request))
     return join->kind == wire::join_kind::check ? check(*join) : join_transaction(*join);
+  if (const auto* imported = std::get_if<wire::imported_transaction>(&request))
+    return import_row(*imported);
   const auto* of_client = std::get_if<wire::transaction_request>(&request);
   if (of_client == nullptr)
     return abort_by_operator();
@@ -212,6 +214,8 @@ transaction_verdict transaction_draft::end_transaction(const wire::transaction_r
   const auto error = validate_producer(request.producer, request.epoch);
   if (!exists())
     return failure(error);
+  if (row().is_imported())
+    return end_imported(request);
   if (is_inherited()) {
     // A decided commit outlasts a recovery. A request of the row's own epoch may mean a later
     // transaction, whose row was lost.
@@ -306,12 +310,56 @@ void transaction_draft::complete() {
   context_.free_bytes -= memory_of(next);
 }
 
+// -- rows of a mirror's source ---------------------------------------------------------------
+
+transaction_verdict transaction_draft::import_row(const wire::imported_transaction& imported) {
+  using state = wire::transaction_state;
+  if (!wire::valid_group_name(imported.id) || imported.producer < 0 || imported.epoch < 0)
+    return failure(error_code::invalid_request);
+  if (exists() && !row().is_imported())
+    return success();
+  if (!exists() && !context_.admits_id)
+    return failure(error_code::throttling_quota_exceeded);
+  auto& next = edit();
+  next.id = imported.id;
+  next.cluster = imported_cluster;
+  next.producer = imported.producer;
+  next.epoch = std::min<std::int16_t>(imported.epoch, exhausted_epoch - 1);
+  next.state = !imported.ended      ? state::empty
+               : imported.committed ? state::committed
+                                    : state::aborted;
+  next.timeout_ms = std::max(imported.timeout_ms, 1);
+  return success();
+}
+
+// The row does not say which protocol has ended the transaction. The older one keeps the epoch, and
+// version 5 raises it, so only a request of that version may have the previous epoch.
+transaction_verdict
+transaction_draft::end_imported(const wire::transaction_request& request) const {
+  using state = wire::transaction_state;
+  const bool repeats =
+      request.producer == row().producer &&
+      (request.epoch == row().epoch ||
+       (request.bumps_epoch && request.epoch + 1 == row().epoch && row().state != state::empty));
+  if (!repeats)
+    return failure(validate_producer(request.producer, request.epoch));
+  if (row().state == (request.commit ? state::committed : state::aborted))
+    return success();
+  // A running producer aborts a transaction that could not begin here. It needs a new epoch.
+  return failure(request.commit ? error_code::invalid_txn_state
+                                : error_code::invalid_producer_id_mapping);
+}
+
 // -- the row ---------------------------------------------------------------------------------
 
 wire::kafka::error_code transaction_draft::validate_producer(std::int64_t producer,
                                                              std::int16_t epoch) const {
   if (!exists())
     return error_code::invalid_producer_id_mapping;
+  if (row().is_imported()) // Clients recover from a wrong mapping, but not from a fence.
+    return producer == row().producer && epoch < row().epoch
+               ? error_code::producer_fenced
+               : error_code::invalid_producer_id_mapping;
   if (producer == row().producer)
     return epoch == row().epoch && !is_inherited() ? error_code::none : error_code::producer_fenced;
   return row().decision && producer == row().decision->producer

@@ -15,12 +15,13 @@
 
 #include "cluster/transactions/transaction.hpp"
 #include "cluster/transactions/transaction_host.hpp"
+#include "wire/mirror_calls.hpp"
 
 namespace lance::cluster {
 
 /// A request that has only a name is an operator's abort.
-using transaction_input =
-    std::variant<wire::transaction_request, wire::join_transaction_request, wire::transaction_name>;
+using transaction_input = std::variant<wire::transaction_request, wire::join_transaction_request,
+                                       wire::transaction_name, wire::imported_transaction>;
 using transaction_answer = std::variant<wire::transaction_reply, wire::join_transaction_reply>;
 
 /// Returns an answer with only this error, of the type that the request needs.
@@ -79,6 +80,8 @@ class transaction_draft {
   transaction_verdict end_ongoing(const wire::transaction_request& request);
   transaction_verdict join_transaction(const wire::join_transaction_request& request);
   transaction_verdict abort_by_operator();
+  transaction_verdict import_row(const wire::imported_transaction& imported);
+  [[nodiscard]] transaction_verdict end_imported(const wire::transaction_request& request) const;
   [[nodiscard]] transaction_verdict repeat_end(bool commit) const;
   [[nodiscard]] transaction_verdict check(const wire::join_transaction_request& request);
 

@@ -9,7 +9,11 @@ namespace lance::cluster {
 
 namespace {
 
+// An imported row counts as one without a producer id, because two sources may have issued the
+// same id.
 std::pair<std::int64_t, std::int64_t> producer_ids_of(const transaction_row& row) noexcept {
+  if (row.is_imported())
+    return {-1, -1};
   return {row.producer, row.decision ? row.decision->producer : row.producer};
 }
 

@@ -82,6 +82,7 @@ enum class error_code : std::int16_t {
   group_subscribed_to_topic = 86,
   invalid_record = 87,
   unstable_offset_commit = 88,
+  throttling_quota_exceeded = 89,
   producer_fenced = 90,
   resource_not_found = 91,
   duplicate_resource = 92,

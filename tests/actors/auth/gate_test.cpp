@@ -156,6 +156,8 @@ const std::map<command, needs> table{
     {command::join_transaction, needs::being_a_node},
     {command::commit_in_transaction, needs::group},
     {command::settle_offsets, needs::being_a_node},
+    {command::mirror_log, needs::being_a_node},
+    {command::import_transaction, needs::being_a_node},
     {command::list_transactions, needs::knowing},
     {command::abort_transaction, needs::group},
     {command::describe_transaction, needs::any},

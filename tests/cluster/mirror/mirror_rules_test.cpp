@@ -1,0 +1,48 @@
+#include "cluster/mirror/mirror_rules.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace lance::cluster::rules_testing {
+
+TEST_CASE("mirror rules: a permit holds for one term, and a seal outdates earlier revisions") {
+  mirror_permit permit;
+  CHECK(permit.open(term{2}, term{3}, 1).error().code == errc::fenced);
+  REQUIRE(permit.open(term{3}, term{3}, 1));
+  CHECK(permit.is_open(term{3}));
+  CHECK_FALSE(permit.is_open(term{4}));
+  permit.seal(term{3}, 5);
+  CHECK_FALSE(permit.is_open(term{3}));
+  CHECK_FALSE(permit.open(term{3}, term{3}, 5));
+  CHECK(permit.open(term{3}, term{3}, 6));
+}
+
+TEST_CASE("mirror rules: a write waits, is forwarded or is stored by the topic's state") {
+  wire::mirror_topic row;
+  CHECK(judge_write(nullptr, true) == mirror_write::store);
+  CHECK(judge_write(&row, true) == mirror_write::wait);
+  row.state = wire::mirror_state::forwarding;
+  CHECK(judge_write(&row, true) == mirror_write::forward);
+  CHECK(judge_write(&row, false) == mirror_write::wait);
+  CHECK_FALSE(checks_transactions(&row));
+  row.state = wire::mirror_state::returning;
+  CHECK(judge_write(&row, true) == mirror_write::store);
+  CHECK(checks_transactions(&row));
+  row.step = wire::mirror_step::holding;
+  CHECK(judge_write(&row, true) == mirror_write::wait);
+}
+
+TEST_CASE("mirror rules: the source's epochs end at the fork, and replaced ones where logs part") {
+  using kind = epoch_answer::kind;
+  wire::mirror_topic row{
+      .epoch_base = 2000, .first_epoch_base = 1000, .partitions = {{.fork = 70, .parted = 40}}};
+  CHECK(shown_epoch(&row, term{3}) == 2003);
+  CHECK(shown_epoch(nullptr, term{3}) == 3);
+  CHECK(end_of_epoch(&row, 0, 2003).in_term == term{3});
+  CHECK(end_of_epoch(&row, 0, 1003).end == 40);
+  CHECK(end_of_epoch(&row, 0, 7).what == kind::wait);
+  row.state = wire::mirror_state::own;
+  CHECK(end_of_epoch(&row, 0, 7).end == 70);
+  CHECK(end_of_epoch(&row, 1, 7).what == kind::by_term);
+}
+
+} // namespace lance::cluster::rules_testing
