@@ -17,7 +17,7 @@
 
 namespace lance::wire {
 
-/// Hello names this feature if the server knows the commands.
+/// Hello names this feature from format level 5 on, when each node knows the commands.
 inline constexpr const char* mirrors_feature = "mirrors";
 
 enum class mirror_verb : std::uint8_t {

@@ -423,7 +423,8 @@ void metadata_actor::handle(control_request& request) {
       answer.features.emplace_back(wire::copied_batches_feature);
     if (directory_.formats().level() >= runtime::idle_fetches_level)
       answer.features.emplace_back(wire::idle_fetches_feature);
-    answer.features.emplace_back(wire::mirrors_feature);
+    if (directory_.formats().level() >= runtime::mirrors_level)
+      answer.features.emplace_back(wire::mirrors_feature);
     if (options_.access != nullptr && options_.access->current()->kafka_principals)
       answer.features.emplace_back(cluster::kafka_principals_feature);
     answer.backend = options_.backend;
