@@ -51,6 +51,18 @@ void plain(byte_view payload) {
       [](const auto& value) { return wire::encode(value); });
 }
 
+// Messages without a comparison are compared by their encodings.
+template <auto Decode>
+void by_bytes(byte_view payload) {
+  const auto value = Decode(payload);
+  if (!value)
+    return;
+  const auto encoded = wire::encode(*value);
+  const auto again = Decode(std::as_bytes(std::span{encoded}));
+  LANCE_CHECK(again ? wire::encode(*again) == encoded : again.error().code == errc::too_large,
+              payload.size());
+}
+
 void create_topic(byte_view payload) {
   if (const auto name = wire::decode_create_topic(payload)) {
     LANCE_CHECK(wire::valid_topic_name(*name), name->size());
@@ -187,12 +199,12 @@ constexpr std::array decoders{
     plain<wire::decode_report_tee>,
     plain<wire::decode_tee_list>,
     plain<wire::decode_set_throttles>,
-    plain<wire::decode_change_mirror>,
-    plain<wire::decode_describe_mirrors>,
-    plain<wire::decode_ask_mirror>,
-    plain<wire::decode_mirror_list>,
-    plain<wire::decode_mirror_survey>,
-    plain<wire::decode_missing_page>,
+    by_bytes<wire::decode_change_mirror>,
+    by_bytes<wire::decode_describe_mirrors>,
+    by_bytes<wire::decode_ask_mirror>,
+    by_bytes<wire::decode_mirror_list>,
+    by_bytes<wire::decode_mirror_survey>,
+    by_bytes<wire::decode_missing_page>,
 };
 
 } // namespace

@@ -184,6 +184,14 @@ class Matrix(Auth):
                            "UNKNOWN_MEMBER"),
             "delete_tee": (b'{"topic":"orders","id":9}', {"keeper"}, "UNKNOWN_MEMBER"),
             "report_tee": (b"{}", set(), "done"),  # as report_logs
+            "change_mirror": (b"{}", set(), "done"),
+            "describe_mirrors": (b"{}", everybody, "done"),
+            "ask_mirror": (b"{}", everybody, "INVALID_REQUEST"),
+            "report_mirror": (b"", set(), "done"),
+            "update_mirror": (b"", set(), "done"),
+            "mirror_log": (b"", set(), "done"),
+            "mirror_groups": (b"", set(), "done"),
+            "import_transaction": (b"", set(), "done"),
             # For who administers every topic: the keeper does not.
             "transfer_leadership": (b'{"topic":"orders","partition":0,"node":1}', set(), "done"),
             "drain_node": (b'{"node":1}', set(), "done"),

@@ -1,0 +1,248 @@
+#include "cluster/mirror/mirrors.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "cluster/mirror/mirrors_reports.hpp"
+#include "cluster/mirror/mirrors_rows.hpp"
+#include "cluster/mirror/mirrors_shapes.hpp"
+
+namespace lance::cluster::table_story {
+
+using state = wire::mirror_state;
+using step = wire::mirror_step;
+using verb = wire::mirror_verb;
+
+/// The link `old` copies `orders*`, and has the topic `orders` with two partitions.
+struct linked_tables {
+  mirrors table;
+  metadata topics;
+  topology places;
+
+  linked_tables() {
+    REQUIRE(ask({verb::create, {.name = "old", .from = {"kafka:9092"}, .topics = {"orders*"}}}) ==
+            "");
+    REQUIRE(write({.name = "orders", .revision = 1}) == "");
+    REQUIRE(shape({"orders", 2, {{"retention.ms", "1500"}}}));
+  }
+
+  void apply_all(const std::vector<mirror_entry>& entries) {
+    for (const auto& each : entries)
+      REQUIRE(table.apply(decode_mirror_entry(encode(each)).value()).has_value());
+  }
+  /// This function and the next three return the refusal, or an empty text.
+  std::string ask(const wire::change_mirror_request& asked) {
+    const auto planned = table.plan_change(asked, topics, 1'000);
+    if (!planned)
+      return planned.error().sentence;
+    apply_all(planned->entries);
+    return {};
+  }
+  std::string order(verb what, const std::string& pattern = "orders") {
+    return ask({what, {"old"}, {pattern}});
+  }
+  std::string update(wire::mirror_update asked) {
+    asked.link = "old";
+    std::vector<wire::mirror_note> refused;
+    const auto planned = table.plan_update(asked, topics, refused);
+    if (!planned)
+      return planned.error().sentence;
+    apply_all(*planned);
+    return refused.empty() ? "" : refused.front().trouble.detail;
+  }
+  std::string write(const wire::mirror_topic& next) { return update({.rows = {next}}); }
+
+  /// Returns whether the shape has changed the table of topics.
+  bool shape(const wire::mirror_shape& wanted) {
+    const auto planned = plan_shape(table, {topics, places, node_id{1}, true, 5}, "old", wanted, 1);
+    return planned && *planned && topics.apply(**planned).has_value();
+  }
+  [[nodiscard]] wire::mirror_topic row() const { return *table.topics().at("orders"); }
+  [[nodiscard]] wire::mirror_topic moved(state to, step at, std::size_t forks = 0) const {
+    auto next = row();
+    ++next.revision;
+    next.state = to;
+    next.step = at;
+    next.partitions.assign(forks, {.fork = 10});
+    return next;
+  }
+  void take_over() {
+    REQUIRE(order(verb::failover) == "");
+    REQUIRE(write(moved(state::own, step::none, 2)) == "");
+  }
+  void delete_topic() {
+    REQUIRE(topics.apply(topics.plan_delete(topics.find("orders")->id).value()).has_value());
+    table.topic_deleted("orders");
+  }
+};
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a link is checked, and changed only by its revision") {
+  auto link = *table.find_link("old");
+  CHECK(ask({verb::create, link}) == "");
+  link.rate = 5;
+  CHECK_THAT(ask({verb::create, link}), Catch::Contains("exists already"));
+  CHECK(update({.source_cluster = "abc"}) == "");
+  CHECK_THAT(update({.source_cluster = "xyz"}), Catch::Contains("another source"));
+  CHECK_THAT(ask({verb::set, link}), Catch::Contains("conflict"));
+  ++link.revision;
+  CHECK(ask({verb::set, link}) == "");
+  CHECK(table.find_link("old")->source_cluster == "abc");
+
+  for (const auto* address : {"kafka", ":1", "kafka:0", "kafka:65536", "u:p@kafka:1", "::1:9092"})
+    CHECK_THAT(ask({verb::create, {.name = "b", .from = {address}, .topics = {"*"}}}),
+               Catch::Contains("--from"));
+  CHECK_THAT(ask({verb::create, {.name = "b", .from = {"[::1]:9092"}, .topics = {"!a"}}}),
+             Catch::Contains("--topics"));
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a topic becomes own only from stopping, with all forks") {
+  REQUIRE(order(verb::forward) == "");
+  REQUIRE(order(verb::cutover, "ord*") == "");
+  CHECK(row().earlier == state::forwarding);
+  const auto revision = row().revision;
+  CHECK(order(verb::cutover) == "");
+  CHECK(row().revision == revision);
+  CHECK_THAT(write(moved(state::own, step::none, 2)), Catch::Contains("cannot go"));
+  REQUIRE(write(moved(state::sealing, step::stopping)) == "");
+  CHECK_THAT(write(moved(state::own, step::none, 1)), Catch::Contains("its fork"));
+  CHECK(write(moved(state::own, step::none, 2)) == "");
+  CHECK_THAT(write(moved(state::following, step::none)), Catch::Contains("cannot go"));
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a fail-over overtakes a course, and cannot be undone") {
+  REQUIRE(order(verb::cutover) == "");
+  const auto outdated = moved(state::sealing, step::fencing);
+  REQUIRE(order(verb::failover) == "");
+  CHECK_THAT(write(outdated), Catch::Contains("changed meanwhile"));
+  CHECK_FALSE(table.apply(mirror_topic_kept{outdated}).has_value());
+  CHECK_THAT(write(moved(state::following, step::none)), Catch::Contains("cannot go"));
+  CHECK_FALSE(row().is_fetched());
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a verb changes all selected topics or none") {
+  REQUIRE(write({.name = "orders.b", .revision = 1}) == "");
+  REQUIRE(shape({"orders.b"}));
+  REQUIRE(write(moved(state::stopped, step::none)) == "");
+  CHECK_THAT(order(verb::cutover, "*"), Catch::Contains("topic orders is stopped"));
+  CHECK(table.find_topic("orders.b")->state == state::following);
+  CHECK(ask({verb::cutover, {"old"}, {"*", "!orders"}}) == "");
+  CHECK(table.find_topic("orders.b")->state == state::sealing);
+  CHECK_THAT(order(verb::cutover, "x*"), Catch::Contains("has no topic"));
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a row outlives its link, but not its topic") {
+  REQUIRE(write({.name = "orders.never", .revision = 1}) == "");
+  CHECK_THAT(order(verb::remove), Catch::Contains("lnc mirror cutover"));
+  take_over();
+  REQUIRE(update({.marked = {{wire::mirror_mark_kind::user, "ann"}}}) == "");
+  REQUIRE(order(verb::remove) == "");
+  CHECK(row().link.empty());
+  CHECK(table.topics().size() == 1);
+  CHECK(table.marks_of("old").empty());
+  delete_topic();
+  CHECK(table.topics().empty());
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a link claims names until all its topics are own") {
+  REQUIRE(write({.name = "orders.next", .revision = 1}) == "");
+  CHECK(claim_on(table, "orders.next").what == mirror_creation::wait);
+  CHECK(claim_on(table, "other").what == mirror_creation::free);
+  take_over();
+  CHECK(claim_on(table, "orders.new").what == mirror_creation::ask_source);
+  table.topic_deleted("orders.next");
+  CHECK(claim_on(table, "orders.new").what == mirror_creation::free);
+
+  REQUIRE(topics.apply(topics.plan_create({"orders.new"}, 1).value()).has_value());
+  CHECK_THAT(write({.name = "orders.new", .revision = 1}), Catch::Contains("has a topic"));
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a recopy never replaces a topic of this cluster") {
+  CHECK_THAT(why_not_deleted(table, "orders"), Catch::Contains("'!orders'"));
+  REQUIRE(write(moved(state::stopped, step::none)) == "");
+  CHECK(why_not_deleted(table, "orders").empty());
+  delete_topic();
+  CHECK_FALSE(shape({"orders", 2}));
+  REQUIRE(topics.apply(topics.plan_create({"orders"}, 1).value()).has_value());
+  CHECK_THAT(order(verb::recopy), Catch::Contains("another topic has its name"));
+  CHECK_FALSE(plan_replacement(table, topics, "old", "orders").has_value());
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a snapshot has saved offsets until the recopy ends") {
+  REQUIRE(write(moved(state::stopped, step::none)) == "");
+  REQUIRE(order(verb::recopy) == "");
+  wire::mirror_update many;
+  for (std::uint32_t group = 0; group < 100; ++group) {
+    many.saved.push_back({std::to_string(group), "orders", 0, 5, std::string(4'000, 'm')});
+    many.marked.push_back({wire::mirror_mark_kind::acl, std::string(3'000 + group, 'k')});
+  }
+  many.saved.push_back({"0", "orders", 0, 6});
+  REQUIRE(update(many) == "");
+  REQUIRE(table.saved_offsets()->size() == 100);
+  CHECK(table.saved_offsets()->front().offset == 6);
+
+  mirrors copy;
+  for (int round = 0; round < 2; ++round)
+    for (const auto& each : table.snapshot())
+      REQUIRE(copy.apply(decode_mirror_entry(each).value()).has_value());
+  CHECK((copy == table));
+  CHECK(copy.marks_of("old").size() == 100);
+
+  REQUIRE(write(moved(state::stopped, step::replacing)) == "");
+  delete_topic();
+  REQUIRE(write(moved(state::following, step::restoring)) == "");
+  CHECK(table.saved_offsets() != nullptr);
+  REQUIRE(write(moved(state::following, step::none)) == "");
+  CHECK(table.saved_offsets() == nullptr);
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a shape replaces the settings, but not local ones") {
+  const auto& topic = *topics.find("orders");
+  CHECK(topic.policy.limits->max_age_secs == 2);
+  CHECK_FALSE(shape({"orders", 1, {{"retention.ms", "1500"}}}));
+
+  const wire::topic_policy throttled{.settings = {{"leader.replication.throttled.replicas", "*"}}};
+  CHECK(why_not_changed(table, topic, throttled).empty());
+  CHECK(why_not_changed(table, topic, {.partitions = 2, .replicas = 3}).empty());
+  CHECK_THAT(why_not_changed(table, topic, {.partitions = 3}), Catch::Contains("is a mirror"));
+  CHECK_THAT(why_not_changed(table, topic, {.max_bytes = 1}), Catch::Contains("is a mirror"));
+  REQUIRE(topics.apply(policy_changed{topic.id, throttled}).has_value());
+
+  const wire::mirror_shape compacted{"orders", 3, {{"cleanup.policy", "compact"}}};
+  REQUIRE(shape(compacted));
+  CHECK(topic.policy.partitions == 3);
+  CHECK(topic.policy.limits->max_age_secs == 0);
+  CHECK(wire::value_of(topic.policy.settings, "lance.compact") == "true");
+  CHECK(wire::value_of(topic.policy.settings, "leader.replication.throttled.replicas") == "*");
+  CHECK(
+      (mirror_tables_of(table, topics, places).topics.at("orders").settings == compacted.settings));
+}
+
+TEST_CASE_METHOD(linked_tables, "mirror reports: a new leader does not undo the progress") {
+  mirror_reports reports;
+  const auto tell = [&](std::uint16_t node, const wire::mirror_progress& progress) {
+    reports.take({"old", node_id{node}, {{"orders", 1, 0, {progress}}}}, table, topics, 0);
+  };
+  tell(1, {0, 5, 9, 700});
+  CHECK_FALSE(reports.status_of(row(), topics, false, 0).lag.has_value());
+  tell(1, {1, 3, 3, 800});
+  tell(2, {0, -1, -1, 0, {wire::mirror_cause::unreachable}});
+  const auto status = reports.status_of(row(), topics, false, 0);
+  CHECK(status.lag.value_or(0) == 4);
+  CHECK(status.complete_ms == 700);
+  CHECK(status.trouble.is_set());
+  CHECK_FALSE(reports.status_of(row(), topics, false, 16 * s_in_ns).trouble.is_set());
+}
+
+TEST_CASE_METHOD(linked_tables, "mirror reports: a silent node counts only after it was away") {
+  mirror_reports reports;
+  const std::array nodes{node_id{1}, node_id{2}};
+  reports.take({"old", nodes[0], {{"orders", 1}}}, table, topics, 0);
+  reports.node_is_up(nodes[1], 10 * s_in_ns);
+  CHECK_FALSE(reports.standing_of(row(), nodes, nodes, 11 * s_in_ns).nodes_know);
+  const auto later = reports.standing_of(row(), nodes, nodes, 16 * s_in_ns);
+  CHECK(later.nodes_know);
+  CHECK_FALSE(later.replicas_know);
+  reports.take({"old", nodes[1], {{"orders", 1}}}, table, topics, 0);
+  CHECK(reports.standing_of(row(), nodes, nodes, 0).replicas_know);
+}
+
+} // namespace lance::cluster::table_story
