@@ -170,10 +170,13 @@ struct mirror_group_change {
   bool lowered = false; ///< An offset was lowered to the log's end, so OffsetFetch has to wait.
   bool empty_at_source = false;
   std::vector<mirror_offset> offsets{};
+  /// A release then holds only for a group that was never copied, or whose last copy was complete
+  /// and found it empty.
+  bool source_away = false;
   static void layout(auto& self, auto& io) {
     io(self.group);
     io(self.verb, up_to(mirror_group_verb::restore));
-    io.all(self.lowered, self.empty_at_source, self.offsets);
+    io.all(self.lowered, self.empty_at_source, self.offsets, self.source_away);
   }
 };
 

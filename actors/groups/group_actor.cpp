@@ -7,12 +7,14 @@
 #include "actors/auth/gate.hpp"
 #include "actors/journal/committed_reads.hpp"
 #include "actors/messages/messages.hpp"
+#include "actors/messages/mirror_messages.hpp"
 #include "actors/messages/node_call_messages.hpp"
 #include "actors/messages/requests.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "wire/control_json.hpp"
 #include "wire/error_reply.hpp"
+#include "wire/mirror_calls.hpp"
 
 namespace lance::actors {
 
@@ -69,6 +71,7 @@ caf::behavior group_actor::make_behavior() {
       },
       [this](const groups_placed& what) { place(what); },
       [this](const topics_seen& what) { see(what); },
+      [this](const mirrors_seen& what) { topics_.set_mirrors(what.view); },
       [this](const tables_lease& lease) { topics_.set_lease(lease); },
       [this](const leadership_confirmed& what) { confirmed(what); },
       [this](const control_request& request) { handle(request); },
@@ -364,6 +367,8 @@ void group_actor::handle(const control_request& request) {
                   "may be out of date; try again");
   if (request.code == command::list_groups)
     return list(request);
+  if (request.code == command::mirror_groups)
+    return take_mirrored(request);
   if (needs_transactions(request.code) && home_.formats().level() < runtime::transactions_level)
     return refuse(request.from, errc::unsupported,
                   "transactions need the new formats: finish the upgrade first (lnc cluster "
@@ -423,6 +428,10 @@ void group_actor::serve(open_group_log& one, const control_request& request) {
     one.transactions.handle(request);
   else if (request.code == command::list_groups)
     list_groups_of(one.core, request);
+  else if (request.code == command::mirror_groups)
+    one.core.change_mirrored(
+        request.from, *wire::decode_mirror_call<wire::mirror_groups_request>(request.payload),
+        clock_.steady_ns());
   else
     one.core.handle(request, clock_.steady_ns());
 }
@@ -502,6 +511,34 @@ void group_actor::list(const control_request& request) {
                   "the coordinator of these groups is not ready yet; try again");
   logs_[*number]->reads.add(request);
   confirm(group_log_at(*number));
+}
+
+// The request is served after a round that confirms the leadership, because a copy that changes
+// nothing is answered without an entry.
+void group_actor::take_mirrored(const control_request& request) {
+  if (home_.formats().level() < runtime::mirrors_level)
+    return refuse(request.from, errc::unsupported,
+                  "mirrors need the new formats: finish the upgrade first (lnc cluster upgrade "
+                  "--finish)");
+  const auto asked = wire::decode_mirror_call<wire::mirror_groups_request>(request.payload);
+  if (!asked)
+    return refuse(request.from, errc::invalid_request, "the request of a mirror is malformed");
+  if (logs_.empty() && asked->changes.empty())
+    return reply(request.from, command::topic_response,
+                 wire::encode_mirror_call(wire::mirror_groups_state{}));
+  if (logs_.empty()) {
+    send(routes_.metadata, groups_wanted{});
+    return refuse(request.from, errc::forward_failed,
+                  "the internal logs of consumer groups are being created; try again");
+  }
+  auto* one = find(asked->log);
+  const auto is_foreign = [&](const wire::mirror_group_change& each) {
+    return log_of_group(each.group, static_cast<std::uint32_t>(logs_.size())) != asked->log;
+  };
+  if (one == nullptr || !one->log.leads() || std::ranges::any_of(asked->changes, is_foreign))
+    return refuse(request.from, errc::forward_failed, not_ready_for(request.code));
+  one->reads.add(request);
+  confirm(asked->log);
 }
 
 void group_actor::list_groups_of(const group_log& core, const control_request& request) {

@@ -109,6 +109,7 @@ class group_actor final : public caf::event_based_actor,
   void refuse_or_hold(const control_request& request, const std::string& sentence);
   void look_at_early();
   void list(const control_request& request);
+  void take_mirrored(const control_request& request);
   void list_groups_of(const group_log& core, const control_request& request);
   void confirm(log_id log);
   void confirmed(const leadership_confirmed& what);

@@ -49,7 +49,7 @@ void group_log::note_checks(std::span<const cluster::group_gap_check> checks) {
 
 void group_log::add_gaps(lag_slice::group& to,
                          const cluster::group_table::group_state& group) const {
-  if (!table_.tracks_gaps())
+  if (!table_.tracks_gaps() || group.origin.is_copy())
     return;
   to.gaps = summary_of(group.gaps, to.description, topics_, gap_clock_ms());
   std::set<log_id> assigned;

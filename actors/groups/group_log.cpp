@@ -366,6 +366,8 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
   if (runtime::level_of(settings_.formats) < runtime::kafka_level &&
       (asked_for_kafka(request.code) || !wire::plain_group_name(*group)))
     return host_.refuse(to, errc::unsupported, upgrade_first);
+  if (hold_for_mirror(request, *group))
+    return;
   switch (request.code) {
   case command::join_group:
     return join(request, now_ns, now_ns + topic_wait_ns);

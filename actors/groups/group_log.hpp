@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -24,6 +25,7 @@
 #include "actors/groups/group_answers.hpp"
 #include "actors/groups/group_memory.hpp"
 #include "actors/groups/lag_slice.hpp"
+#include "actors/groups/mirror_gate.hpp"
 #include "actors/groups/offset_places.hpp"
 #include "actors/groups/past_subscriptions.hpp"
 #include "actors/groups/recent_readers.hpp"
@@ -34,6 +36,11 @@
 #include "cluster/groups/group_expiry.hpp"
 #include "runtime/formats_in_use.hpp"
 #include "wire/group_commands.hpp"
+
+namespace lance::wire {
+struct mirror_group_change;
+struct mirror_groups_request;
+} // namespace lance::wire
 
 namespace lance::actors {
 
@@ -104,6 +111,9 @@ class group_log final : public state_machine {
   void start_gaps();
   /// Writes the checks that belong to groups of this log.
   void note_checks(std::span<const cluster::group_gap_check> checks);
+  /// Serves MirrorGroups. The caller has checked that all groups belong to this log.
+  void change_mirrored(const reply_address& to, const wire::mirror_groups_request& asked,
+                       std::uint64_t now_ns);
 
  private:
   using member_number = cluster::member_number;
@@ -169,6 +179,14 @@ class group_log final : public state_machine {
   void note_reader(const wire::commit_classic_group_request& asked);
   [[nodiscard]] bool is_reset(const wire::commit_classic_group_request& asked) const;
   [[nodiscard]] result<> apply_and_log_gaps(const cluster::group_entry& entry);
+
+  // The groups of mirrors: mirrored_groups.cpp.
+  struct mirror_call;
+  /// Returns true after it has told the client to wait.
+  [[nodiscard]] bool hold_for_mirror(const control_request& request, std::string_view group);
+  void write_mirrored(const std::shared_ptr<mirror_call>& call,
+                      const wire::mirror_group_change& change);
+  void end_mirrored(mirror_call& call);
 
   // The node's memory for groups.
   [[nodiscard]] bool admit(std::string_view group, std::size_t bytes, memory_claim claim);
@@ -282,6 +300,7 @@ class group_log final : public state_machine {
   cluster::group_expiry expiry_{table_};
   std::size_t expiry_entries_ = 0; ///< The count has the marks and removals under way.
   std::size_t gap_entries_ = 0;    ///< The count has the checks under way.
+  mirror_gate gate_{topics_};
 };
 
 } // namespace lance::actors

@@ -16,7 +16,10 @@ double group_log::saturation() const noexcept {
 }
 
 // The table does not show a member that is joining, or a transaction's offsets on their way.
+// A group that a mirror copies is in use at the source.
 bool group_log::is_wanted(const std::string& group) const {
+  if (gate_.is_followed(group, table_.origin_of(group), now_ns_))
+    return true;
   const auto led = led_.find(group);
   return (led != led_.end() && (!led->second.joining.empty() || !led->second.consumers.empty())) ||
          classic_.has_members(group) || transactional_.is_writing(group);
@@ -35,9 +38,9 @@ void group_log::write_expiry(const cluster::group_entry& entry) {
 void group_log::expire_groups() {
   if (!stores_marks() || expiry_entries_ > 0)
     return;
-  auto names = expiry_.expired(policy_, saturation() >= runtime::share_warning, now_ns_);
-  std::erase_if(names,
-                [&](const auto& name) { return is_wanted(name) || !classic_.release(name); });
+  auto names = expiry_.expired(policy_, saturation() >= runtime::share_warning, now_ns_,
+                               [this](const std::string& name) { return is_wanted(name); });
+  std::erase_if(names, [&](const auto& name) { return !classic_.release(name); });
   for (const auto& name : names)
     led_.erase(name);
   if (!names.empty())

@@ -130,7 +130,9 @@ task<> session::produce() {
         }
         co_await input_.skip(unread);
         complete_partition(number, fault, -1,
-                           fault == error_code::message_too_large ? batch_too_large : "");
+                           fault == error_code::message_too_large ? batch_too_large
+                           : out_.awaits_mirror                   ? mirror_takes_no_batch
+                                                                  : "");
       } else {
         co_await input_.payload(bytes);
         call.partitions.back().log = *log;
@@ -204,6 +206,8 @@ bool session::admit_batch(produce_calls::call& call, log_id log, std::size_t byt
                           const batch_rules& rules, error_code& fault) {
   if (!find_route(log, fault))
     return false;
+  if (fault == error_code::none)
+    choose_mirror_way(log, fault);
   if (fault == error_code::none &&
       (bytes > rules.bytes_max || bytes > connection_.client.payload_limit))
     fault = error_code::message_too_large;
@@ -259,8 +263,11 @@ std::optional<wire::kafka::refusal> session::validate_batch(produce_calls::parti
     return wire::kafka::refusal{error_code::invalid_record,
                                 "records of a compacted topic need keys"};
   }
-  const auto append_time =
-      apply_timestamp_rules(rules.timestamps, tools_->chosen.formats, input_.pieces(), *judged);
+  // The source applies its own rules for times, and refuses a batch that has a broker's time.
+  wire::kafka::judged<std::int64_t> append_time{-1};
+  if (!out_.to_source)
+    append_time =
+        apply_timestamp_rules(rules.timestamps, tools_->chosen.formats, input_.pieces(), *judged);
   if (!append_time) {
     for (const auto at : records_out_of_time(rules.timestamps, *judged, produce_calls::faulty_max))
       if (!calls_.add_faulty(calls_.of(out_.number), at))
@@ -276,6 +283,7 @@ std::optional<wire::kafka::refusal> session::validate_batch(produce_calls::parti
   header.format = wire::payload_format::produced_batch;
   header.payload_length = static_cast<std::uint32_t>(bytes);
   header.payload_crc = judged->payload_crc;
+  out_.transactional = judged->head.transactional;
   if (judged->head.transactional) {
     const auto& call = calls_.of(out_.number);
     if (call.transaction_refusal.code != error_code::none)
@@ -305,6 +313,8 @@ bool session::keep_order(produce_calls::call& call) {
 }
 
 bool session::route_batch() {
+  if (out_.to_source)
+    return forward_to_source();
   const auto log = out_.batch.log;
   auto fault = error_code::none;
   if (!find_route(out_.batch.log, fault))
@@ -374,6 +384,9 @@ void session::reject_partition(std::uint64_t number, errc why) {
                        -1, describe(why));
   else if (why == errc::transaction_busy) // The name of Kafka's code alone would mislead.
     complete_partition(number, wire::kafka::code_of_batch(why), -1, describe(why));
+  else if (why == errc::forward_failed &&
+           has_link(produce_calls::at(calls_.of(number), number).log))
+    complete_partition(number, error_code::not_enough_replicas, -1, mirror_takes_no_batch);
   else
     complete_partition(number, wire::kafka::code_of_batch(why), -1);
 }

@@ -377,6 +377,8 @@ void session::answer_part(std::size_t part, const control_reply& reply) {
 }
 
 void session::answer(const control_reply& reply) {
+  if (produce_calls::is_batch(reply.to.ticket))
+    return source_answered(reply);
   if (const auto part = connection::part_of(reply.to.ticket); part > 0)
     return answer_part(part, reply);
   if (reply.code == wire::command::error_response) {

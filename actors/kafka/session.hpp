@@ -155,6 +155,11 @@ class session final : public client_protocol, private request_context, private c
     incoming_batch batch{};
     bool has_quota = false;
     std::size_t growth = 0; ///< bytes that decompression added
+    bool transactional = false;
+    bool awaits_mirror = false; ///< The batch is refused, because its topic is a mirror.
+    bool to_source = false;     ///< The batch goes to the source of its mirrored topic.
+    std::uint64_t forward_retry_ns = 0;
+    std::uint64_t forward_until_ns = 0;
   };
   /// Decides whether the request may have transactional batches.
   void admit_transaction(produce_calls::call& call, std::string_view id);
@@ -176,6 +181,16 @@ class session final : public client_protocol, private request_context, private c
                                          const produce_calls::partition& batch, error_code outcome);
   void reject_partition(std::uint64_t number, errc why);
   void answer_if_done(produce_calls::call& call);
+
+  // produce_mirrored.cpp
+  static constexpr std::string_view mirror_takes_no_batch =
+      "the topic is a mirror that takes no such batch now; not stored. See lnc mirror status";
+  /// Sets `fault` if the batch has to wait for a cut-over, or notes that it goes to the source.
+  void choose_mirror_way(log_id log, error_code& fault);
+  /// Returns false if the batch has to wait for the forwarder.
+  [[nodiscard]] bool forward_to_source();
+  void source_answered(const control_reply& reply);
+  [[nodiscard]] bool has_link(log_id log) const;
 
   // fetches
   task<> fetch();

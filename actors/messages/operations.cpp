@@ -5,6 +5,7 @@
 
 #include "wire/control_json.hpp"
 #include "wire/group_commands.hpp"
+#include "wire/mirror_calls.hpp"
 
 namespace lance::actors {
 
@@ -116,6 +117,8 @@ constexpr std::array operation_table{
                   served_at::groups},
     operation_row{command::settle_offsets, takes::of_nodes, served_by::group_leader,
                   served_at::groups},
+    operation_row{command::mirror_groups, takes::of_nodes, served_by::group_leader,
+                  served_at::groups},
     operation_row{command::list_transactions, takes::known, served_by::group_leader,
                   served_at::groups},
     operation_row{command::describe_transaction, takes::see_transaction, served_by::group_leader,
@@ -188,6 +191,8 @@ const operation_row* find_operation(command code) noexcept {
 }
 
 std::size_t request_bytes_max(command code) noexcept {
+  if (code == command::mirror_groups)
+    return wire::mirror_call_bytes_max;
   const bool classic =
       code == command::classic_group || code == command::commit_classic_group ||
       code == command::get_group_positions || code == command::delete_group_positions ||

@@ -33,6 +33,12 @@ std::optional<log_id> group_log_of(command code, byte_view payload, std::uint32_
     const auto number = wire::decode_list_groups(payload);
     return number && *number < logs ? std::optional{group_log_at(*number)} : std::nullopt;
   }
+  if (code == command::mirror_groups) {
+    if (payload.size() < sizeof(std::uint32_t))
+      return std::nullopt;
+    const log_id log{load_le<std::uint32_t>(payload.data())};
+    return is_group_log(log) && log < group_log_at(logs) ? std::optional{log} : std::nullopt;
+  }
   if (code == command::list_transactions || code == command::join_transaction) {
     if (payload.size() < sizeof(std::uint32_t))
       return std::nullopt;

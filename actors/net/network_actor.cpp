@@ -11,6 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <caf/send.hpp>
+
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
 #include "actors/messages/replies.hpp"
@@ -907,6 +909,12 @@ void network_actor::take(const outcomes& settled) {
       to->protocol().settled(run);
     left = left.subspan(run.size());
   }
+}
+
+std::function<void(control_reply)> network_actor::reply_channel() {
+  return [self = caf::actor_cast<caf::actor>(this)](control_reply reply) {
+    caf::anon_send(self, std::move(reply));
+  };
 }
 
 void network_actor::take(control_reply& reply) {

@@ -119,6 +119,7 @@ class network_actor final : public runtime::resident_actor<>,
   bool ingest_compressed(const incoming_batch& batch, std::span<const byte_view> pieces,
                          result<>& opened) override;
   bool forward(connection& from, std::uint64_t ticket, const client_frame& frame) override;
+  std::function<void(control_reply)> reply_channel() override;
   std::uint64_t quota_wait(connection& from, const client_frame& frame) override;
   bool hold_for_quota(connection& which, std::uint64_t wait_ns) override;
   bool hold_unread_batch(connection& which, std::uint64_t wait_ns, bool acknowledged) override;

@@ -69,6 +69,9 @@ class protocol_host {
   /// Hands a frame on to the node that leads its log; relay() follows. False: too much is under way
   /// to it, come again.
   virtual bool forward(connection& from, std::uint64_t ticket, const client_frame& frame) = 0;
+  /// Returns a function with which any thread sends a reply to a connection of this host. The
+  /// protocol gets the reply in answer(). The function is empty if the host has no such way.
+  [[nodiscard]] virtual std::function<void(control_reply)> reply_channel() { return {}; }
   /// How long a frame has to wait until the caller is within its quota, and whether it was taken
   /// into account: it is when it need not wait.
   virtual std::uint64_t quota_wait(connection& from, const client_frame& frame) = 0;

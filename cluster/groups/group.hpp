@@ -16,6 +16,7 @@
 #include "cluster/groups/assignor.hpp"
 #include "cluster/groups/gap_book.hpp"
 #include "cluster/metadata/topology.hpp"
+#include "cluster/mirror/group_origin.hpp"
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
@@ -259,13 +260,15 @@ enum class group_entry_kind : std::uint8_t {
   gaps_checked = 0x68,
   offsets_reset = 0x69,
   gaps_kept = 0x6a,
+  offsets_copied = 0x6b,
+  origin_kept = 0x6c,
 };
 
 /// Returns whether entries of this kind belong to consumer groups. Transactions share their logs.
 [[nodiscard]] constexpr bool is_group_entry(std::uint8_t number) noexcept {
   const auto kind = static_cast<group_entry_kind>(number);
   return (kind >= group_entry_kind::changed && kind <= group_entry_kind::positions_restored) ||
-         (kind >= group_entry_kind::offsets_pending && kind <= group_entry_kind::gaps_kept);
+         (kind >= group_entry_kind::offsets_pending && kind <= group_entry_kind::origin_kept);
 }
 
 struct group_changed {
@@ -527,12 +530,39 @@ struct gaps_kept {
   friend bool operator==(const gaps_kept&, const gaps_kept&) = default;
 };
 
+/// One entry has all offsets of a mirror's request, so that a group never becomes own without them.
+inline constexpr std::size_t copied_offsets_max = 65'535;
+
+/// A mirror has copied these offsets. The entry creates a group that is missing, and passes over an
+/// own group unless it `restores`. It is never rejected.
+struct offsets_copied {
+  std::string group;
+  group_origin origin;
+  bool restores = false;
+  std::vector<partition_offset> offsets;
+  static constexpr auto kind = group_entry_kind::offsets_copied;
+  static void layout(auto& self, auto& io) {
+    io.all(self.group, self.origin, self.restores);
+    io(self.offsets, {.count_max = copied_offsets_max}, offset_form::positions);
+  }
+  friend bool operator==(const offsets_copied&, const offsets_copied&) = default;
+};
+
+/// A snapshot has the origin of a mirrored group in this entry.
+struct origin_kept {
+  std::string group;
+  group_origin origin;
+  static constexpr auto kind = group_entry_kind::origin_kept;
+  static void layout(auto& self, auto& io) { io.all(self.group, self.origin); }
+  friend bool operator==(const origin_kept&, const origin_kept&) = default;
+};
+
 using group_entry =
     std::variant<group_changed, group_kept, group_removed, group_offsets_committed,
                  group_offsets_kept, topic_forgotten, next_group_member, classic_changed,
                  classic_kept, positions_removed, committer_changed, offsets_pending,
                  offsets_settled, positions_restored, offsets_placed, groups_idle, groups_expired,
-                 gaps_checked, offsets_reset, gaps_kept>;
+                 gaps_checked, offsets_reset, gaps_kept, offsets_copied, origin_kept>;
 
 /// The same as a build of format level 1 reads it: offsets in bytes alone.
 [[nodiscard]] group_entry in_first_format(group_entry entry);

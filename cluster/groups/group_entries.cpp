@@ -95,6 +95,12 @@ bool consistent(const gaps_kept& entry) {
          is_sound(entry.page.closed) &&
          std::ranges::all_of(entry.page.marks, is_sound, &gap_mark::open);
 }
+bool consistent(const offsets_copied& entry) {
+  return !entry.group.empty() && ascending(entry.offsets, &partition_offset::at);
+}
+bool consistent(const origin_kept& entry) {
+  return !entry.group.empty();
+}
 bool consistent(const topic_forgotten&) {
   return true;
 }

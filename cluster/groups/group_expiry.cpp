@@ -58,8 +58,9 @@ std::vector<groups_idle> group_expiry::plan_marks(const expiry_policy& policy,
   return entries;
 }
 
-std::vector<std::string> group_expiry::expired(const expiry_policy& policy, bool short_of_room,
-                                               std::uint64_t now_ns) const {
+std::vector<std::string>
+group_expiry::expired(const expiry_policy& policy, bool short_of_room, std::uint64_t now_ns,
+                      const std::function<bool(const std::string&)>& is_kept) const {
   std::vector<std::string> names;
   if (policy.retention_s == 0)
     return names;
@@ -68,8 +69,10 @@ std::vector<std::string> group_expiry::expired(const expiry_policy& policy, bool
   };
   for (const auto& [name, group] : table_.groups()) {
     const auto& since = group.idle_since;
-    if (since && (has_ended(since->age_s, age_s(now_ns)) ||
-                  (short_of_room && has_ended(since->wall_s, policy.wall_s))))
+    if (since &&
+        (has_ended(since->age_s, age_s(now_ns)) ||
+         (short_of_room && has_ended(since->wall_s, policy.wall_s))) &&
+        !(is_kept && is_kept(name)))
       names.push_back(name);
     if (names.size() == entry_groups_max)
       break;

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -39,9 +40,11 @@ class group_expiry {
   /// Returns the entries that are due: marks for idle groups that have none, or only the age.
   [[nodiscard]] std::vector<groups_idle> plan_marks(const expiry_policy& policy,
                                                     std::uint64_t now_ns);
-  /// Returns the groups whose retention has ended, as many as one entry takes.
-  [[nodiscard]] std::vector<std::string> expired(const expiry_policy& policy, bool short_of_room,
-                                                 std::uint64_t now_ns) const;
+  /// Returns the groups whose retention has ended, as many as one entry takes. Groups for which
+  /// `is_kept` holds do not take the places of others.
+  [[nodiscard]] std::vector<std::string>
+  expired(const expiry_policy& policy, bool short_of_room, std::uint64_t now_ns,
+          const std::function<bool(const std::string&)>& is_kept = {}) const;
 
  private:
   [[nodiscard]] std::uint64_t age_s(std::uint64_t now_ns) const noexcept;

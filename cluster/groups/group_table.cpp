@@ -270,6 +270,7 @@ void group_table::change_pending(group_state& of, const auto& edit) {
 void group_table::commit(group_state& of, std::span<const partition_offset> offsets) {
   put(of, offsets);
   of.idle_since.reset();
+  of.note_use();
   change_pending(of, [&](pending_offsets& pending) {
     for (const auto& one : offsets)
       if (!one.noted)
@@ -282,7 +283,10 @@ result<> group_table::change(const group_changed& entry) {
   if (entry.row.revision != (known == nullptr ? 0 : known->row.revision) + 1)
     return fail(errc::fenced);
   put(entry.row);
-  groups_.at(entry.row.name).idle_since.reset();
+  auto& of = groups_.at(entry.row.name);
+  of.idle_since.reset();
+  if (of.has_members())
+    of.note_use();
   return {};
 }
 
@@ -362,7 +366,10 @@ result<> group_table::change(const classic_changed& entry) {
   if (entry.revision != (known == nullptr ? 0 : known->row.revision) + 1)
     return fail(errc::fenced);
   put(entry.group, entry.revision, entry.row);
-  groups_.at(entry.group).idle_since.reset();
+  auto& of = groups_.at(entry.group);
+  of.idle_since.reset();
+  if (of.has_members())
+    of.note_use();
   return {};
 }
 
@@ -389,6 +396,7 @@ result<> group_table::change(const offsets_pending& entry) {
   }
   auto& of = groups_.at(entry.group);
   of.idle_since.reset();
+  of.note_use();
   change_pending(of, [&](pending_offsets& pending) { pending.add(entry); });
   return {};
 }
@@ -487,8 +495,10 @@ result<> group_table::change(const gaps_kept& entry) {
 std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) const {
   std::vector<std::vector<std::byte>> entries;
   const auto add = [&](const group_offsets_kept& some) {
-    // A commit would drop the pending offsets and the mark of a complete table.
-    if (const auto& owner = groups_.at(some.group); owner.pending.empty() && !owner.idle_since)
+    // A commit would drop the pending offsets and the mark of a complete table, and make a
+    // copied group own.
+    if (const auto& owner = groups_.at(some.group);
+        owner.pending.empty() && !owner.idle_since && !owner.origin.is_copy())
       entries.push_back(encode(first_format ? in_first_format(some) : group_entry{some}));
     else
       entries.push_back(encode(positions_restored{some.group, some.offsets}));
@@ -502,6 +512,8 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
     entries.push_back(encode(of.classic
                                  ? group_entry{classic_kept{name, of.row.revision, *of.classic}}
                                  : group_entry{group_kept{of.row}}));
+    if (of.origin != group_origin{})
+      entries.push_back(encode(origin_kept{name, of.origin}));
     if (of.committer != committer_kind::unknown)
       entries.push_back(encode(committer_changed{name, of.committer}));
     group_offsets_kept some{name, {}};

@@ -41,6 +41,9 @@ class group_table {
     /// Only an idle group has a mark. Each commit and each change of the row removes it.
     std::optional<idle_mark> idle_since{};
     gap_book gaps{};
+    group_origin origin{};
+    /// A client that joins or commits makes a copy own, so that no later link overwrites its work.
+    void note_use() noexcept { origin.own = origin.own || origin.copied; }
     /// Returns the committed record number, if the group has one in the partition.
     [[nodiscard]] std::optional<std::uint64_t> record_at(topic_partition at) const noexcept;
     /// Returns false for a group whose consumers assign the partitions to themselves.
@@ -88,6 +91,11 @@ class group_table {
   /// Errors: invalid_request (no such group, no partitions, or more than commit_offsets_max).
   [[nodiscard]] result<group_entry> plan_forget(std::string_view group,
                                                 std::vector<topic_partition> partitions) const;
+  /// Plans the offsets that differ from the stored ones, and nothing if the entry would change
+  /// nothing. Errors: invalid_request (a partition twice), throttled.
+  [[nodiscard]] result<std::optional<offsets_copied>> plan_copy(offsets_copied entry) const;
+  /// A group that had members or offsets here before a link copied it counts as own.
+  [[nodiscard]] group_origin origin_of(std::string_view group) const noexcept;
 
   /// Errors leave the table unchanged: fenced (a row that is not the next revision; a commit that
   /// no longer counts), unknown_member, invalid_request (no such group; removal of one with
@@ -150,6 +158,8 @@ class group_table {
   result<> change(const gaps_checked& entry);
   result<> change(const offsets_reset& entry);
   result<> change(const gaps_kept& entry);
+  result<> change(const offsets_copied& entry);
+  result<> change(const origin_kept& entry);
   void change_gaps(group_state& of, const auto& edit);
   void change_pending(group_state& of, const auto& edit);
   void commit(group_state& of, std::span<const partition_offset> offsets);

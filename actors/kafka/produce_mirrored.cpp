@@ -1,0 +1,106 @@
+// The part of session that treats batches for mirrored topics: they wait, or go to the source
+// (cluster/mirror/design.md, "States").
+#include <utility>
+
+#include "actors/kafka/session.hpp"
+#include "actors/messages/mirror_view.hpp"
+#include "cluster/mirror/mirror_rules.hpp"
+
+namespace lance::actors::kafka {
+
+namespace {
+
+/// A batch waits this long for a forwarder that is full or starts, and tries again so often.
+constexpr std::uint64_t forwarder_patience_ns = 5 * s_in_ns;
+constexpr std::uint64_t forwarder_retry_ns = 20 * ms_in_ns;
+
+/// The forwarder's thread sends the outcome of a batch to the network actor in this layout.
+struct forwarded_outcome {
+  std::int16_t error = 0;
+  std::int64_t offset = -1;
+  std::int64_t append_time_ms = -1;
+  static void layout(auto& self, auto& io) { io.all(self.error, self.offset, self.append_time_ms); }
+};
+
+mirrored_log mirrored_log_in(const node_view& node, log_id log) noexcept {
+  const auto& view = node.topics.mirrors();
+  return view == nullptr ? mirrored_log{} : view->find(log);
+}
+
+} // namespace
+
+// The choice is made before the batch is validated, because a batch for the source must not get
+// the time of this node.
+void session::choose_mirror_way(log_id log, error_code& fault) {
+  const auto node = host_.view();
+  const auto* row = mirrored_log_in(node, log).row;
+  if (row == nullptr)
+    return;
+  const auto way = cluster::judge_write(row, node.tables == tables_status::current);
+  out_.to_source = way == cluster::mirror_write::forward;
+  if (way == cluster::mirror_write::wait) {
+    out_.awaits_mirror = true;
+    fault = error_code::not_enough_replicas;
+  }
+}
+
+// The topic's state may have changed while the batch arrived. The shard judges a stored batch
+// again.
+bool session::forward_to_source() {
+  const auto node = host_.view();
+  const auto found = mirrored_log_in(node, out_.batch.log);
+  const auto now_ns = connection_.now_ns();
+  if (out_.forward_until_ns == 0)
+    out_.forward_until_ns = now_ns + forwarder_patience_ns;
+  const bool can_forward = !out_.transactional && node.tables == tables_status::current;
+  const auto channel = host_.reply_channel();
+  if (!channel || now_ns >= out_.forward_until_ns ||
+      cluster::judge_write(found.row, can_forward) != cluster::mirror_write::forward) {
+    complete_partition(out_.number, error_code::not_enough_replicas, -1, mirror_takes_no_batch);
+    return true;
+  }
+  if (const auto forwarder = node.topics.mirrors()->board()->forwarder_of(found.row->link)) {
+    std::vector<std::byte> batch;
+    batch.reserve(out_.header.payload_length);
+    for (const auto piece : input_.pieces())
+      batch.insert(batch.end(), piece.begin(), piece.end());
+    auto done = [channel,
+                 to = connection_.address(out_.number)](const cluster::source_produced& outcome) {
+      control_reply reply;
+      reply.to = to;
+      reply.payload = wire::encode_mirror_call(
+          forwarded_outcome{outcome.error, outcome.offset, outcome.append_time_ms});
+      channel(std::move(reply));
+    };
+    if (forwarder->forward({found.row->name, found.partition}, std::move(batch), std::move(done))) {
+      connection_.client.activity.writes.add(out_.header.record_count, out_.header.payload_length);
+      return true;
+    }
+  }
+  if (now_ns >= out_.forward_retry_ns) {
+    out_.forward_retry_ns = now_ns + forwarder_retry_ns;
+    host_.wake_at(connection_, out_.forward_retry_ns);
+  }
+  return false;
+}
+
+void session::source_answered(const control_reply& reply) {
+  const auto outcome = wire::decode_mirror_call<forwarded_outcome>(reply.payload).value();
+  const auto number = reply.to.ticket;
+  const auto error = static_cast<error_code>(outcome.error);
+  produce_calls::at(calls_.of(number), number).append_time_ms = outcome.append_time_ms;
+  std::string_view why;
+  if (error == error_code::not_enough_replicas)
+    why = "the source of the mirrored topic has not acknowledged the batch; see lnc mirror status";
+  else if (error != error_code::none)
+    why = "the source of the mirrored topic has rejected the batch";
+  complete_partition(number, error, outcome.offset, why);
+  connection_.activate();
+}
+
+bool session::has_link(log_id log) const {
+  const auto* row = mirrored_log_in(host_.view(), log).row;
+  return row != nullptr && !row->link.empty();
+}
+
+} // namespace lance::actors::kafka

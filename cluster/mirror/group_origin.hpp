@@ -1,0 +1,18 @@
+// The log of `__groups` stores these facts of a consumer group that a link has touched.
+#pragma once
+
+namespace lance::cluster {
+
+struct group_origin {
+  bool own = false;             ///< The group has moved here for good.
+  bool lowered = false;         ///< An offset was lowered, because its log is behind the source.
+  bool empty_at_source = false; ///< The group had no members at the source at the last copy.
+  bool copied = false;          ///< A link has copied the group at least once.
+  [[nodiscard]] bool is_copy() const noexcept { return copied && !own; }
+  static void layout(auto& self, auto& io) {
+    io.all(self.own, self.lowered, self.empty_at_source, self.copied);
+  }
+  friend bool operator==(const group_origin&, const group_origin&) = default;
+};
+
+} // namespace lance::cluster

@@ -1,0 +1,98 @@
+// Releases the groups of topics that a cut-over or a fail-over takes (group_course.hpp).
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "cluster/mirror/group_course.hpp"
+#include "cluster/mirror/group_offsets.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+constexpr std::size_t group_release_slice = 1'000;
+/// The source refuses the offsets of a group while a transaction commits some, which takes moments.
+constexpr int group_release_tries = 5;
+
+wire::mirror_group_change group_release_of(std::string group) {
+  return {.group = std::move(group), .verb = wire::mirror_group_verb::release};
+}
+
+// Releases those of the groups that read one of the topics at the source or are in `readers`, and
+// takes them out of that set.
+mirror_result<> group_release_with_offsets(const wire::mirror_link& link,
+                                           const std::set<std::string_view>& topics,
+                                           std::span<const std::string> groups,
+                                           std::set<std::string>& readers, mirror_source& source,
+                                           mirror_site& site) {
+  auto answers = source.group_offsets(groups);
+  std::vector<wire::mirror_group_change> changes;
+  std::vector<std::vector<wire::mirror_offset>> offsets;
+  for (std::size_t at = 0; at < groups.size(); ++at) {
+    auto& answer = answers[at];
+    const bool is_reader = readers.contains(groups[at]);
+    for (int tries = 1; !answer && is_reader && tries < group_release_tries; ++tries)
+      answer = std::move(source.group_offsets(groups.subspan(at, 1)).front());
+    if (!answer && is_reader)
+      return tl::unexpected{answer.error()};
+    if (!answer || (!is_reader && std::ranges::none_of(*answer, [&](const auto& each) {
+          return topics.contains(each.topic);
+        })))
+      continue;
+    readers.erase(groups[at]);
+    changes.push_back(group_release_of(groups[at]));
+    offsets.push_back(*std::move(answer));
+  }
+  if (changes.empty())
+    return {};
+  auto fitted = fit_group_offsets(link, *site.tables(), site, offsets);
+  for (std::size_t at = 0; at < changes.size(); ++at)
+    changes[at].offsets = std::move(fitted[at].offsets);
+  return send_group_changes(link.name, site, std::move(changes)).map([](const auto&) {});
+}
+
+} // namespace
+
+mirror_result<> release_groups(const std::string& link, std::span<const std::string> topics,
+                               mirror_source* source, mirror_site& site) {
+  const auto tables = site.tables();
+  const auto* settings = tables->table.find_link(link);
+  if (settings == nullptr || settings->groups.empty())
+    return {};
+  const auto is_of_link = [&](const std::string& group) {
+    return tables->table.link_of_group(group) == settings;
+  };
+  std::set<std::string> readers;
+  for (const auto& topic : topics) {
+    const auto offsets = site.group_offsets(topic);
+    if (!offsets)
+      return tl::unexpected{offsets.error()};
+    for (const auto& each : *offsets)
+      if (is_of_link(each.group))
+        readers.insert(each.group);
+  }
+  if (source != nullptr) {
+    auto listed = source->groups();
+    if (!listed)
+      return tl::unexpected{listed.error()};
+    std::erase_if(*listed, [&](const std::string& group) { return !is_of_link(group); });
+    const std::set<std::string_view> taken{topics.begin(), topics.end()};
+    for (std::span<const std::string> left{*listed}; !left.empty();) {
+      const auto some = left.first(std::min(left.size(), group_release_slice));
+      if (auto done = group_release_with_offsets(*settings, taken, some, readers, *source, site);
+          !done)
+        return done;
+      left = left.subspan(some.size());
+    }
+  }
+  if (readers.empty())
+    return {};
+  std::vector<wire::mirror_group_change> changes;
+  changes.reserve(readers.size());
+  for (const auto& group : readers)
+    changes.push_back(group_release_of(group));
+  return site.change_groups(link, changes).map([](const auto&) {});
+}
+
+} // namespace lance::cluster
