@@ -90,6 +90,9 @@ class session final : public client_protocol, private request_context, private c
     return connection_.now_ns() <= connection_.request_ns() + age_ns_max &&
            !has_hung_up(connection_.client.descriptor);
   }
+  std::uint64_t request_age_ns() const override {
+    return connection_.now_ns() - std::min(connection_.request_ns(), connection_.now_ns());
+  }
   void count_error(std::int16_t code) override { tools_->metrics->failed(head_.key, code); }
   void note_error(std::int16_t code, std::string_view topic, std::string_view group,
                   std::string_view transactional_id) override;

@@ -128,6 +128,11 @@ constexpr std::array operation_table{
     operation_row{command::describe_producers, takes::consume, served_by::log_leader,
                   served_at::ingestion},
 
+    operation_row{command::mirror_log, takes::of_nodes, served_by::log_leader,
+                  served_at::ingestion},
+    operation_row{command::import_transaction, takes::of_nodes, served_by::group_leader,
+                  served_at::groups},
+
     operation_row{command::describe_cluster, takes::known, served_by::meta_leader,
                   served_at::metadata},
     operation_row{command::transfer_leadership, takes::administer_all, served_by::meta_leader,

@@ -118,8 +118,7 @@ void take_record_batch(incoming_batch& batch, wire::payload_format format,
     batch.transaction = format == wire::payload_format::joining_batch ? transaction_part::joining
                                                                       : transaction_part::verified;
   if (head.producer >= 0)
-    batch.producer = {head.producer == 0 ? storage::kafka_producer_zero
-                                         : static_cast<std::uint64_t>(head.producer),
+    batch.producer = {storage::stored_id_of(head.producer),
                       static_cast<std::uint32_t>(head.producer_epoch),
                       static_cast<std::uint64_t>(head.first_sequence), batch.record_count};
 }

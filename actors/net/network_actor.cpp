@@ -15,6 +15,8 @@
 
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
+#include "actors/messages/mirror_messages.hpp"
+#include "actors/messages/mirrored_logs.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/messages/state_messages.hpp"
@@ -173,6 +175,7 @@ caf::behavior network_actor::make_behavior() {
           names_.remove_log(what.log);
       },
       [this](topics_seen& what) { topics_.take(std::move(what)); },
+      [this](mirrors_seen& what) { topics_.set_mirrors(std::move(what.view)); },
       [this](nodes_seen& what) {
         leaders_.set_relayed(what.relayed_nodes());
         nodes_ = std::move(what);
@@ -695,6 +698,8 @@ bool network_actor::request(connection& from, const client_frame& frame) {
     from.refuse(errc::invalid_request, "Invalid client command");
     return true;
   }
+  if (code == wire::command::delete_records && refuse_mirrored_deletion(from, payload))
+    return true;
   if (bool waits = false; routes_.forwarder && send_away(from, frame, payload, waits))
     return !waits;
   switch (what->actor) {
@@ -708,7 +713,7 @@ bool network_actor::request(connection& from, const client_frame& frame) {
     hand_on(from, routes_.groups, code, payload);
     return true;
   case served_at::ingestion:
-    describe_producers(from, payload);
+    ask_ingestion(from, code, payload);
     return true;
   case served_at::forwarder:
     ask_for_reports(from, payload);
@@ -736,16 +741,28 @@ void network_actor::register_producer(connection& from, byte_view payload) {
   from.answer(wire::command::producer_registered, wire::encode(*asked));
 }
 
-void network_actor::describe_producers(connection& from, byte_view payload) {
-  const auto request = wire::from_bytes<wire::describe_producers_request>(payload);
+bool network_actor::refuse_mirrored_deletion(connection& from, byte_view payload) {
+  const auto asked = wire::decode_offset_lookup(payload);
+  const auto* row = asked ? find_mirrored(topics_, asked->log).row : nullptr;
+  if (row == nullptr || row->stores_writes())
+    return false;
+  from.refuse(errc::invalid_request,
+              mirror_sentence(*row) + ": delete its records at the source, or cut it over first");
+  return true;
+}
+
+// MirrorLog begins with its log, as DescribeProducers does.
+void network_actor::ask_ingestion(connection& from, wire::command code, byte_view payload) {
+  const bool has_more = code == wire::command::mirror_log && payload.size() > sizeof(log_id);
+  const auto request = wire::from_bytes<wire::describe_producers_request>(
+      has_more ? payload.first(sizeof(log_id)) : payload);
   if (!request) {
     metrics_.add(counter::errors_protocol);
     return from.refuse(errc::invalid_request, "the payload of DescribeProducers is a log's number");
   }
   if (request->log.value > client_log_max)
     return from.refuse(refusal_text(errc::topic_not_found, request->log.value));
-  hand_on(from, routes_.ingestion[shard_of(request->log)], wire::command::describe_producers,
-          payload);
+  hand_on(from, routes_.ingestion[shard_of(request->log)], code, payload);
 }
 
 void network_actor::hand_on(connection& from, const caf::actor& to, wire::command code,

@@ -189,7 +189,9 @@ class network_actor final : public runtime::resident_actor<>,
     return (from.client.who == nullptr || !from.client.who->node) && judges_by_caller(code);
   }
   void register_producer(connection& from, byte_view payload);
-  void describe_producers(connection& from, byte_view payload);
+  void ask_ingestion(connection& from, wire::command code, byte_view payload);
+  /// Returns true if it has refused DeleteRecords, because the topic is a mirror.
+  bool refuse_mirrored_deletion(connection& from, byte_view payload);
   void hand_on(connection& from, const caf::actor& to, wire::command code, byte_view payload);
   void take(const outcomes& settled);
   void take(control_reply& reply);
