@@ -25,6 +25,7 @@ SLOW_DRAIN = (1, None)  # A node that drains too slowly ends with 1, or the harn
 TOPIC_ALREADY_EXISTS, NOT_CONTROLLER = 36, 41
 EARLIEST = -2
 RETENTION = "[retention]\ngrace_s = 0\ninterval_s = 1\n"
+MIRRORS = '[mirror]\ntargets = "127.0.0.1"\n'
 # With the default timeout a saturated machine elects leaders all the time.
 PATIENT = {"LANCE_CLUSTER_ELECTION_MS": "3000"}
 SMALL_WAL = {"LANCE_IO_WAL_BYTES": "16MiB"}  # File copies read all of it.
@@ -142,7 +143,7 @@ class Site:
 
     def __init__(self, nodes: int, data_dir: str | None = None) -> None:
         options = {"env": PATIENT | SMALL_WAL, "data_dir": data_dir}
-        self.lance = brokers.Lance(nodes, more=RETENTION, each=lambda _: options)
+        self.lance = brokers.Lance(nodes, more=RETENTION + MIRRORS, each=lambda _: options)
         self.cluster, self.servers = self.lance.cluster, self.lance.servers
         self.reader = kafka.Reader(self.servers, seconds=HANG_SECONDS)
 

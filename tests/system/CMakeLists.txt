@@ -108,6 +108,16 @@ lance_system_test("doctor and dev" SCRIPT doctor_test.py)
 lance_system_test("service and metrics" SCRIPT service_test.py)
 lance_system_test("tees" SCRIPT tee_test.py ARGS Topics Partitions Brokers Cluster)
 lance_system_test("tees, sinks and keys" SCRIPT tee_test.py ARGS Sinks Keys)
+lance_system_test("mirrors, records and groups" SCRIPT mirror_test.py ARGS Records Groups)
+lance_system_test("mirrors, topics and commands" SCRIPT mirror_test.py ARGS Topics)
+lance_system_test("mirrors, logins and rights" SCRIPT mirror_access_test.py)
+lance_system_test("mirrors, faults of the source" SCRIPT mirror_faults_test.py)
+lance_system_test("mirrors, cut-over" SCRIPT mirror_move_test.py ARGS Cutover Manual)
+lance_system_test("mirrors, forward and return" SCRIPT mirror_move_test.py
+  ARGS Forward Return WithoutAuthorizer)
+lance_system_test("mirrors, a lost site" SCRIPT mirror_failover_test.py ARGS OneNode)
+lance_system_test("mirrors, a lost site of three nodes" SCRIPT mirror_failover_test.py
+  ARGS ThreeNodes)
 lance_system_test("keys" SCRIPT keys_test.py)
 lance_system_test("a lost partition" SCRIPT lost_partition_test.py)
 lance_system_test("cluster administration" SCRIPT cluster_admin_test.py

@@ -28,6 +28,7 @@ import issuers_in_upgrade
 import keep_for_in_upgrade
 import level_4_features
 import long_ids_in_upgrade
+import mirrors_in_upgrade
 import offsets_in_upgrade
 import principals_test
 import producer_test
@@ -50,7 +51,7 @@ FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.Transaction
             offsets_in_upgrade.OffsetsWithoutPlace, throttles_in_upgrade.Throttles,
             long_ids_in_upgrade.LongTransactionalIds, groups_in_upgrade.GroupsNeverExpire,
             keep_for_in_upgrade.KeepFor, issuers_in_upgrade.Issuers,
-            gaps_in_upgrade.Gaps, racks_in_upgrade.RackReads,
+            gaps_in_upgrade.Gaps, racks_in_upgrade.RackReads, mirrors_in_upgrade.Mirrors,
             streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements)
 
 
