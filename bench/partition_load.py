@@ -168,7 +168,11 @@ class Loader:
         run(f"-fill={records}")
         target.settle(self._directory)
         yield name
-        run("-delete")
+        self.delete(load, target, name)
+
+    def delete(self, load: Load, target: Target, name: str) -> None:
+        """Deletes the topics that a load has left."""
+        program(self._program, *load.flags(name, target))("-delete")
         target.settle(self._directory)
 
     def measure(self, load: Load, target: Target, name: str = "") -> Figures:

@@ -31,6 +31,7 @@ PARTS = {
     "differences": ["kafka --differences"],
     "suites": ["kafka --suite kgo", "kafka --suite librdkafka", "kafka --suite kafka-python"],
     "frameworks": ["kafka --frameworks --nodes 3"],
+    "mirrors": ["kafka --mirror", "bench --only mirror --check"],
     "simulation": ["sim --seeds 1000", "sim --cluster --seeds 100000",
                    "sim --cluster --disks --seeds 10000", "sim --groups --seeds 100000",
                    "sim --transactions --seeds 100000", "sim --compaction --seeds 100000",

@@ -32,11 +32,14 @@ class ExactlyOnce(Framework):
         from confluent_kafka import Producer
 
         for topic in ("input", "output"):
-            broker.lnc("topic", "create", topic, "--partitions", str(PARTITIONS))
+            self.create_topic(topic)
         self.producer = Producer({"bootstrap.servers": broker.servers, "enable.idempotence": True,
                                   "log_level": 0} | tools.KEEP_BROKERS)
         self.fed, self.ending = 0, threading.Event()
         self.feeder = threading.Thread(target=self.feed, daemon=True)
+
+    def create_topic(self, topic: str) -> None:
+        self.broker.lnc("topic", "create", topic, "--partitions", str(PARTITIONS))
 
     def start_class(self, place: str, name: str, *words: str) -> None:
         if self.process is None:

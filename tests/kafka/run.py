@@ -9,6 +9,7 @@
     run.py <bindir> --delay [--reference [JARS]]                   behind 10 ms each way
     run.py <bindir> --frameworks [NAMES] [--nodes 3]               Streams, Debezium and others
     run.py <bindir> --scene [NAMES]                                transactions, moves, compaction
+    run.py <bindir> --mirror [NAMES]                               moves from Apache Kafka
     run.py <bindir> --speed                                        Kafka's performance tools
     run.py <bindir> --churn [MEMBERS]                              groups that change all the time
     run.py <bindir> --differences [SCENES]                         answers that differ from Kafka's
@@ -33,6 +34,7 @@ import elections
 import frameworks
 import harness
 import keyed_topic
+import mirror_trials
 import racks
 import speed
 import suites
@@ -65,6 +67,8 @@ def arguments(words):
     parser.add_argument("--scene", metavar="NAMES", nargs="?", const=",".join(tools.SCENE_CLIENTS),
                         help=f"some of {', '.join(tools.SCENE_CLIENTS)}, through transactions, a "
                              "moved leader, a rolling restart and compaction")
+    parser.add_argument("--mirror", metavar="NAMES", nargs="?", const=",".join(mirror_trials.ALL),
+                        help=f"some of the trials of mirrors: {', '.join(mirror_trials.ALL)}")
     parser.add_argument("--suite", choices=suites.ALL, help="a client's own tests")
     parser.add_argument("--differences", metavar="SCENES", nargs="?", const="",
                         help="the same requests to LANCE and Apache Kafka; SCENES is a pattern")
@@ -82,6 +86,12 @@ def arguments(words):
                      f"{', '.join(tools.SCENE_CLIENTS)}")
     if given.scene and (given.bootstrap or given.secure or given.reference is not None):
         parser.error("--scene starts three nodes itself: leave out --bootstrap, --secure and "
+                     "--reference")
+    if given.mirror and (unknown := set(given.mirror.split(",")) - set(mirror_trials.ALL)):
+        parser.error(f"no such trial: {', '.join(sorted(unknown))}; there are "
+                     f"{', '.join(mirror_trials.ALL)}")
+    if given.mirror and (given.bootstrap or given.secure or given.reference is not None):
+        parser.error("--mirror starts both clusters itself: leave out --bootstrap, --secure and "
                      "--reference")
     own = given.faults or given.delay or given.secure or given.reference is not None
     if given.bootstrap and own:
@@ -186,6 +196,11 @@ def run_scene(given):
     return 1 if "FAILED" in results else SKIP if "skipped" in results else 0
 
 
+def run_mirror(given):
+    results = mirror_trials.run(given.mirror.split(","))
+    return 1 if "FAILED" in results else SKIP if "skipped" in results else 0
+
+
 def run_differences(given):
     jars, scenes, agree = tools.kafka_jars(given.reference or None), given.differences, []
     if compare.chosen(side.SCENES, scenes):
@@ -225,7 +240,7 @@ def main(words):
         ways = {run_faults: given.faults, run_delay: given.delay, run_speed: given.speed,
                 run_frameworks: given.frameworks, run_suite: given.suite, run_churn: given.churn,
                 run_differences: given.differences is not None, run_elections: given.elections,
-                run_scene: given.scene, run_racks: given.racks}
+                run_scene: given.scene, run_racks: given.racks, run_mirror: given.mirror}
         run = next((way for way, wanted in ways.items() if wanted), run_clients)
         return run(given)
     except tools.Missing as missing:

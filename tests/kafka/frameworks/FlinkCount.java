@@ -35,6 +35,7 @@ public class FlinkCount {
   public static void main(String[] words) throws Exception {
     var settings = new Configuration();
     settings.setString("execution.checkpointing.interval", "1 s");
+    settings.setString("execution.checkpointing.num-retained", "1000");
     settings.setString("execution.checkpointing.dir", "file://" + words[2]);
     settings.setString(
         "execution.checkpointing.externalized-checkpoint-retention", "RETAIN_ON_CANCELLATION");

@@ -1,0 +1,220 @@
+"""A mirror of Apache Kafka: how fast it copies, how old the copy is, and what it costs when idle.
+
+    python3 bench/mirror.py <bindir> [--quick] [--parts backlog,steady,idle] [--check] ...
+
+`./dev bench --only mirror` runs the same. bench/README.md describes the parts."""
+
+import argparse
+import contextlib
+import dataclasses
+import json
+import os
+import shutil
+import signal
+import statistics
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+
+from broker import Broker
+from machine import machine
+from partition_load import Load, Loader, Target, build_load, kafka_node
+from partitions import ROOM_BYTES, positive, setting
+
+# The module partition_load has added the path of this module.
+import mirror_sites  # type: ignore[import-not-found]
+
+AUTHORIZER = ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
+              "super.users=User:ANONYMOUS\n")
+COPIED = 'lance_mirror_copied_bytes_total{link="old"}'
+AGE = 'lance_mirror_age_seconds{link="old"}'
+RECORD_BYTES = 1024
+HANG_SECONDS = 600
+OF_CONSUMER, OF_PRODUCER = 0.7, 0.8
+STEADY_MB_S = {16: 12, 1000: 2}  # Each number of partitions has its load.
+AGE_SECONDS_MAX, SEALING_SECONDS_MAX, IDLE_PERCENT_MAX = 1.0, 5.0, 5.0
+PARTS = ("backlog", "steady", "idle")
+
+
+@dataclasses.dataclass(frozen=True)
+class Figure:
+    title: str
+    value: float
+    least: float | None = None
+    below: float | None = None
+
+    def verdict(self) -> str:
+        if self.least is not None:
+            return f"at least {self.least:.1f}: {'met' if self.value >= self.least else 'MISSED'}"
+        if self.below is not None:
+            return f"below {self.below:.1f}: {'met' if self.value < self.below else 'MISSED'}"
+        return ""
+
+
+def target_of(lance: Broker) -> Target:
+    return Target(lance.facts["lwp"], (lance.process.pid,))
+
+
+class Bench:
+    """Each measurement has a new node of LANCE, and all have the same Kafka."""
+
+    def __init__(self, chosen: argparse.Namespace, directory: str, kafka: Target) -> None:
+        self.chosen, self.directory, self.kafka = chosen, directory, kafka
+        self.loader = Loader(build_load(), directory)
+        self.rounds = chosen.rounds or (1 if chosen.quick else 3)
+        self.seconds = 10 if chosen.quick else 30
+
+    @contextlib.contextmanager
+    def lance(self) -> Iterator[Broker]:
+        with tempfile.TemporaryDirectory(dir=self.directory) as place:
+            node = Broker(os.path.abspath(self.chosen.bindir), place,
+                          {"MIRROR_TARGETS": "127.0.0.1"} | dict(self.chosen.set))
+            try:
+                yield node
+            finally:
+                node.stop()
+        self.kafka.settle(self.directory)
+
+    def follow(self, lance: Broker, name: str) -> None:
+        lance.lnc("mirror", "create", "old", "--from", self.kafka.servers, "--topics", f"{name}-*",
+                  "--groups", "*")
+
+    @staticmethod
+    def wait_copied(lance: Broker) -> None:
+        lance.lnc("mirror", "status", "old", "--wait", "--timeout", f"{HANG_SECONDS}s")
+
+    def copy_mb_s(self, name: str, values_bytes: int) -> float:
+        """The rate is that between the first and the last refresh of the counter during the copy,
+        so it leaves out the creation of the topic. The rate counts only the bytes of values."""
+        with self.lance() as lance:
+            self.follow(lance, name)
+            samples, deadline = [(0.0, 0.0)], time.monotonic() + HANG_SECONDS
+            while (copied := lance.metrics().value(COPIED)) < values_bytes:
+                if copied > samples[-1][1]:
+                    samples.append((time.monotonic(), copied))
+                if time.monotonic() > deadline:
+                    sys.exit(f"the copy stays at {copied:.0f} bytes:\n{lance.log_tail()}")
+                time.sleep(0.1)
+            self.wait_copied(lance)
+            time.sleep(2)  # The counter is refreshed each second.
+            share_of_values = values_bytes / lance.metrics().value(COPIED)
+        if len(samples) < 3:
+            sys.exit("the copy was too short to be measured: raise --gib")
+        (began, first), (ended, last) = samples[1], samples[-1]
+        return (last - first) * share_of_values / 1e6 / (ended - began)
+
+    def backlog(self) -> Iterator[Figure]:
+        records = (self.chosen.gib << 30) // RECORD_BYTES
+        for partitions in (1, 1000):
+            load, rounds = Load(partitions=partitions), []
+            replay = dataclasses.replace(load, replay=1)
+            with self.loader.filled(load, self.kafka, records) as name:
+                self.loader.measure(replay, self.kafka, name)  # Java compiles its code.
+                for _ in range(self.rounds):
+                    read = self.loader.measure(replay, self.kafka, name)["mb_s"]
+                    with self.lance() as lance:
+                        taken = self.loader.measure(load, target_of(lance))["mb_s"]
+                    rounds.append((read, taken, self.copy_mb_s(name, records * RECORD_BYTES)))
+            read, taken, copied = map(statistics.median, zip(*rounds, strict=True))
+            yield Figure(f"{partitions} partitions: a consumer reads from Kafka, MB/s", read)
+            yield Figure("  LANCE takes from producers, MB/s", taken)
+            yield Figure("  the mirror copies, MB/s", copied,
+                         least=min(OF_CONSUMER * read, OF_PRODUCER * taken))
+
+    def steady_round(self, name: str, load: Load) -> tuple[float, float]:
+        """Returns the median age, and the time of a cut-over that begins when the producers end."""
+        ages = []
+        with self.lance() as lance:
+            with self.loader.started(load, self.kafka, name) as next_line:
+                next_line()
+                self.follow(lance, name)
+                self.wait_copied(lance)
+                deadline = time.monotonic() + self.seconds
+                while time.monotonic() < deadline:
+                    time.sleep(0.37)  # The samples fall on all phases of the node's refresh.
+                    ages.append(lance.metrics().series[AGE])
+            began = time.monotonic()
+            lance.lnc("mirror", "cutover", "old", f"{name}-*", "--timeout", f"{HANG_SECONDS}s")
+            sealing = time.monotonic() - began
+        self.loader.delete(load, self.kafka, name)
+        return statistics.median(ages), sealing
+
+    def steady(self) -> Iterator[Figure]:
+        for partitions, mb_s in STEADY_MB_S.items():
+            load = Load(partitions=partitions, rate=mb_s * 1_000_000 // RECORD_BYTES, warm_up=5,
+                        seconds=2 * HANG_SECONDS)
+            rounds = [self.steady_round(f"steady{partitions}r{number}", load)
+                      for number in range(self.rounds)]
+            age, sealing = map(statistics.median, zip(*rounds, strict=True))
+            yield Figure(f"{mb_s} MB/s in {partitions} partitions: median age, s", age,
+                         below=AGE_SECONDS_MAX)
+            yield Figure("  lnc mirror cutover, s", sealing, below=SEALING_SECONDS_MAX)
+
+    def idle_percent(self, lance: Broker) -> float:
+        time.sleep(10)  # The node first writes what it has deferred.
+        cpu, began = lance.cpu_seconds(), time.monotonic()
+        time.sleep(2 * self.seconds)
+        return 100 * (lance.cpu_seconds() - cpu) / (time.monotonic() - began)
+
+    def idle(self) -> Iterator[Figure]:
+        """The same node has the same partitions without the link afterwards."""
+        with self.loader.filled(Load(partitions=1000), self.kafka, 10_000) as name, \
+                self.lance() as lance:
+            self.follow(lance, name)
+            self.wait_copied(lance)
+            following = self.idle_percent(lance)
+            lance.lnc("mirror", "failover", "old", f"{name}-*", "--yes")
+            lance.lnc("mirror", "delete", "old", "--yes")
+            alone = self.idle_percent(lance)
+        yield Figure("1000 idle partitions without a link, % of a core", alone)
+        yield Figure("  a mirror adds, % of a core", following - alone, below=IDLE_PERCENT_MAX)
+
+
+def arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="bench/mirror.py", description=__doc__.split("\n")[0])
+    add = parser.add_argument
+    add("bindir")
+    add("--only", choices=["mirror"], help=argparse.SUPPRESS)
+    add("--quick", action="store_true", help="one short round instead of three")
+    add("--rounds", type=positive)
+    add("--gib", type=positive, default=3, help="the size of the backlog (3)")
+    add("--parts", type=lambda text: text.split(","), default=list(PARTS), metavar="PART,PART",
+        help=f"default: {','.join(PARTS)}")
+    add("--set", type=setting, action="append", default=[], metavar="KEY=VALUE",
+        help="a setting of LANCE, such as mirror.fetch_bytes=16MiB")
+    add("--check", action="store_true", help="end with 1 when a condition is missed")
+    add("--json", action="store_true", help="one JSON object with all figures")
+    add("--dir", help="where the brokers write; default: in <bindir>")
+    chosen = parser.parse_args()
+    if not set(chosen.parts) <= set(PARTS):
+        parser.error(f"--parts takes: {', '.join(PARTS)}")
+    return chosen
+
+
+def main() -> int:
+    chosen = arguments()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # The brokers must end, too.
+    place = os.path.abspath(chosen.dir or chosen.bindir)
+    if shutil.disk_usage(place).free < (room := ROOM_BYTES + (chosen.gib << 30)):
+        sys.exit(f"{place} has less than {room >> 30} GiB free: choose another --dir")
+    facts, figures = machine(place), []
+    with tempfile.TemporaryDirectory(prefix="bench-", dir=place) as directory, \
+            kafka_node(tempfile.mkdtemp(dir=directory), AUTHORIZER) as kafka:
+        mirror_sites.Endpoint(kafka.servers).grant(*mirror_sites.full_rights("*"))
+        bench = Bench(chosen, directory, Target(kafka.servers, (kafka.pid,)))
+        for part in chosen.parts:
+            for each in getattr(bench, part)():
+                figures.append(each)
+                print(f"{each.title:56}{each.value:10.2f}  {each.verdict()}", flush=True,
+                      file=sys.stderr if chosen.json else sys.stdout)
+    if chosen.json:
+        print(json.dumps({"machine": facts, "settings": dict(chosen.set),
+                          "figures": [dataclasses.asdict(each) for each in figures]}))
+    else:
+        print("\nmachine:", ", ".join(f"{key} {value}" for key, value in facts.items()))
+    return 1 if chosen.check and any("MISSED" in each.verdict() for each in figures) else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

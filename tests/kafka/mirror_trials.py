@@ -1,0 +1,84 @@
+"""Each trial moves from a new Apache Kafka to three new nodes. `./dev kafka --mirror` runs them."""
+
+import os
+import subprocess
+import sys
+import time
+import traceback
+import typing
+from collections.abc import Callable
+
+import mirror_kafka
+import evidence
+import harness
+import mirror_clients
+import mirror_frameworks
+import mirror_records
+import tools
+from mirror_sites import Site
+
+SITES = "sites"  # This trial is between two clusters of LANCE.
+
+
+class Trial(typing.NamedTuple):
+    play: Callable[[mirror_kafka.Kafka, Site], str]
+    version: str = tools.KAFKA
+    brokers: int = 1
+
+
+FROM_KAFKA = {
+    "records": Trial(mirror_records.run),
+    "restarted": Trial(mirror_clients.restarted),
+    "switched": Trial(mirror_clients.switched),
+    "records-3.9": Trial(mirror_records.run, mirror_kafka.OLDER),
+    "restarted-3.9": Trial(mirror_clients.restarted, mirror_kafka.OLDER),
+    "switched-3.9": Trial(mirror_clients.switched, mirror_kafka.OLDER),
+    "leaders": Trial(mirror_clients.with_changing_leaders, brokers=3),
+    "flink": Trial(mirror_frameworks.flink),
+    "streams": Trial(mirror_frameworks.streams),
+}
+ALL = (*FROM_KAFKA, SITES)
+
+
+def move_from_kafka(name: str) -> str:
+    trial, site = FROM_KAFKA[name], Site(3)
+    try:
+        with mirror_kafka.Kafka(trial.version, trial.brokers) as kafka:
+            try:
+                print(f"{name}: {trial.play(kafka, site.start())}", flush=True)
+            except tools.Missing:
+                raise
+            except Exception:
+                print(kafka.log_tail(), site.lance.log_tail(), sep="\n")
+                print("logs:", evidence.keep(name, [harness.bindir(), "--mirror", name],
+                                             list(site.cluster), None))
+                raise
+    except tools.Missing as missing:
+        print(f"{name}: skipped: {missing}", flush=True)
+        return "skipped"
+    except Exception:
+        traceback.print_exc(file=sys.stdout)
+        return "FAILED"
+    finally:
+        site.kill()
+    return "ok"
+
+
+def lose_a_site() -> str:
+    program = os.path.join(tools.HERE, "..", "system", "mirror_failover_test.py")
+    done = subprocess.run([sys.executable, "-B", program, harness.bindir(), "ThreeNodes"],
+                          env={"LANCE_CYCLES": "5"} | dict(os.environ), check=False)
+    return "FAILED" if done.returncode else "ok"
+
+
+def run(names: list[str]) -> set[str]:
+    """Prints a table, and returns the results that occur in it."""
+    rows = []
+    for name in names:
+        began = time.monotonic()
+        result = lose_a_site() if name == SITES else move_from_kafka(name)
+        rows.append((name, time.monotonic() - began, result))
+    print(f"\n{'trial':16}{'seconds':>8}  result")
+    for name, seconds, result in rows:
+        print(f"{name:16}{seconds:8.0f}  {result}")
+    return {result for _, _, result in rows}
