@@ -20,6 +20,22 @@ result<password_query> decode_password_query(byte_view payload) {
   return request_from_json<password_query>(payload);
 }
 
+std::string encode(const export_query& query) {
+  return to_json(query);
+}
+
+result<export_query> decode_export_query(byte_view payload) {
+  return request_from_json<export_query>(payload);
+}
+
+std::string encode(const exported_users& page) {
+  return to_json(page);
+}
+
+result<exported_users> decode_exported_users(byte_view payload) {
+  return reply_from_json<exported_users>(payload);
+}
+
 std::string encode(const access_description& description) {
   return to_json(description);
 }

@@ -169,6 +169,49 @@ struct password_query {
 [[nodiscard]] std::string encode(const password_query& query);
 [[nodiscard]] result<password_query> decode_password_query(byte_view payload);
 
+/// DescribeAccess with this payload asks for a page of the stored tokens and users with their
+/// hashes and keys, which a mirror copies. The answer is `exported_users`.
+struct export_query {
+  std::string after{}; ///< The page begins behind this name.
+  static void layout(auto& self, auto& io) {
+    io("export_users_after", self.after, {.required = true, .bytes_max = access_text_bytes_max});
+  }
+};
+/// A token has `sha256`, and a user has passwords instead. The texts are those of ChangeAccess.
+struct exported_user {
+  std::string name{};
+  std::string sha256{};
+  std::uint64_t expires_s = 0;
+  std::string scram{};
+  std::string password_256{};
+  std::string password_512{};
+  static void layout(auto& self, auto& io) {
+    constexpr member_rule text{.sparse = true, .bytes_max = access_text_bytes_max};
+    io("name", self.name, {.bytes_max = 255});
+    io("sha256", self.sha256, text);
+    io("expires", self.expires_s, {.sparse = true});
+    io("scram", self.scram, text);
+    io("password_sha256", self.password_256, text);
+    io("password_sha512", self.password_512, text);
+  }
+  friend bool operator==(const exported_user&, const exported_user&) = default;
+};
+inline constexpr std::size_t exported_page_max = 200;
+struct exported_users {
+  bool exported = false; ///< Earlier versions ignore the query, and their answer lacks this member.
+  std::vector<exported_user> users{}; ///< The names ascend.
+  bool more = false;
+  static void layout(auto& self, auto& io) {
+    io("exported", self.exported, {.sparse = true});
+    io("users", self.users, {.sparse = true, .count_max = exported_page_max});
+    io("more", self.more, {.sparse = true});
+  }
+};
+[[nodiscard]] std::string encode(const export_query& query);
+[[nodiscard]] result<export_query> decode_export_query(byte_view payload);
+[[nodiscard]] std::string encode(const exported_users& page);
+[[nodiscard]] result<exported_users> decode_exported_users(byte_view payload);
+
 /// These two changes hold one batch (in_batches()) and need format level 4. An ACL that is stored
 /// already, or not at all, is no error.
 struct added_acls {

@@ -83,6 +83,29 @@ wire::access_description compare_keys(const wire::changed_password& asked,
   return {.password_salt = to_text(*stored), .password_matches = matches};
 }
 
+wire::exported_users export_page(const cluster::credentials& users, const std::string& after) {
+  std::vector<const cluster::token_row*> rows;
+  for (const auto& row : users.rows())
+    if (row.name > after)
+      rows.push_back(&row);
+  wire::exported_users page{.exported = true, .more = rows.size() > wire::exported_page_max};
+  const auto count = std::min(rows.size(), wire::exported_page_max);
+  std::ranges::partial_sort(rows, rows.begin() + static_cast<std::ptrdiff_t>(count), {},
+                            &cluster::token_row::name);
+  rows.resize(count);
+  for (const auto* row : rows) {
+    auto& told = page.users.emplace_back();
+    told.name = row->name;
+    for (const auto& each : row->passwords)
+      (each.hash == runtime::scram_hash::sha_256 ? told.password_256 : told.password_512) =
+          to_text(each);
+    if (row->passwords.empty())
+      told = {row->name, runtime::to_hex(row->hash), row->expires_s,
+              row->scram ? to_text(*row->scram) : std::string{}};
+  }
+  return page;
+}
+
 // Such a quota grants nothing: the node's own limits hold beside it.
 bool limits_client_id(const wire::access_change& asked) {
   const auto* quota = std::get_if<wire::quota_facts>(&asked);
@@ -103,6 +126,19 @@ void metadata_actor::tell_rights() {
 void metadata_actor::describe_access(const control_request& request) {
   wire::access_description all;
   const visible_names visible{options_.access, request.who.get()};
+  // The keys allow offline guesses, so only a caller that could replace each password gets them.
+  if (const auto query = wire::decode_export_query(request.payload)) {
+    if (options_.access == nullptr || !options_.access->current()->enabled)
+      return refuse(
+          request.from, errc::unsupported,
+          "authentication is disabled, so users are not exported: set auth.enabled = true");
+    if (request.who == nullptr || !request.who->known() ||
+        !visible.has_right(cluster::rights::alter_cluster))
+      return refuse(request.from, errc::not_authorized,
+                    "the export of users needs the right admin on '*'");
+    return reply_json(request.from,
+                      wire::encode(export_page(contents_.rights.tokens(), query->after)));
+  }
   // Only a caller that could replace a password may test one without the delay of a failed login.
   if (const auto query = wire::decode_password_query(request.payload)) {
     if (request.who != nullptr && request.who->known() &&

@@ -27,6 +27,8 @@ class ending_line final : public client::transport {
       return fail(errc::closed);
     return ready;
   }
+  // A wait for several connections would otherwise ask this one each millisecond.
+  client::waiting_point point() const noexcept override { return line_->point(); }
 
  private:
   std::unique_ptr<client::transport> line_;
