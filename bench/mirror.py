@@ -85,7 +85,7 @@ class Bench:
         lance.lnc("mirror", "status", "old", "--wait", "--timeout", f"{HANG_SECONDS}s")
 
     def copy_mb_s(self, name: str, values_bytes: int) -> float:
-        """The rate is that between the first and the last refresh of the counter during the copy,
+        """The rate is that between the first and the last sample of the counter during the copy,
         so it leaves out the creation of the topic. The rate counts only the bytes of values."""
         with self.lance() as lance:
             self.follow(lance, name)
@@ -95,9 +95,8 @@ class Bench:
                     samples.append((time.monotonic(), copied))
                 if time.monotonic() > deadline:
                     sys.exit(f"the copy stays at {copied:.0f} bytes:\n{lance.log_tail()}")
-                time.sleep(0.1)
+                time.sleep(0.25)
             self.wait_copied(lance)
-            time.sleep(2)  # The counter is refreshed each second.
             share_of_values = values_bytes / lance.metrics().value(COPIED)
         if len(samples) < 3:
             sys.exit("the copy was too short to be measured: raise --gib")
@@ -132,7 +131,7 @@ class Bench:
                 self.wait_copied(lance)
                 deadline = time.monotonic() + self.seconds
                 while time.monotonic() < deadline:
-                    time.sleep(0.37)  # The samples fall on all phases of the node's refresh.
+                    time.sleep(0.37)  # The samples fall on all phases of the fetches.
                     ages.append(lance.metrics().series[AGE])
             began = time.monotonic()
             lance.lnc("mirror", "cutover", "old", f"{name}-*", "--timeout", f"{HANG_SECONDS}s")
@@ -164,7 +163,8 @@ class Bench:
             self.follow(lance, name)
             self.wait_copied(lance)
             following = self.idle_percent(lance)
-            lance.lnc("mirror", "failover", "old", f"{name}-*", "--yes")
+            lance.lnc("mirror", "failover", "old", f"{name}-*", "--yes", "--timeout",
+                      f"{HANG_SECONDS}s")
             lance.lnc("mirror", "delete", "old", "--yes")
             alone = self.idle_percent(lance)
         yield Figure("1000 idle partitions without a link, % of a core", alone)

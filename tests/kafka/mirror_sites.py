@@ -384,7 +384,7 @@ class Site(Endpoint):
 
     def wait_problem(self, kind: str, present: bool = True) -> None:
         def kinds() -> list[str] | None:
-            told = self.lnc("--json", "cluster", "status", code=None)
+            told = self.lnc("--json", "cluster", "health", code=None)
             return [each["kind"] for each in json.loads(told.out)["problems"]] if told.out else None
 
         until(f"health {'has' if present else 'lacks'} {kind}",

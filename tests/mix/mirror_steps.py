@@ -12,6 +12,7 @@ from stage import (FOR_EVER, HANG_SECONDS, NOT_FOUND, NotYet, Site, Stage, Topic
                    step, succeed, until)
 
 FAILED = node_steps.FAILED
+PATIENCE = ("--timeout", f"{HANG_SECONDS // 3}s")
 
 
 def follow(site: Site, link: str, source: Site, topic: str) -> None:
@@ -29,14 +30,14 @@ def follow(site: Site, link: str, source: Site, topic: str) -> None:
 def wait_copied(site: Site, link: str, topic: Topic) -> None:
     """A mirror that is more than delete.retention.ms behind may stop, and then needs a recopy."""
     def attempt() -> bool:
-        waited = site.lnc("mirror", "status", link, "--wait", codes=range(7))
+        waited = site.lnc("mirror", "status", link, "--wait", *PATIENCE, codes=range(7))
         if waited.code == 0:
             return True
         for status in site.insist("mirror", "list").json_lines()[0]["topics"]:
             if (status["row"]["name"], status["row"]["state"]) == (topic.name, "stopped"):
                 if not topic.compacted or status["trouble"]["cause"] != "compaction_overtook":
                     raise AssertionError(f"the mirror has stopped: {status}")
-                site.insist("mirror", "recopy", link, topic.name, "--yes")
+                site.insist("mirror", "recopy", link, topic.name, "--yes", *PATIENCE)
         raise NotYet(waited)
 
     until(f"{link} has copied {topic.name}", attempt)
@@ -111,7 +112,7 @@ def move_a_topic_here(stage: Stage) -> None:
     stage.insist("export", name, "-o", saved)
     moment = backup_steps.back_up(stage)
 
-    stage.insist("mirror", "cutover", name, name, "--fence", "none")
+    stage.insist("mirror", "cutover", name, name, "--fence", "none", *PATIENCE)
     stage.insist("mirror", "delete", name, "--yes", codes=(0, NOT_FOUND))
     stage.spare.delete_topic(name)
     backup_steps.restore(stage, stage.spare, [topic], *backup_steps.ONE_NODE)

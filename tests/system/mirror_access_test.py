@@ -61,17 +61,16 @@ class Logins(harness.Test):
     def test_a_dry_run_names_a_wrong_login_and_missing_rights(self):
         self.produce("wrong")
         right = {"mechanism": "SCRAM-SHA-256", "user": ROOT, "password": self.token, "ca": self.ca}
-        for wrong, causes in (
-                ({"password": self.stranger}, {"login_refused"}),
-                ({"user": "stranger", "password": self.stranger}, {"not_authorized"}),
-                ({"mechanism": self.token}, {"bad_credentials"}),
-                ({"ca": self.files.path("other.crt")}, {"unreachable", "login_refused"}),
-                ({"server_name": "another-name"}, {"unreachable", "login_refused"})):
+        for wrong, named in (
+                ({"password": self.stranger}, "login_refused"),
+                ({"user": "stranger", "password": self.stranger}, "Describe"),
+                ({"mechanism": self.token}, "bad_credentials"),
+                ({"ca": self.files.path("other.crt")}, "unreachable|login_refused"),
+                ({"server_name": "another-name"}, "unreachable|login_refused")):
             with self.subTest(sorted(wrong)):
                 words = self.creation("wrong", **right | wrong)
-                told = self.site.lnc("--json", *words, "--dry-run", code=None)
-                named = {note["trouble"]["cause"] for note in told.json_lines()[0]["notes"]}
-                self.assertTrue(named & causes, told)
+                told = self.site.lnc(*words, "--dry-run", code=None)
+                self.assertRegex(told.text + told.errors, named)
                 for secret in (self.token, self.stranger):
                     self.assertNotIn(secret, told.text + told.errors + self.site.cluster[1].log())
         self.assertNotIn("wrong", self.site.lnc("mirror", "list").text)

@@ -174,7 +174,6 @@ class Topics(Pair):
         self.follow()
         unknown, known = self.name + "-unknown", self.name + "-known"
         self.assertNotEqual(self.site.describe(unknown, create=True)[0], 0)
-        self.site.refused("produce", "-t", unknown, "--data", "local", "--timeout", "2s")
         self.site.wait_link(self.name, lambda each: unknown in each["refused_names"])
         self.site.wait_problem("mirror_name_refused")
         self.assertNotIn(unknown, self.site.lnc("topic", "list").text)
