@@ -149,6 +149,8 @@ json described(const storage::sealed_batch& batch) {
   }
   if (header.has(storage::batch_flag::sparse))
     told["sparse"] = true;
+  if (header.has(storage::batch_flag::copied))
+    told["copied"] = true;
   if (header.producer_id != 0) {
     told["producer"] = header.producer_id;
     told["producer_epoch"] = header.producer_epoch;
