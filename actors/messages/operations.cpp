@@ -161,6 +161,16 @@ constexpr std::array operation_table{
                   served_at::metadata},
     operation_row{command::end_fetch, takes::of_nodes, served_by::receiver, served_at::metadata},
 
+    operation_row{command::change_mirror, takes::administer_all, served_by::meta_leader,
+                  served_at::metadata},
+    operation_row{command::describe_mirrors, takes::known, served_by::meta_leader,
+                  served_at::metadata},
+    operation_row{command::ask_mirror, takes::known, served_by::meta_leader, served_at::metadata},
+    operation_row{command::report_mirror, takes::of_nodes, served_by::meta_leader,
+                  served_at::metadata},
+    operation_row{command::update_mirror, takes::of_nodes, served_by::meta_leader,
+                  served_at::metadata},
+
     operation_row{command::list_tees, takes::known, served_by::meta_leader, served_at::metadata},
     operation_row{command::create_tee, takes::administer, served_by::meta_leader,
                   served_at::metadata},
@@ -196,6 +206,8 @@ const operation_row* find_operation(command code) noexcept {
 }
 
 std::size_t request_bytes_max(command code) noexcept {
+  if (code == command::report_mirror || code == command::update_mirror)
+    return wire::mirror_call_bytes_max;
   if (code == command::mirror_groups)
     return wire::mirror_call_bytes_max;
   const bool classic =

@@ -15,6 +15,7 @@
 #include "actors/metadata/metadata_actor.hpp"
 #include "actors/metadata/mirror_news.hpp"
 #include "cluster/mirror/mirrors_reports.hpp"
+#include "cluster/security/rights.hpp"
 
 namespace lance::actors {
 

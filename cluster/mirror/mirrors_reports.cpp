@@ -33,7 +33,7 @@ void mirror_reports::take_topic(node_id node, const wire::mirror_topic_report& r
                                 std::uint64_t now_ns) {
   auto& heard = topics_[row.name];
   if (known != nullptr && heard.id != known->id) {
-    if (heard.id != topic_id{})
+    if (heard.id != topic_id{} || row.epoch_base != row.first_epoch_base)
       heard = {.first_revision = row.revision, .nodes = heard.nodes};
     heard.id = known->id;
   }
