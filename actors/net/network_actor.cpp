@@ -175,7 +175,7 @@ caf::behavior network_actor::make_behavior() {
           names_.remove_log(what.log);
       },
       [this](topics_seen& what) { topics_.take(std::move(what)); },
-      [this](mirrors_seen& what) { topics_.set_mirrors(std::move(what.view)); },
+      [this](const mirrors_seen& what) { topics_.set_mirrors(what.view); },
       [this](nodes_seen& what) {
         leaders_.set_relayed(what.relayed_nodes());
         nodes_ = std::move(what);

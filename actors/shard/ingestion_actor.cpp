@@ -98,7 +98,7 @@ caf::behavior ingestion_actor::make_behavior() {
         slot.alone = led.alone;
         follow_mirror_row(slot);
       },
-      [this](mirrors_seen& what) { see_mirrors(std::move(what)); },
+      [this](const mirrors_seen& what) { see_mirrors(what); },
       [this](const appended& what) { take_commit(what); },
       [this](const leadership_confirmed& what) {
         mirrors_.requests.confirmed(what.log, what.cookie, what.leads);
