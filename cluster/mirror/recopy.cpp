@@ -1,0 +1,235 @@
+#include "cluster/mirror/recopy.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "cluster/mirror/group_offsets.hpp"
+#include "cluster/mirror/return_reading.hpp"
+#include "runtime/plant.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+mirror_result<std::vector<std::int64_t>>
+recopy_local_ends(mirror_site& site, const std::string& name, const mirrored_topic& topic) {
+  std::vector<std::int64_t> ends;
+  for (const auto& each : site.extents(topic.logs)) {
+    if (!each)
+      return return_trouble(wire::mirror_cause::local_failure,
+                            "a partition of " + name + " cannot be read here now");
+    ends.push_back(each->end);
+  }
+  return ends;
+}
+
+mirror_result<std::vector<std::int64_t>> recopy_source_ends(mirror_source& source,
+                                                            const source_topic& topic) {
+  std::vector<source_partition> all;
+  all.reserve(topic.partitions.size());
+  for (std::uint32_t partition = 0; partition < topic.partitions.size(); ++partition)
+    all.push_back({topic.name, partition});
+  std::vector<std::int64_t> ends;
+  for (const auto& each : source.offsets(all, source_position::watermark, 0)) {
+    if (!each)
+      return tl::unexpected{each.error()};
+    ends.push_back(*each);
+  }
+  return ends;
+}
+
+// A topic is deleted only while the source has one that can take its place.
+mirror_result<source_topic> recopy_original(mirror_source& source, const std::string& name) {
+  auto topic = describe_source_topic(source, name);
+  if (topic && topic->partitions.size() > wire::mirror_partitions_max)
+    return return_trouble(wire::mirror_cause::too_many_partitions,
+                          "the source's topic " + name + " has more than 1,024 partitions");
+  return topic;
+}
+
+// Clients have seen the old base plus a term, and a term stays below the margin.
+mirror_result<std::int32_t> recopy_next_base(const wire::mirror_topic& row,
+                                             const source_topic& topic) {
+  if (runtime::planted(runtime::plant::mirror_recopy_old_base))
+    return row.epoch_base;
+  std::int64_t base = row.epoch_base;
+  for (const auto& each : topic.partitions)
+    base = std::max<std::int64_t>(base, each.epoch);
+  base += wire::mirror_epoch_margin;
+  if (base > std::numeric_limits<std::int32_t>::max() - wire::mirror_epoch_margin)
+    return return_trouble(wire::mirror_cause::refused_by_source,
+                          "the leader epochs of " + row.name + " leave no room for another copy");
+  return static_cast<std::int32_t>(base);
+}
+
+} // namespace
+
+mirror_result<> store_next_row(mirror_site& site, wire::mirror_topic row,
+                               std::vector<wire::mirror_offset> saved) {
+  ++row.revision;
+  wire::mirror_update update{.link = row.link, .saved = std::move(saved)};
+  update.rows.push_back(std::move(row));
+  const auto answer = site.update(update);
+  if (!answer)
+    return tl::unexpected{answer.error()};
+  if (answer->refused.empty())
+    return {};
+  return return_trouble(wire::mirror_cause::local_failure,
+                        "the row of " + update.rows.front().name +
+                            " was not stored: " + answer->refused.front().trouble.detail);
+}
+
+mirror_result<std::vector<wire::mirror_offset>>
+offsets_of_own_groups(mirror_site& site, const wire::mirror_topic& row) {
+  auto offsets = site.group_offsets(row.name);
+  if (!offsets)
+    return offsets;
+  const auto tables = site.tables();
+  std::set<std::string> copied;
+  for (const auto& each : *offsets)
+    if (const auto* link = tables->table.link_of_group(each.group);
+        link != nullptr && link->name == row.link)
+      copied.insert(each.group);
+  std::vector<wire::mirror_group_change> questions;
+  questions.reserve(copied.size());
+  for (const auto& group : copied)
+    questions.push_back({.group = group, .verb = wire::mirror_group_verb::inspect});
+  if (!questions.empty()) {
+    const auto answer = site.change_groups(row.link, questions);
+    if (!answer)
+      return tl::unexpected{answer.error()};
+    for (const auto& group : answer->own)
+      copied.erase(group);
+  }
+  std::erase_if(*offsets,
+                [&](const auto& each) { return each.offset < 0 || copied.contains(each.group); });
+  return offsets;
+}
+
+mirror_result<> recopy_save(const wire::mirror_topic& row, mirror_source& source,
+                            mirror_site& site) {
+  const auto there = recopy_original(source, row.name);
+  if (!there)
+    return tl::unexpected{there.error()};
+  if (const auto base = recopy_next_base(row, *there); !base)
+    return tl::unexpected{base.error()};
+  auto parted = recopy_source_ends(source, *there);
+  if (!parted)
+    return tl::unexpected{parted.error()};
+  const auto tables = site.tables();
+  std::vector<wire::mirror_offset> saved;
+  if (const auto here = tables->topics.find(row.name); here != tables->topics.end()) {
+    const auto ends = recopy_local_ends(site, row.name, here->second);
+    if (!ends)
+      return tl::unexpected{ends.error()};
+    for (std::size_t at = 0; at < parted->size(); ++at)
+      (*parted)[at] = std::min((*parted)[at], at < ends->size() ? (*ends)[at] : 0);
+    auto offsets = offsets_of_own_groups(site, row);
+    if (!offsets)
+      return tl::unexpected{offsets.error()};
+    saved = *std::move(offsets);
+  }
+  auto next = row;
+  next.step = wire::mirror_step::replacing;
+  next.partitions.resize(std::max(parted->size(), row.partitions.size()));
+  for (std::size_t at = 0; at < next.partitions.size(); ++at) {
+    auto& place = next.partitions[at];
+    auto offset = at < parted->size() && there->uuid == row.uuid ? (*parted)[at] : 0;
+    for (const auto known : {place.parted, place.fork})
+      offset = known < 0 ? offset : std::min(offset, known);
+    place.parted = offset;
+  }
+  std::erase_if(saved, [&](const auto& each) { return each.partition >= parted->size(); });
+  for (auto& each : saved)
+    each.offset = std::min(each.offset, next.partitions[each.partition].parted);
+  return store_next_row(site, std::move(next), std::move(saved));
+}
+
+mirror_result<> recopy_replace(const wire::mirror_topic& row, mirror_source& source,
+                               mirror_site& site) {
+  const auto there = recopy_original(source, row.name);
+  if (!there)
+    return tl::unexpected{there.error()};
+  const auto base = recopy_next_base(row, *there);
+  if (!base)
+    return tl::unexpected{base.error()};
+  if (row.fenced) {
+    const auto fence = fence_of(row.name);
+    if (auto lifted = source.delete_acls({&fence, 1});
+        !lifted && lifted.error().cause != wire::mirror_cause::no_fence)
+      return lifted;
+  }
+  const auto deleted = site.update({.link = row.link, .replaced = {row.name}});
+  if (!deleted)
+    return tl::unexpected{deleted.error()};
+  if (!deleted->refused.empty())
+    return return_trouble(wire::mirror_cause::local_failure,
+                          "topic " + row.name +
+                              " was not deleted: " + deleted->refused.front().trouble.detail);
+  wire::mirror_topic next{.name = row.name,
+                          .link = row.link,
+                          .revision = row.revision,
+                          .step = wire::mirror_step::restoring,
+                          .order = {.timeout_ms = row.order.timeout_ms},
+                          .ordered_ms = row.ordered_ms,
+                          .uuid = there->uuid,
+                          .epoch_base = *base,
+                          .first_epoch_base = row.first_epoch_base,
+                          .left_out = row.left_out};
+  next.partitions.resize(there->partitions.size());
+  for (std::size_t at = 0; at < next.partitions.size(); ++at)
+    next.partitions[at].parted = at < row.partitions.size() ? row.partitions[at].parted : 0;
+  return store_next_row(site, std::move(next));
+}
+
+// The offsets follow the ends of the new logs, so that no group stands above an end, and each has
+// offsets if the copy stops halfway.
+mirror_result<> recopy_restore(const wire::mirror_topic& row, mirror_source& source,
+                               mirror_site& site, bool gives_up) {
+  const auto tables = site.tables();
+  const auto here = tables->topics.find(row.name);
+  if (here == tables->topics.end())
+    return {}; // The catalog creates the topic.
+  const auto ends = recopy_local_ends(site, row.name, here->second);
+  if (!ends)
+    return tl::unexpected{ends.error()};
+  std::map<std::string, std::vector<wire::mirror_offset>> groups;
+  std::set<std::uint32_t> behind;
+  if (const auto* saved = tables->table.saved_offsets())
+    for (const auto& each : *saved) {
+      if (each.topic != row.name || each.partition >= ends->size())
+        continue;
+      auto& offset = groups[each.group].emplace_back(each).offset;
+      if (offset > (*ends)[each.partition])
+        behind.insert(each.partition);
+      offset = std::min(offset, (*ends)[each.partition]);
+    }
+  std::vector<wire::mirror_group_change> changes;
+  changes.reserve(groups.size());
+  for (auto& [group, offsets] : groups)
+    changes.push_back(
+        {.group = group, .verb = wire::mirror_group_verb::restore, .offsets = std::move(offsets)});
+  if (!changes.empty())
+    if (const auto sent = send_group_changes(row.link, site, std::move(changes)); !sent)
+      return tl::unexpected{sent.error()};
+  if (!behind.empty() && !gives_up) {
+    const auto source_ends =
+        describe_source_topic(source, row.name).and_then([&](const source_topic& there) {
+          return recopy_source_ends(source, there);
+        });
+    if (!source_ends)
+      return tl::unexpected{source_ends.error()};
+    if (std::ranges::any_of(behind, [&](std::uint32_t at) {
+          return at < source_ends->size() && (*ends)[at] < (*source_ends)[at];
+        }))
+      return {};
+  }
+  auto next = row;
+  next.step = wire::mirror_step::none;
+  return store_next_row(site, std::move(next));
+}
+
+} // namespace lance::cluster

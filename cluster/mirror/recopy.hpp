@@ -1,0 +1,30 @@
+// The steps of a recopy, which replaces a topic by a new copy and keeps the offsets of own groups.
+// Each function takes a row in its step, and may be repeated after an error. The calls block for a
+// bounded time.
+#pragma once
+
+#include <vector>
+
+#include "cluster/mirror/mirror_site.hpp"
+
+namespace lance::cluster {
+
+/// Stores the row as its next revision, after the saved offsets. Errors: local_failure.
+[[nodiscard]] mirror_result<> store_next_row(mirror_site& site, wire::mirror_topic row,
+                                             std::vector<wire::mirror_offset> saved = {});
+/// Returns the offsets in the topic of the groups that no copy of the link keeps up to date.
+[[nodiscard]] mirror_result<std::vector<wire::mirror_offset>>
+offsets_of_own_groups(mirror_site& site, const wire::mirror_topic& row);
+
+/// Saves the offsets, lowered to where the logs part, and begins the step `replacing`.
+[[nodiscard]] mirror_result<> recopy_save(const wire::mirror_topic& row, mirror_source& source,
+                                          mirror_site& site);
+/// Deletes the topic, and begins the step `restoring` with the source's id and a higher base.
+[[nodiscard]] mirror_result<> recopy_replace(const wire::mirror_topic& row, mirror_source& source,
+                                             mirror_site& site);
+/// Restores the saved offsets as far as the new logs have come. Ends the recopy when they have
+/// reached them all, or if the caller `gives_up` waiting for the source.
+[[nodiscard]] mirror_result<> recopy_restore(const wire::mirror_topic& row, mirror_source& source,
+                                             mirror_site& site, bool gives_up);
+
+} // namespace lance::cluster

@@ -1,0 +1,53 @@
+// Checks whether the source will take the records of a return, before anything is changed there.
+// The calls block for a bounded time.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "cluster/mirror/return_reading.hpp"
+
+namespace lance::cluster {
+
+struct return_target {
+  source_topic topic{};
+  std::vector<std::int64_t> ends{}; ///< The list has the source's end for each local partition.
+  std::uint64_t batch_bytes_max = 0;
+  bool sets_times = false; ///< The source's topic has LogAppendTime.
+};
+/// Errors: those of the source, recreated, refused_by_source (it has too few partitions), and
+/// unreachable while a high watermark is below the end of its log.
+[[nodiscard]] mirror_result<return_target>
+find_return_target(mirror_source& source, const wire::mirror_topic& row, std::size_t partitions);
+
+/// Returns needs_renumber if the source does not end where a return with the same offsets begins.
+[[nodiscard]] mirror_result<> judge_source_ends(const wire::mirror_topic& row,
+                                                const return_target& target);
+
+/// Reads the logs of a topic from their forks to their present ends, a part at a time.
+class return_scan {
+ public:
+  return_scan(const wire::mirror_topic& row, std::vector<log_id> logs, bool renumber);
+
+  /// Reads about so many bytes, and returns true at the end. Errors: needs_renumber,
+  /// refused_by_source (a batch is too large), local_failure.
+  [[nodiscard]] mirror_result<bool> advance(mirror_site& site, const return_target& target,
+                                            std::uint64_t bytes);
+  /// Returns the offsets between the forks and the ends, once advance() has succeeded.
+  [[nodiscard]] std::uint64_t offsets() const noexcept { return offsets_; }
+  [[nodiscard]] bool has_append_times() const noexcept { return has_append_times_; }
+
+ private:
+  [[nodiscard]] mirror_result<> measure(mirror_site& site);
+
+  std::string topic_;
+  std::vector<log_id> logs_;
+  bool renumber_;
+  std::vector<std::int64_t> next_;
+  std::vector<std::int64_t> ends_;
+  std::uint32_t partition_ = 0;
+  std::uint64_t offsets_ = 0;
+  bool has_append_times_ = false;
+};
+
+} // namespace lance::cluster

@@ -1,0 +1,158 @@
+#include "cluster/mirror/return_course.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "cluster/mirror/recopy.hpp"
+#include "cluster/mirror/return_job.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+constexpr std::uint64_t return_idle_ns = 200 * ms_in_ns;
+/// A batch whose outcome is unknown reaches the source within this pause, before its end is read.
+constexpr std::uint64_t return_retry_ns = 2 * s_in_ns;
+constexpr std::uint64_t return_restore_ns = 1 * s_in_ns;
+/// An operation fails when it has made no progress for this time.
+constexpr std::uint64_t return_stall_ns = 60 * s_in_ns;
+/// Each return queues batches, so further topics wait for their turn.
+constexpr std::size_t return_jobs_max = 4;
+
+bool return_may_retry(wire::mirror_cause cause) noexcept {
+  using wire::mirror_cause;
+  return cause == mirror_cause::unreachable || cause == mirror_cause::throttled ||
+         cause == mirror_cause::not_authorized || cause == mirror_cause::corrupt_batch ||
+         cause == mirror_cause::local_failure;
+}
+
+bool return_is_overdue(const wire::mirror_topic& row, std::int64_t now_ms) noexcept {
+  return now_ms - row.ordered_ms > static_cast<std::int64_t>(row.order.timeout_ms);
+}
+
+struct return_task {
+  std::uint64_t revision = 0; ///< The task has begun with this revision, or its job has stored it.
+  std::uint64_t due_ns = 0;
+  std::uint64_t progress = 0;
+  std::uint64_t progress_ns = 0; ///< The task has last made progress at this time.
+  std::unique_ptr<return_job> job{};
+  wire::mirror_trouble failure{}; ///< The return has failed, but its row does not say so yet.
+};
+
+} // namespace
+
+struct return_course::state {
+  std::uint64_t give_back(return_task& task);
+  std::uint64_t recopy(return_task& task, const wire::mirror_topic& row);
+
+  std::string link;
+  mirror_source& source;
+  mirror_site& site;
+  std::map<std::string, return_task, std::less<>> tasks{};
+};
+
+// Both functions return the pause before the task's next step.
+std::uint64_t return_course::state::give_back(return_task& task) {
+  auto& job = *task.job;
+  if (!task.failure.is_set()) {
+    const auto pause = job.step();
+    task.revision = job.row().revision;
+    const auto now_ns = site.steady_ns();
+    if (std::exchange(task.progress, job.progress()) != job.progress())
+      task.progress_ns = now_ns;
+    if (job.row().state != wire::mirror_state::returning)
+      return 0;
+    const auto& why = pause ? job.obstacle() : pause.error();
+    const bool is_late =
+        now_ns - task.progress_ns > return_stall_ns || return_is_overdue(job.row(), site.wall_ms());
+    if (!is_late && (pause || return_may_retry(why.cause)))
+      return pause.value_or(return_retry_ns);
+    task.failure = why.is_set() ? why
+                                : wire::mirror_trouble{wire::mirror_cause::timed_out,
+                                                       "the return has not ended within its "
+                                                       "--timeout; the next one resumes it"};
+  }
+  const auto stored = job.fail(task.failure);
+  task.revision = job.row().revision;
+  return stored ? 0 : return_retry_ns;
+}
+
+std::uint64_t return_course::state::recopy(return_task& task, const wire::mirror_topic& row) {
+  const bool has_stalled = site.steady_ns() - task.progress_ns > return_stall_ns;
+  if (row.step == wire::mirror_step::restoring) {
+    const auto done = recopy_restore(row, source, site, has_stalled);
+    if (done || done.error().cause == wire::mirror_cause::local_failure)
+      task.progress_ns = site.steady_ns();
+    return return_restore_ns;
+  }
+  const bool saves = row.step == wire::mirror_step::saving;
+  const auto done = saves ? recopy_save(row, source, site) : recopy_replace(row, source, site);
+  if (done)
+    return return_retry_ns; // The next revision of the row is due at once.
+  auto next = row;
+  next.trouble = done.error();
+  // The topic may be deleted in the step `replacing`, and only that step keeps the saved offsets.
+  if (saves && (has_stalled || !return_may_retry(done.error().cause) ||
+                return_is_overdue(row, site.wall_ms())))
+    next.step = wire::mirror_step::none;
+  else if (!has_stalled)
+    return return_retry_ns;
+  if (next != row && store_next_row(site, next))
+    task.revision = row.revision + 1;
+  return return_retry_ns;
+}
+
+return_course::return_course(std::string link, mirror_source& source, mirror_site& site)
+    : state_(std::make_unique<state>(state{std::move(link), source, site})) {}
+
+return_course::~return_course() = default;
+
+std::uint64_t return_course::step() {
+  auto& own = *state_;
+  const auto tables = own.site.tables();
+  const auto& rows = tables->table.topics();
+  const auto has_work = [&](const wire::mirror_topic& row) {
+    return row.link == own.link && row.step >= wire::mirror_step::sending;
+  };
+  std::erase_if(own.tasks, [&](const auto& each) {
+    const auto row = rows.find(each.first);
+    return row == rows.end() || !has_work(*row->second) ||
+           row->second->revision > each.second.revision;
+  });
+  auto jobs = static_cast<std::size_t>(std::ranges::count_if(
+      own.tasks, [](const auto& each) { return each.second.job != nullptr; }));
+  auto next_ns = own.site.steady_ns() + return_idle_ns;
+  for (const auto& [name, row] : rows) {
+    if (!has_work(*row))
+      continue;
+    auto known = own.tasks.find(name);
+    if (known == own.tasks.end()) {
+      return_task task{.revision = row->revision, .progress_ns = own.site.steady_ns()};
+      if (row->state == wire::mirror_state::returning) {
+        const auto topic = tables->topics.find(name);
+        // A topic whose writers are held does not wait for its turn.
+        if (topic == tables->topics.end() ||
+            (jobs >= return_jobs_max && row->step == wire::mirror_step::sending))
+          continue;
+        task.job = std::make_unique<return_job>(*row, topic->second.logs, own.source, own.site);
+        ++jobs;
+      }
+      known = own.tasks.emplace(name, std::move(task)).first;
+    }
+    auto& task = known->second;
+    if (task.job != nullptr && task.job->row().state != wire::mirror_state::returning) {
+      if (row->revision == task.revision) // The tables have the job's last row, of a recopy.
+        own.tasks.erase(known);
+      continue;
+    }
+    if (own.site.steady_ns() >= task.due_ns) {
+      const auto pause = task.job != nullptr ? own.give_back(task) : own.recopy(task, *row);
+      task.due_ns = own.site.steady_ns() + pause;
+    }
+    next_ns = std::min(next_ns, task.due_ns);
+  }
+  return next_ns;
+}
+
+} // namespace lance::cluster

@@ -1,0 +1,276 @@
+#include "cluster/mirror/return_job.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "cluster/mirror/recopy.hpp"
+#include "runtime/log.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+constexpr std::uint64_t return_scan_bytes = 16 * MiB;
+constexpr std::uint64_t return_poll_ns = 100 * ms_in_ns;
+/// A batch that a former leader of `__meta` has sent reaches the source within this time.
+constexpr std::uint64_t return_takeover_pause_ns = 2 * s_in_ns;
+/// Writers are held for about as long as the last pass took. A short pass is the aim, and a longer
+/// one is accepted when the passes no longer shrink.
+constexpr std::uint64_t return_short_pass_ns = 1 * s_in_ns;
+constexpr std::uint64_t return_long_pass_ns = 10 * s_in_ns;
+constexpr std::uint32_t return_passes_enough = 10;
+
+wire::mirror_trouble return_open_transaction(const source_partition& at) {
+  return {wire::mirror_cause::open_transactions,
+          partition_text(at) + " has an open transaction here: stop the transactional producers"};
+}
+
+} // namespace
+
+return_job::return_job(wire::mirror_topic row, std::vector<log_id> logs, mirror_source& source,
+                       mirror_site& site)
+    : row_(std::move(row)), logs_(std::move(logs)), source_(source), site_(site),
+      scan_(row_, logs_, row_.order.renumber) {}
+
+mirror_result<> return_job::store(wire::mirror_topic next, std::vector<wire::mirror_offset> saved) {
+  auto stored = store_next_row(site_, next, std::move(saved));
+  if (stored) {
+    row_ = std::move(next);
+    ++row_.revision;
+    ++progress_;
+  }
+  return stored;
+}
+
+// Each job raises the revision when it begins. So a former leader of `__meta` stops here, before it
+// changes the source.
+mirror_result<wire::mirror_standing> return_job::confirm() {
+  const auto answer = site_.update({.link = row_.link, .asked = {row_.name}});
+  if (!answer)
+    return tl::unexpected{answer.error()};
+  if (answer->standings.empty() || answer->standings.front().revision != row_.revision)
+    return return_trouble(wire::mirror_cause::local_failure,
+                          "the row of " + row_.name + " has changed");
+  return answer->standings.front();
+}
+
+mirror_result<std::uint64_t> return_job::step() {
+  obstacle_ = {};
+  if (!sender_)
+    return begin();
+  const auto standing = confirm();
+  if (!standing)
+    return tl::unexpected{standing.error()};
+  auto pause = send(*standing);
+  if (!pause) { // The outcome of a batch may be unknown, and retention may have moved a start.
+    needs_resume_ = true;
+    goals_.clear();
+  }
+  return pause;
+}
+
+// Nothing changes at the source before all checks have passed. A successor skips the scan, because
+// the sender judges each batch again.
+mirror_result<std::uint64_t> return_job::begin() {
+  if (!target_) {
+    auto target = find_return_target(source_, row_, logs_.size());
+    if (!target)
+      return tl::unexpected{target.error()};
+    target_ = *std::move(target);
+  }
+  if (const auto ends = judge_source_ends(row_, *target_); !ends && !row_.order.renumber)
+    return tl::unexpected{ends.error()};
+  const bool has_begun = fork_of_partition(row_, 0).return_base >= 0;
+  if (!has_begun) {
+    const auto checked = scan_.advance(site_, *target_, return_scan_bytes);
+    if (!checked)
+      return tl::unexpected{checked.error()};
+    ++progress_;
+    if (!*checked)
+      return std::uint64_t{0};
+  }
+  auto next = row_;
+  next.partitions.resize(logs_.size());
+  for (std::uint32_t partition = 0; partition < logs_.size(); ++partition) {
+    auto& place = next.partitions[partition] = fork_of_partition(row_, partition);
+    if (place.return_base < 0)
+      place.return_base = target_->ends[partition];
+  }
+  if (const auto stored = store(std::move(next)); !stored)
+    return tl::unexpected{stored.error()};
+  sender_.emplace(row_, logs_, source_, site_);
+  return has_begun ? return_takeover_pause_ns : std::uint64_t{0};
+}
+
+mirror_result<std::uint64_t> return_job::send(const wire::mirror_standing& standing) {
+  if (needs_resume_) {
+    auto target = find_return_target(source_, row_, logs_.size());
+    if (!target)
+      return tl::unexpected{target.error()};
+    if (const auto resumed = sender_->resume(*std::move(target)); !resumed)
+      return tl::unexpected{resumed.error()};
+    if (const auto fence = fence_of(row_.name); row_.fenced)
+      if (const auto lifted = source_.delete_acls({&fence, 1});
+          !lifted && lifted.error().cause != wire::mirror_cause::no_fence)
+        return tl::unexpected{lifted.error()};
+    needs_resume_ = false;
+  }
+  if (row_.step == wire::mirror_step::holding && !standing.replicas_know) {
+    obstacle_ = {wire::mirror_cause::local_failure,
+                 "a node with a replica of " + row_.name + " has not confirmed that writers wait"};
+    return return_poll_ns;
+  }
+  if (goals_.empty())
+    if (const auto found = find_goals(); !found)
+      return tl::unexpected{found.error()};
+  const auto reached = sender_->advance(goals_);
+  if (!reached)
+    return tl::unexpected{reached.error()};
+  return *reached ? end_pass() : std::uint64_t{0};
+}
+
+// While writers are held, the leaders confirm their ends, which are therefore final.
+mirror_result<> return_job::find_goals() {
+  std::vector<result<wire::mirror_log_state>> sealed;
+  if (row_.step == wire::mirror_step::holding) {
+    std::vector<wire::mirror_log_request> requests;
+    requests.reserve(logs_.size());
+    for (const auto log : logs_)
+      requests.push_back(
+          {.log = log, .verb = wire::mirror_log_verb::seal, .revision = row_.revision});
+    sealed = site_.ask_logs(requests);
+  }
+  const auto extents = site_.extents(logs_);
+  std::vector<site_extent> goals;
+  for (std::uint32_t at = 0; at < logs_.size(); ++at) {
+    if (!extents[at] || (!sealed.empty() && !sealed[at]))
+      return return_trouble(wire::mirror_cause::local_failure,
+                            partition_text({row_.name, at}) + " has no leader here that answers");
+    goals.push_back(sealed.empty()
+                        ? *extents[at]
+                        : site_extent{extents[at]->start, sealed[at]->stable, sealed[at]->end});
+    if (!row_.order.renumber && goals.back().start > sender_->source_end(at))
+      return return_trouble(wire::mirror_cause::needs_renumber,
+                            partition_text({row_.name, at}) + " no longer has offset " +
+                                std::to_string(sender_->source_end(at)));
+  }
+  goals_ = std::move(goals);
+  pass_began_ns_ = site_.steady_ns();
+  return {};
+}
+
+mirror_result<std::uint64_t> return_job::end_pass() {
+  const bool holds = row_.step == wire::mirror_step::holding;
+  const auto goals = std::exchange(goals_, {});
+  for (std::uint32_t at = 0; at < goals.size(); ++at)
+    if (goals[at].stable < goals[at].end) {
+      obstacle_ = return_open_transaction({row_.name, at});
+      // A held log takes no marker, so the transaction could not end.
+      if (holds)
+        return tl::unexpected{obstacle_};
+      return return_poll_ns;
+    }
+  if (holds)
+    return finish().map([] { return std::uint64_t{0}; });
+  const auto pass_ns = site_.steady_ns() - pass_began_ns_;
+  if (pass_ns > (++passes_ < return_passes_enough ? return_short_pass_ns : return_long_pass_ns))
+    return std::uint64_t{0};
+  auto next = row_;
+  next.step = wire::mirror_step::holding;
+  return store(std::move(next)).map([] { return return_poll_ns; });
+}
+
+// The link's credentials need not cover a group outside its patterns.
+mirror_result<> return_job::commit_offsets(const std::vector<wire::mirror_offset>& offsets) {
+  std::map<std::string, std::vector<wire::mirror_offset>> groups;
+  for (const auto& each : offsets)
+    groups[each.group].push_back(each);
+  if (groups.empty())
+    return {};
+  std::vector<std::string> names;
+  names.reserve(groups.size());
+  for (const auto& [name, its] : groups)
+    names.push_back(name);
+  const auto tables = site_.tables();
+  const auto members = source_.members(names);
+  for (std::size_t at = 0; at < names.size(); ++at) {
+    auto done = members[at].and_then([&](std::uint32_t count) {
+      return count > 0 ? mirror_result<>{} : source_.commit(groups[names[at]]);
+    });
+    if (done)
+      continue;
+    if (done.error().cause != wire::mirror_cause::not_authorized ||
+        tables->table.link_of_group(names[at]) != nullptr)
+      return done;
+    runtime::log(runtime::log_level::warning, "mirror_offsets_left_out",
+                 {{"link", row_.link},
+                  {"topic", row_.name},
+                  {"group", names[at]},
+                  {"reason", done.error().detail}});
+  }
+  return {};
+}
+
+mirror_result<> return_job::finish() {
+  const auto target = find_return_target(source_, row_, logs_.size());
+  if (!target)
+    return tl::unexpected{target.error()};
+  auto next = row_;
+  for (std::uint32_t at = 0; at < logs_.size(); ++at) {
+    const auto end = sender_->source_end(at);
+    if (target->ends[at] != end)
+      return return_trouble(
+          target->ends[at] < end ? wire::mirror_cause::truncated
+                                 : wire::mirror_cause::still_written,
+          partition_text({row_.name, at}) + " ends at offset " + std::to_string(target->ends[at]) +
+              " at the source, but the returned records at " + std::to_string(end));
+    auto& place = next.partitions[at];
+    place = row_.order.renumber
+                ? wire::mirror_fork{.parted = std::min(place.fork, place.return_base)}
+                : wire::mirror_fork{.parted = place.parted, .returned = end};
+  }
+  auto offsets = offsets_of_own_groups(site_, row_);
+  if (!offsets)
+    return tl::unexpected{offsets.error()};
+  std::erase_if(*offsets, [&](const auto& each) { return each.partition >= logs_.size(); });
+  for (auto& each : *offsets)
+    each.offset = sender_->translate(each.partition, each.offset);
+  if (auto committed = commit_offsets(*offsets); !committed)
+    return committed;
+  next.fenced = false;
+  next.order.failover = false;
+  next.trouble = {};
+  next.aborted.clear();
+  next.aborted_count = 0;
+  if (row_.order.renumber) {
+    next.state = wire::mirror_state::stopped;
+    next.step = wire::mirror_step::replacing;
+    return store(std::move(next), *std::move(offsets));
+  }
+  next.state = wire::mirror_state::forwarding;
+  next.step = wire::mirror_step::none;
+  return store(std::move(next));
+}
+
+// The row keeps `return_base`, so that the next return resumes. If the source's records are not the
+// returned ones, they count as its own tail from now on.
+mirror_result<> return_job::fail(wire::mirror_trouble why) {
+  if (const auto standing = confirm(); !standing)
+    return tl::unexpected{standing.error()};
+  auto next = row_;
+  if (const auto fence = fence_of(row_.name);
+      row_.fenced && fork_of_partition(row_, 0).return_base >= 0)
+    if (const auto fenced = source_.create_acls({&fence, 1}); !fenced)
+      why.detail = wire::mirror_text(why.detail +
+                                     "; the fence could not be restored: " + fenced.error().detail);
+  if (why.cause == wire::mirror_cause::still_written || why.cause == wire::mirror_cause::truncated)
+    for (auto& place : next.partitions)
+      place.return_base = -1;
+  next.state = wire::mirror_state::own;
+  next.step = wire::mirror_step::none;
+  next.trouble = std::move(why);
+  return store(std::move(next));
+}
+
+} // namespace lance::cluster

@@ -1,0 +1,60 @@
+// Takes one topic through the steps of a return: checks, sending, holding, the offsets of groups.
+//
+// One thread owns a job, with its source and its site. The calls block for a bounded time.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "cluster/mirror/return_sender.hpp"
+
+namespace lance::cluster {
+
+class return_job {
+ public:
+  return_job(wire::mirror_topic row, std::vector<log_id> logs, mirror_source& source,
+             mirror_site& site);
+
+  /// Does a bounded amount of work, and returns the pause before the next call. A call after an
+  /// error retries.
+  [[nodiscard]] mirror_result<std::uint64_t> step();
+  /// Restores the fence, and makes the topic own again.
+  [[nodiscard]] mirror_result<> fail(wire::mirror_trouble why);
+
+  /// Returns the row as the job has last read or stored it.
+  [[nodiscard]] const wire::mirror_topic& row() const noexcept { return row_; }
+  /// The count grows whenever the job has made progress.
+  [[nodiscard]] std::uint64_t progress() const noexcept {
+    return progress_ + (sender_ ? sender_->progress() : 0);
+  }
+  /// Says what the job waits for, for the case that it waits too long.
+  [[nodiscard]] const wire::mirror_trouble& obstacle() const noexcept { return obstacle_; }
+
+ private:
+  [[nodiscard]] mirror_result<wire::mirror_standing> confirm();
+  [[nodiscard]] mirror_result<std::uint64_t> begin();
+  [[nodiscard]] mirror_result<std::uint64_t> send(const wire::mirror_standing& standing);
+  [[nodiscard]] mirror_result<> find_goals();
+  [[nodiscard]] mirror_result<std::uint64_t> end_pass();
+  [[nodiscard]] mirror_result<> finish();
+  [[nodiscard]] mirror_result<> commit_offsets(const std::vector<wire::mirror_offset>& offsets);
+  [[nodiscard]] mirror_result<> store(wire::mirror_topic next,
+                                      std::vector<wire::mirror_offset> saved = {});
+
+  wire::mirror_topic row_;
+  std::vector<log_id> logs_;
+  mirror_source& source_;
+  mirror_site& site_;
+  std::optional<return_target> target_;
+  return_scan scan_;
+  std::optional<return_sender> sender_;
+  bool needs_resume_ = true;
+  std::vector<site_extent> goals_; ///< A pass sends the records up to these ends.
+  std::uint64_t pass_began_ns_ = 0;
+  std::uint32_t passes_ = 0;
+  std::uint64_t progress_ = 0;
+  wire::mirror_trouble obstacle_;
+};
+
+} // namespace lance::cluster

@@ -1,0 +1,45 @@
+// Reads record batches on both sides of a link, for a return and for `missing`. The calls block for
+// a bounded time.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cluster/mirror/mirror_site.hpp"
+#include "wire/kafka/record_batch.hpp"
+
+namespace lance::cluster {
+
+/// One read of either side takes about so many bytes.
+inline constexpr std::uint32_t return_read_bytes = 1 * MiB;
+
+[[nodiscard]] inline tl::unexpected<wire::mirror_trouble> return_trouble(wire::mirror_cause cause,
+                                                                         std::string_view detail) {
+  return tl::unexpected{wire::mirror_trouble{cause, wire::mirror_text(detail)}};
+}
+/// Returns a text such as `partition 3 of orders`.
+[[nodiscard]] std::string partition_text(const source_partition& at);
+/// Returns the row's entry for a partition. A partition that was added later forks at 0.
+[[nodiscard]] wire::mirror_fork fork_of_partition(const wire::mirror_topic& row,
+                                                  std::uint32_t partition);
+
+/// Returns the source's description of one topic. Errors: those of the catalog, and not_listed.
+[[nodiscard]] mirror_result<source_topic> describe_source_topic(mirror_source& source,
+                                                                const std::string& name);
+
+struct fetched_batch {
+  wire::kafka::batch_head head{};
+  bool aborted = false; ///< Only a committed read sets this flag.
+  std::vector<std::byte> bytes{};
+};
+/// Returns the intact batches from the one that has `from`. The list is empty if the source has no
+/// batch there yet. `topic` is the source's latest description.
+[[nodiscard]] mirror_result<std::vector<fetched_batch>>
+read_source_batches(mirror_source& source, const source_topic& topic, std::uint32_t partition,
+                    std::int64_t from, const source_fetch_limits& limits);
+
+/// Returns the head of a batch that the site has read. A batch without bytes counts as blank.
+[[nodiscard]] wire::kafka::batch_head head_of_site_batch(const site_batch& batch) noexcept;
+
+} // namespace lance::cluster

@@ -1,0 +1,69 @@
+// Sends the records of one topic to the source, from the forks on. A partition has one batch under
+// way, because the source would store a later batch at the offsets of one that it has refused.
+//
+// The source's end is the cursor. A sender that finds records behind `return_base` compares them
+// with those that it would send, so it neither doubles a record nor takes another writer's for one.
+//
+// One thread owns a sender, with its source and its site. The calls block for a bounded time.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "cluster/mirror/return_batches.hpp"
+#include "cluster/mirror/return_checks.hpp"
+
+namespace lance::cluster {
+
+class return_sender {
+ public:
+  /// Each partition of the row has its `return_base`.
+  return_sender(const wire::mirror_topic& row, const std::vector<log_id>& logs,
+                mirror_source& source, mirror_site& site);
+
+  /// Takes the source's present ends. This is needed before the first advance(), and after an
+  /// error. Errors: truncated, if the source has lost records that it had acknowledged.
+  [[nodiscard]] mirror_result<> resume(return_target target);
+  /// Sends or compares a bounded number of batches, and returns true when each partition has
+  /// reached its goal. Errors: still_written (the source has foreign records), needs_renumber,
+  /// refused_by_source, and those that a retry may cure.
+  [[nodiscard]] mirror_result<bool> advance(const std::vector<site_extent>& goals);
+
+  [[nodiscard]] std::int64_t source_end(std::uint32_t partition) const {
+    return partitions_[partition].next_source;
+  }
+  [[nodiscard]] std::int64_t translate(std::uint32_t partition, std::int64_t offset) const {
+    return partitions_[partition].translation.translate(offset);
+  }
+  /// The count grows whenever the sender has made progress.
+  [[nodiscard]] std::uint64_t progress() const noexcept { return progress_; }
+
+ private:
+  struct partition_state {
+    source_partition at;
+    log_id log;
+    offset_translation translation;
+    std::int64_t next_read = 0;   ///< The batches below this local offset are sent or queued.
+    std::int64_t next_source = 0; ///< The first batch of the queue belongs to this offset.
+    std::deque<returned_batch> queue{};
+  };
+
+  [[nodiscard]] mirror_result<> fill(partition_state& one, const site_extent& goal);
+  [[nodiscard]] mirror_result<> compare(partition_state& one);
+  [[nodiscard]] mirror_result<> send_fronts();
+  [[nodiscard]] mirror_result<> bound_translations();
+  void pop(partition_state& one);
+
+  mirror_source& source_;
+  mirror_site& site_;
+  std::string topic_;
+  bool renumber_;
+  std::vector<partition_state> partitions_;
+  return_target target_;
+  wire::kafka::expander expander_;
+  std::size_t queued_bytes_ = 0;
+  std::uint64_t progress_ = 0;
+};
+
+} // namespace lance::cluster

@@ -1,0 +1,315 @@
+// Two clusters with one partition of `orders` each, and the link `old` between them. The tests of
+// groups, returns and forwarding set their state directly.
+#pragma once
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <catch2/catch.hpp>
+
+#include "cluster/mirror/group_gate.hpp"
+#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/mirrors_rows.hpp"
+#include "wire/kafka/codec.hpp"
+#include "wire/kafka/marker_batch.hpp"
+#include "wire/kafka/record_batch.hpp"
+
+namespace lance::cluster::two_sides {
+
+using bytes = std::vector<std::byte>;
+using texts = std::vector<std::string>;
+
+inline bytes batch_with(const texts& values, const wire::kafka::batch_head& head = {}) {
+  bytes made;
+  wire::kafka::batch_builder builder{made, head};
+  for (const auto& each : values)
+    builder.add(1'000, std::nullopt, as_bytes(each));
+  REQUIRE(builder.finish());
+  return made;
+}
+
+inline bytes marker_of(std::int64_t producer, bool commit) {
+  bytes made;
+  wire::kafka::append_marker_batch(made, {.producer = producer, .epoch = 0, .commit = commit});
+  return made;
+}
+
+/// Returns the values of the records in uncompressed batches that follow each other.
+inline texts values_in(byte_view batches) {
+  texts values;
+  while (!batches.empty()) {
+    const auto head = wire::kafka::read_batch_head(batches.data());
+    const auto batch = batches.first(static_cast<std::size_t>(head.length) + 12);
+    wire::kafka::record_reader reader{head, batch.subspan(wire::kafka::batch_head_bytes)};
+    while (const auto each = reader.next())
+      values.emplace_back(head.control ? std::string_view{"marker"} : as_text(*each->value));
+    batches = batches.subspan(batch.size());
+  }
+  return values;
+}
+
+struct batch_log {
+  std::vector<site_batch> batches{};
+
+  [[nodiscard]] std::int64_t end() const { return batches.empty() ? 0 : batches.back().end; }
+  std::int64_t add(bytes batch, bool aborted = false) {
+    const auto base = end();
+    wire::kafka::store_be(batch.data(), base);
+    const auto last = wire::kafka::read_batch_head(batch.data()).last_offset();
+    batches.push_back({base, last + 1, aborted, true, std::move(batch)});
+    return base;
+  }
+  [[nodiscard]] bytes from(std::int64_t offset) const {
+    bytes all;
+    for (const auto& each : batches)
+      if (each.end > offset)
+        all.insert(all.end(), each.bytes.begin(), each.bytes.end());
+    return all;
+  }
+  [[nodiscard]] texts values() const { return values_in(from(0)); }
+};
+
+inline tl::unexpected<wire::mirror_trouble> no_answer() {
+  return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::unreachable, "no answer"}};
+}
+
+struct far_side : mirror_source {
+  struct group {
+    std::uint32_t members = 0;
+    std::vector<wire::mirror_offset> offsets{};
+  };
+  batch_log log;
+  std::string uuid = "first";
+  std::vector<source_aborted> aborted;
+  std::map<std::string, group> its_groups;
+  bool is_away = false;
+  bool is_fenced = false;
+  int lost_answers = 0; ///< So many batches are stored, and get an unknown outcome.
+  std::vector<source_produced> produced;
+  std::vector<source_fetched> fetched;
+  bytes fetched_bytes;
+
+  mirror_result<source_catalog> catalog(std::span<const std::string>) override {
+    if (is_away)
+      return no_answer();
+    return source_catalog{"far", {{"orders", uuid, {{1, 4}}}}};
+  }
+  mirror_results<wire::topic_settings> settings(std::span<const std::string>) override {
+    return {wire::topic_settings{{"max.message.bytes", "1000"}}};
+  }
+  mirror_results<std::int64_t> offsets(std::span<const source_partition>, source_position which,
+                                       std::int64_t) override {
+    return {which == source_position::start ? 0 : log.end()};
+  }
+  mirror_results<source_epoch_end> epoch_ends(std::span<const source_epoch>) override {
+    return {source_epoch_end{4, log.end()}};
+  }
+  void start_fetch(std::int32_t, std::span<const source_offset> from,
+                   const source_fetch_limits&) override {
+    fetched_bytes = log.from(from.front().offset);
+    fetched.emplace_back().partitions.push_back(
+        {.asked = from.front(), .aborted = aborted, .batches = fetched_bytes});
+  }
+  std::vector<source_fetched> finish_fetches(std::uint64_t) override {
+    return std::exchange(fetched, {});
+  }
+  void start_produce(std::uint64_t cookie, const source_partition&, bytes batch) override {
+    if (is_fenced)
+      return produced.push_back({cookie, 29});
+    const auto offset = log.add(std::move(batch));
+    produced.push_back(lost_answers-- > 0 ? source_produced{cookie, 7}
+                                          : source_produced{cookie, 0, offset});
+  }
+  std::vector<source_produced> finish_produces(std::uint64_t) override {
+    return std::exchange(produced, {});
+  }
+  void wake() noexcept override {}
+  mirror_result<> create_acls(std::span<const wire::acl>) override {
+    is_fenced = true;
+    return {};
+  }
+  mirror_result<> delete_acls(std::span<const wire::acl>) override {
+    is_fenced = false;
+    return {};
+  }
+  mirror_result<texts> groups() override {
+    texts names;
+    for (const auto& [name, one] : its_groups)
+      names.push_back(name);
+    return names;
+  }
+  mirror_results<std::uint32_t> members(std::span<const std::string> names) override {
+    mirror_results<std::uint32_t> counts;
+    for (const auto& name : names)
+      counts.emplace_back(its_groups.contains(name) ? its_groups.at(name).members : 0U);
+    return counts;
+  }
+  mirror_results<std::vector<wire::mirror_offset>>
+  group_offsets(std::span<const std::string> names) override {
+    mirror_results<std::vector<wire::mirror_offset>> all;
+    for (const auto& name : names)
+      all.emplace_back(its_groups.contains(name) ? its_groups.at(name).offsets
+                                                 : std::vector<wire::mirror_offset>{});
+    return all;
+  }
+  mirror_result<> commit(std::span<const wire::mirror_offset> given) override {
+    its_groups[given.front().group].offsets.assign(given.begin(), given.end());
+    return {};
+  }
+
+  // No course of these tests makes the remaining calls.
+  mirror_results<std::uint64_t> sizes(std::span<const std::string>) override { return {}; }
+  mirror_result<std::vector<wire::acl>> acls(const wire::acl_filter&, std::int32_t) override {
+    return no_answer();
+  }
+  mirror_results<std::vector<source_producer>>
+  producers(std::span<const source_partition>) override {
+    return {};
+  }
+  mirror_result<std::vector<source_transaction>> transactions() override { return no_answer(); }
+  mirror_result<> abort_transaction(const std::string&) override { return no_answer(); }
+};
+
+struct near_side final : mirror_site {
+  struct group {
+    group_origin origin{};
+    std::int64_t offset = -1;
+  };
+  mirror_tables known;
+  batch_log log;
+  std::map<std::string, group> groups;
+  texts wanted;
+  std::size_t changes_sent = 0;
+  bool replicas_know = true;
+  std::uint64_t now_ns = 1 * s_in_ns;
+
+  near_side() {
+    REQUIRE(known.table.apply(mirror_link_kept{
+        {.name = "old", .revision = 1, .from = {"far:1"}, .topics = {"orders"}, .groups = {"*"}}}));
+    REQUIRE(known.table.apply(mirror_topic_kept{{.name = "orders",
+                                                 .link = "old",
+                                                 .revision = 1,
+                                                 .uuid = "first",
+                                                 .epoch_base = wire::mirror_epoch_margin,
+                                                 .first_epoch_base = wire::mirror_epoch_margin}}));
+    known.topics["orders"] = {topic_id{1}, {log_id{1}}};
+  }
+  [[nodiscard]] const wire::mirror_topic& row() const { return *known.table.find_topic("orders"); }
+  void change_row(const std::function<void(wire::mirror_topic&)>& edit) {
+    auto next = row();
+    edit(next);
+    ++next.revision;
+    REQUIRE(known.table.apply(mirror_topic_kept{std::move(next)}));
+  }
+  void take_over() {
+    change_row([this](wire::mirror_topic& next) {
+      next.state = wire::mirror_state::own;
+      next.partitions = {{.fork = log.end(), .stable = log.end()}};
+    });
+  }
+  /// Steps the course whenever it is due, for so many seconds.
+  void run(auto& course, std::uint64_t seconds) {
+    for (const auto until_ns = now_ns + seconds * s_in_ns; now_ns < until_ns;)
+      now_ns = std::max(now_ns + ms_in_ns, course.step());
+  }
+
+  [[nodiscard]] std::uint64_t steady_ns() const noexcept override { return now_ns; }
+  [[nodiscard]] std::int64_t wall_ms() const noexcept override {
+    return static_cast<std::int64_t>(now_ns / ms_in_ns);
+  }
+  std::shared_ptr<const mirror_tables> tables() override {
+    return std::make_shared<const mirror_tables>(known);
+  }
+  mirror_result<wire::mirror_updated> update(const wire::mirror_update& changes) override {
+    if (!changes.saved.empty())
+      REQUIRE(known.table.apply(mirror_offsets_saved{changes.saved}));
+    for (const auto& each : changes.rows) {
+      REQUIRE(each.revision == row().revision + 1);
+      REQUIRE(may_follow(row(), each));
+      REQUIRE(known.table.apply(mirror_topic_kept{each}));
+    }
+    if (!changes.replaced.empty()) {
+      known.topics["orders"] = {topic_id{2}, {log_id{2}}};
+      log = {};
+      for (auto& [name, one] : groups)
+        one.offset = -1;
+    }
+    return wire::mirror_updated{{}, {{"orders", row().revision, false, true, replicas_know}}};
+  }
+  std::vector<result<wire::mirror_log_state>>
+  ask_logs(std::span<const wire::mirror_log_request>) override {
+    return {wire::mirror_log_state{.end = log.end(), .stable = log.end()}};
+  }
+  std::vector<result<site_extent>> extents(std::span<const log_id>) override {
+    return {site_extent{0, log.end(), log.end()}};
+  }
+  mirror_result<std::vector<site_batch>> read(log_id, std::int64_t offset, std::uint32_t,
+                                              bool) override {
+    std::vector<site_batch> some;
+    for (const auto& each : log.batches)
+      if (each.end > offset && some.size() < 2)
+        some.push_back(each);
+    return some;
+  }
+  mirror_result<wire::mirror_groups_state>
+  change_groups(const std::string&, std::span<const wire::mirror_group_change> changes) override {
+    wire::mirror_groups_state state;
+    changes_sent += changes.size();
+    for (const auto& each : changes) {
+      auto& one = groups[each.group];
+      if (apply_group_change(one.origin, each) && !each.offsets.empty())
+        one.offset = each.offsets.front().offset;
+      if (one.origin.own)
+        state.own.push_back(each.group);
+    }
+    std::erase_if(wanted, [this](const std::string& name) { return groups[name].origin.own; });
+    state.wanted = wanted;
+    return state;
+  }
+  mirror_result<std::vector<wire::mirror_offset>> group_offsets(const std::string& topic) override {
+    std::vector<wire::mirror_offset> all;
+    for (const auto& [name, one] : groups)
+      if (one.offset >= 0)
+        all.push_back({name, topic, 0, one.offset});
+    return all;
+  }
+
+  // No course of these tests makes the remaining calls.
+  [[nodiscard]] node_id self() const noexcept override { return node_id{1}; }
+  std::vector<log_id> led_logs() override { return {}; }
+  bool disk_is_short() override { return false; }
+  mirror_result<> report(const wire::mirror_report&) override { return no_answer(); }
+  mirror_result<std::vector<wire::mirror_progress>> progress(const std::string&) override {
+    return no_answer();
+  }
+  void append(log_id, std::span<const mirror_frame>) override {}
+  std::vector<site_appended> appended(std::uint64_t) override { return {}; }
+  mirror_result<> import_transactions(std::span<const wire::imported_transaction>) override {
+    return no_answer();
+  }
+  mirror_result<std::vector<wire::acl>> acls() override { return no_answer(); }
+  mirror_result<> change_acls(std::span<const wire::acl>, std::span<const wire::acl>) override {
+    return no_answer();
+  }
+};
+
+/// Both sides begin with the records a, b and c.
+struct sides {
+  far_side far;
+  near_side near;
+
+  sides() { add_to_both(batch_with({"a", "b", "c"})); }
+  void add_to_both(const bytes& batch) {
+    far.log.add(batch);
+    near.log.add(batch);
+  }
+  void commit_far(const std::string& group, std::int64_t offset, std::uint32_t members = 0) {
+    far.its_groups[group] = {members, {{group, "orders", 0, offset}}};
+  }
+};
+
+} // namespace lance::cluster::two_sides
