@@ -169,16 +169,17 @@ mirror_result<> recopy_replace(const wire::mirror_topic& row, mirror_source& sou
     return return_trouble(wire::mirror_cause::local_failure,
                           "topic " + row.name +
                               " was not deleted: " + deleted->refused.front().trouble.detail);
-  wire::mirror_topic next{.name = row.name,
-                          .link = row.link,
-                          .revision = row.revision,
-                          .step = wire::mirror_step::restoring,
-                          .order = {.timeout_ms = row.order.timeout_ms},
-                          .ordered_ms = row.ordered_ms,
-                          .uuid = there->uuid,
-                          .epoch_base = *base,
-                          .first_epoch_base = row.first_epoch_base,
-                          .left_out = row.left_out};
+  wire::mirror_topic next{
+      .name = row.name,
+      .link = row.link,
+      .revision = row.revision,
+      .step = wire::mirror_step::restoring,
+      .order = {.renumber = row.order.renumber, .timeout_ms = row.order.timeout_ms},
+      .ordered_ms = row.ordered_ms,
+      .uuid = there->uuid,
+      .epoch_base = *base,
+      .first_epoch_base = row.first_epoch_base,
+      .left_out = row.left_out};
   next.partitions.resize(there->partitions.size());
   for (std::size_t at = 0; at < next.partitions.size(); ++at)
     next.partitions[at].parted = at < row.partitions.size() ? row.partitions[at].parted : 0;
@@ -229,6 +230,8 @@ mirror_result<> recopy_restore(const wire::mirror_topic& row, mirror_source& sou
   }
   auto next = row;
   next.step = wire::mirror_step::none;
+  if (row.order.renumber) // The recopy is the last part of a return.
+    next.state = wire::mirror_state::forwarding;
   return store_next_row(site, std::move(next));
 }
 

@@ -138,6 +138,9 @@ class connection_bench final : public connection_host, public protocol_host {
     forwarded.push_back({frame.header, from.address(ticket)});
     return true;
   }
+  std::function<void(control_reply)> reply_channel() override {
+    return [this](const control_reply& reply) { client.protocol().answer(reply); };
+  }
   std::uint64_t quota_wait(connection&, const client_frame&) override {
     ++quota_asked;
     return quota_wait_ns;

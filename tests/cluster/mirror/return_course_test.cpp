@@ -137,6 +137,7 @@ TEST_CASE_METHOD(returning_sides, "return: renumbering translates offsets, and r
   near.log = far.log;
   lead(3);
   CHECK(near.row().step == wire::mirror_step::none);
+  CHECK(near.row().state == wire::mirror_state::forwarding);
   CHECK(near.groups["inside"].offset == 5);
   CHECK(near.groups["marker"].offset == 6);
   CHECK(near.groups["end"].offset == 7);
