@@ -50,6 +50,13 @@ class authorizer {
   [[nodiscard]] std::int32_t operations_on(wire::acl_resource resource,
                                            std::string_view name = {}) const noexcept;
 
+  /// Tells whether this node has a DENY of Write on the topic for every client, or checks no ACLs.
+  [[nodiscard]] bool knows_fence(std::string_view topic) const noexcept {
+    return !book_.enabled ||
+           book_.acls.judge({}, wire::acl_operation::write, wire::acl_resource::topic, topic) ==
+               cluster::acl_verdict::denied;
+  }
+
   /// Tells whether the tokens, rules and ACLs of the cluster are known.
   [[nodiscard]] bool can_decide() const noexcept { return !book_.enabled || book_.complete; }
   /// Tells whether the client is authenticated, or a rule or an ACL admits anonymous clients.

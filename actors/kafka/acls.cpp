@@ -59,6 +59,13 @@ std::optional<wire::acl_filter> filter_of(const auto& from) {
   return filter;
 }
 
+bool is_mirror_fence(const acl& entry) noexcept {
+  return entry.permission == wire::acl_permission::deny && entry.principal == "User:*" &&
+         entry.host == wire::acl_wildcard && entry.resource == wire::acl_resource::topic &&
+         entry.pattern == wire::acl_pattern::literal &&
+         entry.operation == wire::acl_operation::write;
+}
+
 void set_access_error(request_context& node, const refused_command& why, auto& result) {
   result.error_code = number_of(code_of_access(why.code));
   result.error_message = node.keep(why.sentence);
@@ -193,6 +200,18 @@ task<describe_acls_response> handle_describe_acls(request_context& node,
   const acl* previous = nullptr;
   for (const auto& each : *acls) {
     co_await node.share_lane(each.name.size() + each.principal.size());
+    // The list comes from the leader of `__meta`. A mirror that sees its fence in this node's
+    // answer concludes that this node refuses writes, so the node first has to apply the fence
+    // itself.
+    if (is_mirror_fence(each)) {
+      const bool applied = co_await node.wait_for_fence(each.name);
+      if (!applied) {
+        response.resources.clear();
+        response.error_code = number_of(error_code::request_timed_out);
+        response.error_message = "this node has not applied the latest ACLs yet; try again";
+        co_return response;
+      }
+    }
     if (previous == nullptr || std::tie(previous->resource, previous->pattern, previous->name) !=
                                    std::tie(each.resource, each.pattern, each.name))
       response.resources.push_back({.resource_type = protocol_number(each.resource),

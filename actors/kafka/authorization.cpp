@@ -30,6 +30,15 @@ task<std::optional<std::vector<std::byte>>> session::respond() {
   co_return response;
 }
 
+task<bool> session::wait_for_fence(std::string_view topic) {
+  while (!rights().knows_fence(topic)) {
+    if (connection_.now_ns() >= connection_.request_ns() + acls_wait_ns / 2)
+      co_return false;
+    co_await wait_until(connection_.now_ns() + 20 * ms_in_ns);
+  }
+  co_return true;
+}
+
 error_code session::topic_refusal(std::string_view topic) {
   const auto& row = *find_request(head_.key);
   const auto verdict = rights().check(*row.rights.topic, topic);
