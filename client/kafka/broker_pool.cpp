@@ -86,14 +86,14 @@ void broker_pool::submit(purpose use, std::int32_t broker, std::shared_ptr<excha
 void broker_pool::wait_until(const std::function<bool()>& ready, deadline until) {
   for (;;) {
     wakeup_.clear();
-    std::vector<awaited_end> ends{{nullptr, wakeup_}};
-    for (const auto& entry : connections_) {
+    for (const auto& entry : connections_)
       advance(*entry.second);
-      if (entry.second->has_requests())
-        ends.emplace_back(entry.second->open.line.get(), wakeup_);
-    }
     if (ready() || until.passed())
       return;
+    std::vector<awaited_end> ends{{nullptr, wakeup_}};
+    for (const auto& entry : connections_)
+      if (entry.second->has_requests())
+        ends.emplace_back(entry.second->open.line.get(), wakeup_);
     std::vector<transport*> all;
     all.reserve(ends.size());
     for (auto& each : ends)

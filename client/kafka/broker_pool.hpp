@@ -41,7 +41,8 @@ class broker_pool {
   /// Sends the request to `asked->where`. The requests for one purpose and broker keep their order,
   /// and when their connection fails, all of them fail. Each is done within a bounded time.
   void submit(purpose use, std::int32_t broker, std::shared_ptr<exchange> asked);
-  /// Serves all connections until `ready` returns true or the deadline has passed.
+  /// Serves all connections until `ready` returns true or the deadline has passed. `ready` may
+  /// submit requests.
   void wait_until(const std::function<bool()>& ready, deadline until = deadline::never());
   /// Makes wait_until() call `ready` again.
   void wake() noexcept { wakeup_.wake(); }

@@ -367,6 +367,17 @@ def texts():
     for name, text in (("plain", b"1234\n"), ("no-newline", b"0"), ("largest", b"%d\n" % (2**64 - 1)),
                        ("too-large", b"%d\n" % 2**64), ("no-number", b"-1\n"), ("name", b"reader")):
         yield "offset_file", name, text
+    for name, text in (("scram", b'mechanism = "SCRAM-SHA-256"\nuser = "ann"\npassword = "secret"\n'),
+                       ("certificate", b'tls = true\nca = "/ca"\ncert = "c"\nkey = "k"\n')):
+        yield "kafka_credentials", name, text
+    partition = struct.pack(">ihqqq", 0, 0, 9, 9, 0)
+    by_name = (struct.pack(">iihiih", 1, 0, 0, 0, 1, 1) + b"t" + struct.pack(">i", 1) + partition
+               + struct.pack(">iii", 0, -1, 8) + b"records!")
+    by_id = (struct.pack(">iBihiB", 1, 0, 0, 0, 0, 2) + bytes(16) + b"\2" + partition
+             + struct.pack(">BiB", 1, -1, 9) + b"records!" + bytes(3))
+    for name, version, answer in (("by-name", 11, by_name), ("by-id", 13, by_id)):
+        yield "mirror_response", name, bytes([version - 4]) + answer
+        yield "mirror_response", name + "-cut", bytes([0x80 + version - 4]) + answer[:-6]
     for name, text in (
             ("value", b'{"value":"hello"}'), ("keyed", b'{"key":"k","value":"v","offset":7}'),
             ("base64", b'{"key_base64":"AAE=","value_base64":"/////w=="}'),

@@ -1,0 +1,51 @@
+// The fetches that a Kafka source has under way, one for each broker. No function blocks. The
+// thread that owns the session owns this object.
+#pragma once
+
+#include <map>
+#include <span>
+#include <vector>
+
+#include "actors/mirror/source_session.hpp"
+
+namespace lance::actors::from_kafka {
+
+/// Decodes a response of Fetch. If it was cut at its bound, the result ends with the partition in
+/// which the cut lies, and that partition has the front of its records.
+[[nodiscard]] mirror_result<protocol::fetch_response>
+decode_fetch(const client::kafka::exchange& asked, std::size_t elements = listed_elements_max);
+
+class fetches {
+ public:
+  explicit fetches(session& source) : source_(source) {}
+
+  void start(std::int32_t broker, std::span<const cluster::source_offset> from,
+             const cluster::source_fetch_limits& limits);
+  [[nodiscard]] bool has_ended() const noexcept;
+  /// Returns the fetches that have ended. Their bytes live until the next release().
+  [[nodiscard]] std::vector<cluster::source_fetched> take();
+  void release() noexcept { taken_.clear(); }
+
+ private:
+  struct wanted_topic {
+    std::string name{};
+    protocol::uuid id{};
+    std::map<std::int32_t, std::int64_t> offsets{}; ///< The key is the partition.
+  };
+  struct under_way {
+    std::int32_t broker = any_broker;
+    std::unique_ptr<std::vector<wanted_topic>> topics{}; ///< The request views the names.
+    std::vector<cluster::source_records> unrouted{};
+    exchange_ptr asked{};
+  };
+  [[nodiscard]] static mirror_result<> take_partitions(under_way& fetch,
+                                                       const protocol::fetch_response& response,
+                                                       std::vector<cluster::source_records>& to);
+
+  session& source_;
+  std::vector<under_way> under_way_;
+  std::vector<exchange_ptr> taken_;
+  std::map<std::int32_t, std::uint32_t> throttle_ms_; ///< A broker delays the next request so long.
+};
+
+} // namespace lance::actors::from_kafka

@@ -1,0 +1,277 @@
+#include "actors/mirror/user_copy.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "actors/mirror/source_session.hpp"
+#include "client/kafka/scram_login.hpp"
+#include "cluster/mirror/catalog_acls.hpp"
+#include "cluster/security/credentials.hpp"
+#include "cluster/security/quota.hpp"
+
+namespace lance::actors {
+
+namespace {
+
+constexpr std::size_t user_notes_max = 50;
+
+client::outcome<cluster_users> exported_users_of(client::admin& server) {
+  cluster_users all;
+  const auto invalid = [&] {
+    return client::refuse(errc::bad_frame, "the list of users or quotas is invalid", server.node());
+  };
+  wire::export_query query;
+  for (bool more = true; more;) {
+    const auto payload = wire::encode(query);
+    auto page = server.ask(
+        {wire::command::describe_access, as_bytes(payload), wire::command::topic_response},
+        wire::decode_exported_users);
+    if (!page)
+      return tl::unexpected{page.error()};
+    if (!page->exported)
+      return client::refuse(errc::unsupported,
+                            "this version of LANCE does not export its users: upgrade it",
+                            server.node());
+    more = page->more && !page->users.empty();
+    for (auto& each : page->users) {
+      if (each.name <= query.after || each.name.size() > cluster::user_name_bytes_max ||
+          all.users.size() == cluster::tokens_max)
+        return invalid();
+      query.after = each.name;
+      all.users.push_back(std::move(each));
+    }
+  }
+  auto described = server.describe_access();
+  if (!described)
+    return tl::unexpected{described.error()};
+  // An empty list would remove the quotas that were copied before.
+  if (std::ranges::find(described->hidden, "quotas") != described->hidden.end())
+    return client::refuse(errc::not_authorized, "the credentials may not see the quotas",
+                          server.node());
+  if (described->quotas.size() > cluster::quotas_max ||
+      std::ranges::any_of(described->quotas, [](const wire::quota_facts& each) {
+        return each.identity.size() > cluster::quota_subject_bytes_max;
+      }))
+    return invalid();
+  all.quotas = std::move(described->quotas);
+  return all;
+}
+
+wire::mirror_mark user_mark_of(const wire::exported_user& user) {
+  return {user.sha256.empty() ? wire::mirror_mark_kind::user : wire::mirror_mark_kind::token,
+          user.name};
+}
+
+std::string user_subject_of(const wire::mirror_mark& mark) {
+  using enum wire::mirror_mark_kind;
+  const auto* kind = mark.kind == quota ? "quota " : mark.kind == token ? "token " : "user ";
+  return wire::mirror_text(kind + mark.key);
+}
+
+/// `had` is of the same kind as `wanted`, or null.
+std::vector<wire::access_change> user_changes(const wire::exported_user& wanted,
+                                              const wire::exported_user* had) {
+  std::vector<wire::access_change> changes;
+  if (!wanted.sha256.empty()) {
+    if (had != nullptr)
+      changes.emplace_back(wire::revoked_token{wanted.name});
+    changes.emplace_back(
+        wire::new_token{wanted.name, wanted.sha256, wanted.expires_s, wanted.scram});
+    return changes;
+  }
+  // A user ends with its last password, so the new ones are set before another is removed.
+  for (const bool removes : {false, true})
+    for (const bool sha512 : {false, true}) {
+      const auto keys =
+          sha512 ? &wire::exported_user::password_512 : &wire::exported_user::password_256;
+      const bool differs = had != nullptr ? had->*keys != wanted.*keys : !(wanted.*keys).empty();
+      if (differs && (wanted.*keys).empty() == removes)
+        changes.emplace_back(wire::changed_password{wanted.name, sha512, wanted.*keys});
+    }
+  return changes;
+}
+
+class user_planner {
+ public:
+  user_planner(const cluster_users& here, std::span<const wire::mirror_mark> marks) {
+    for (const auto& each : here.users)
+      users_.emplace(each.name, &each);
+    for (const auto& each : here.quotas)
+      quotas_.emplace(each.identity, &each);
+    for (const auto& each : marks)
+      if (each.kind != wire::mirror_mark_kind::acl)
+        marked_.emplace(each.kind, each.key);
+  }
+
+  /// Removals come first, because a token may have become a user with the same name.
+  void remove_vanished(const cluster_users& at_source) {
+    auto vanished = marked_;
+    for (const auto& each : at_source.users)
+      vanished.erase({user_mark_of(each).kind, each.name});
+    for (const auto& each : at_source.quotas)
+      vanished.erase({wire::mirror_mark_kind::quota, each.identity});
+    for (const auto& [kind, name] : vanished) {
+      user_step step{.mark = {kind, name}, .removes = true};
+      if (kind == wire::mirror_mark_kind::quota) {
+        if (quotas_.contains(name))
+          step.changes.emplace_back(wire::quota_facts{name});
+      } else if (const auto had = users_.find(name);
+                 had != users_.end() && user_mark_of(*had->second).kind == kind) {
+        step.changes.emplace_back(wire::revoked_token{name});
+        users_.erase(had);
+      }
+      plan.steps.push_back(std::move(step));
+    }
+  }
+
+  void follow(const wire::exported_user& wanted) {
+    const auto found = users_.find(wanted.name);
+    const auto* had = found != users_.end() ? found->second : nullptr;
+    const auto mark = user_mark_of(wanted);
+    if (had != nullptr && *had == wanted)
+      return;
+    if (had != nullptr && (user_mark_of(*had) != mark || !marked_.contains({mark.kind, mark.key})))
+      return note_own(mark);
+    plan.steps.push_back({mark, had == nullptr, false, user_changes(wanted, had)});
+  }
+
+  void follow(const wire::quota_facts& wanted) {
+    const auto found = quotas_.find(wanted.identity);
+    const wire::mirror_mark mark{wire::mirror_mark_kind::quota, wanted.identity};
+    if (found != quotas_.end() && *found->second == wanted)
+      return;
+    if (found != quotas_.end() && !marked_.contains({mark.kind, mark.key}))
+      return note_own(mark);
+    plan.steps.push_back({mark, found == quotas_.end(), false, {wanted}});
+  }
+
+  user_plan plan;
+
+ private:
+  void note_own(const wire::mirror_mark& mark) {
+    if (plan.notes.size() < user_notes_max)
+      plan.notes.push_back({user_subject_of(mark),
+                            {wire::mirror_cause::none,
+                             "this cluster has its own one with that name, which stays as it is"}});
+  }
+
+  std::map<std::string_view, const wire::exported_user*> users_;
+  std::map<std::string_view, const wire::quota_facts*> quotas_;
+  std::set<std::pair<wire::mirror_mark_kind, std::string>> marked_;
+};
+
+tl::unexpected<wire::mirror_trouble> own_users_failed(const client::failure& why) {
+  return from_kafka::troubled(wire::mirror_cause::local_failure,
+                              "the users of this cluster: " + why.sentence);
+}
+
+// After any other failure the change may have taken effect.
+bool is_final_for_user(errc code) noexcept {
+  return code == errc::invalid_request || code == errc::invalid_name ||
+         code == errc::topic_exists || code == errc::throttled;
+}
+
+} // namespace
+
+cluster::mirror_result<cluster_users> read_source_users(const wire::mirror_link& link,
+                                                        const source_means& means) {
+  using wire::mirror_cause;
+  // A source that answers Kafka's protocol and then not LWP is no LANCE, rather than unreachable.
+  if (const auto reached = from_kafka::session{link, means}.brokers(); !reached)
+    return tl::unexpected{reached.error()};
+  const auto login = from_kafka::credentials_of(link.credentials, means.credentials_dir);
+  if (!login)
+    return from_kafka::troubled(login.error());
+  client::connection_options options;
+  options.servers.clear();
+  for (const auto& each : link.from)
+    if (auto address = client::parse_endpoint(each))
+      options.servers.push_back(*std::move(address));
+  options.connect_timeout = options.request_timeout = means.timeout;
+  options.client_id = client::kafka::client_name;
+  options.dial = login->tls ? client::secure_dialer(*login->tls, means.dial) : means.dial;
+  if (login->mechanism != client::kafka::sasl_mechanism::none)
+    options.log_in = client::kafka::scram_login(login->user, login->password);
+  client::admin server{options};
+  const auto hello = server.hello();
+  if (!hello)
+    return from_kafka::troubled(mirror_cause::refused_by_source,
+                                "only a LANCE on the port of its network.bind gives its users, and "
+                                "the source does not answer as one: " +
+                                    hello.error().sentence);
+  if (!link.source_cluster.empty() && hello->cluster != link.source_cluster)
+    return from_kafka::troubled(mirror_cause::other_cluster,
+                                server.node() + " belongs to another cluster than the source");
+  auto found = exported_users_of(server);
+  if (!found && found.error().code == errc::not_authorized)
+    return from_kafka::troubled(mirror_cause::not_authorized,
+                                "the source refuses its users: " + found.error().sentence);
+  if (!found)
+    return from_kafka::troubled(found.error());
+  return std::move(*found);
+}
+
+cluster::mirror_result<cluster_users> read_own_users(client::admin& own) {
+  auto found = exported_users_of(own);
+  if (!found)
+    return own_users_failed(found.error());
+  return std::move(*found);
+}
+
+user_plan plan_users(const cluster_users& at_source, const cluster_users& here,
+                     std::span<const wire::mirror_mark> marks) {
+  user_planner planner{here, marks};
+  planner.remove_vanished(at_source);
+  for (const auto& each : at_source.users)
+    planner.follow(each);
+  for (const auto& each : at_source.quotas)
+    planner.follow(each);
+  return std::move(planner.plan);
+}
+
+cluster::mirror_result<std::vector<wire::mirror_note>> copy_users(const wire::mirror_link& link,
+                                                                  const source_means& means,
+                                                                  cluster::mirror_site& site,
+                                                                  client::admin& own) {
+  const auto tables = site.tables();
+  if (!link.users || !cluster::access_follows(tables->table, link.name))
+    return std::vector<wire::mirror_note>{};
+  const auto at_source = read_source_users(link, means);
+  if (!at_source)
+    return tl::unexpected{at_source.error()};
+  const auto here = read_own_users(own);
+  if (!here)
+    return tl::unexpected{here.error()};
+  auto plan = plan_users(*at_source, *here, tables->table.marks_of(link.name));
+  if (plan.steps.empty())
+    return std::move(plan.notes);
+
+  wire::mirror_update before{.link = link.name};
+  wire::mirror_update after{.link = link.name};
+  for (const auto& step : plan.steps)
+    if (step.creates)
+      before.marked.push_back(step.mark);
+  if (const auto updated = site.update(before); !updated)
+    return tl::unexpected{updated.error()};
+  for (const auto& step : plan.steps) {
+    client::outcome<> done;
+    std::size_t made = 0;
+    while (made < step.changes.size() && (done = own.change_access(step.changes[made])))
+      ++made;
+    if (!done && !is_final_for_user(done.error().code))
+      return own_users_failed(done.error());
+    if (done ? step.removes : step.creates && made == 0)
+      after.unmarked.push_back(step.mark);
+    if (!done && plan.notes.size() < 2 * user_notes_max)
+      plan.notes.push_back(
+          {user_subject_of(step.mark),
+           {wire::mirror_cause::local_failure, wire::mirror_text(done.error().sentence)}});
+  }
+  if (!after.unmarked.empty())
+    if (const auto updated = site.update(after); !updated)
+      return tl::unexpected{updated.error()};
+  return std::move(plan.notes);
+}
+
+} // namespace lance::actors

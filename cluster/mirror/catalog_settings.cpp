@@ -1,0 +1,90 @@
+#include "cluster/mirror/catalog_settings.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "wire/compaction_settings.hpp"
+#include "wire/kept_groups.hpp"
+#include "wire/known_settings.hpp"
+#include "wire/mirror_rows.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+// Without these settings a topic follows its node or its policy, and not Kafka's default.
+bool depends_on_this_cluster(std::string_view name) noexcept {
+  constexpr std::array<std::string_view, 7> prefixes{
+      "cleanup.policy", "flush.",     "max.message.bytes", "min.insync.replicas",
+      "preallocate",    "retention.", "segment."};
+  return std::ranges::any_of(prefixes,
+                             [&](std::string_view each) { return name.starts_with(each); });
+}
+
+bool is_neutral_setting(std::string_view name, std::string_view value) noexcept {
+  if (name == "message.timestamp.difference.max.ms") // Kafka 3 shows it for every topic.
+    return value == "9223372036854775807";
+  const auto* known = wire::find_setting(name);
+  if (known == nullptr)
+    return value.empty();
+  return value == known->default_value && !depends_on_this_cluster(name);
+}
+
+std::string why_left_out(std::string_view name, std::string_view value,
+                         std::optional<std::uint32_t> replicas) {
+  const auto* known = wire::find_setting(name);
+  if (known == nullptr || name == wire::keep_for_setting)
+    return "topics have no such setting here";
+  if (name.ends_with(".throttled.replicas"))
+    return "the list names brokers of the source";
+  if (name.starts_with("remote.") || name.starts_with("local.retention."))
+    return "there is no tiered storage";
+  if (value.empty() || value != wire::mirror_text(value, wire::setting_value_bytes_max))
+    return "the value is empty, too long, or no text";
+  if (auto flaw = wire::flaw_of(name, value); !flaw.empty())
+    return flaw;
+  using enum wire::setting_type;
+  if (known->type == integer || known->type == long_integer || known->type == real)
+    if (auto flaw = wire::bounds_flaw_of(*known, value); !flaw.empty())
+      return flaw;
+  const auto number = wire::number_in(value).value_or(0);
+  if (name == "max.message.bytes" && number > wire::batch_bytes_max({}))
+    return "a batch has at most 16 MiB here";
+  if (name == "min.insync.replicas" && replicas && number > *replicas / 2 + 1)
+    return "a partition here takes records with " + std::to_string(*replicas / 2 + 1) + " of its " +
+           std::to_string(*replicas) + " replicas";
+  return {};
+}
+
+} // namespace
+
+judged_settings judge_settings(const wire::topic_settings& effective,
+                               std::optional<std::uint32_t> replicas) {
+  judged_settings judged;
+  const auto leave_out = [&](std::string_view name, std::string_view value,
+                             const std::string& why) {
+    if (judged.left_out.size() < wire::mirror_notes_max)
+      judged.left_out.push_back(wire::mirror_text(
+          std::string{name} + "=" + wire::mirror_text(value, 64) + ": " + why, 255));
+  };
+  for (const auto& each : effective) {
+    auto value = wire::without_blanks(each.value);
+    if (each.name == "cleanup.policy" && value.empty())
+      value = wire::empty_list;
+    if (is_neutral_setting(each.name, value))
+      continue;
+    if (const auto why = why_left_out(each.name, value, replicas); !why.empty())
+      leave_out(each.name, value, why);
+    else
+      wire::set(judged.kept, each.name, value);
+  }
+  // Each value is valid alone, so only the two lags of compaction can contradict each other.
+  if (const auto flaw = wire::compaction_flaw_of({}, judged.kept); !flaw.empty()) {
+    constexpr std::string_view lag = "max.compaction.lag.ms";
+    leave_out(lag, wire::value_of(judged.kept, lag), flaw);
+    std::erase_if(judged.kept, [&](const wire::topic_setting& each) { return each.name == lag; });
+  }
+  return judged;
+}
+
+} // namespace lance::cluster

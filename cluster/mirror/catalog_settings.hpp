@@ -1,0 +1,24 @@
+// Decides which settings of a source's topic the mirrored topic gets. The function is pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "wire/topic_settings.hpp"
+
+namespace lance::cluster {
+
+struct judged_settings {
+  wire::topic_settings kept{};
+  std::vector<std::string> left_out{}; ///< The texts fit into wire::mirror_topic::left_out.
+};
+
+/// `effective` has all settings of the source, with its defaults. A value that means the same here
+/// without being stored is in neither list. `replicas` is the number of the topic's replicas here,
+/// if it is known.
+[[nodiscard]] judged_settings judge_settings(const wire::topic_settings& effective,
+                                             std::optional<std::uint32_t> replicas);
+
+} // namespace lance::cluster

@@ -1,0 +1,222 @@
+#include "cluster/mirror/catalog_topics.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <set>
+
+#include "cluster/mirror/catalog_settings.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+using wire::mirror_cause;
+
+/// Above the source's epochs there has to be room for the base, for recopies, and for the terms.
+constexpr std::int32_t catalog_epoch_max =
+    std::numeric_limits<std::int32_t>::max() - 64 * wire::mirror_epoch_margin;
+
+std::int32_t catalog_greatest_epoch(const source_topic& topic) noexcept {
+  std::int32_t greatest = 0;
+  for (const auto& each : topic.partitions)
+    greatest = std::max(greatest, each.epoch);
+  return greatest;
+}
+
+wire::mirror_trouble catalog_too_wide(const source_topic& topic) {
+  return {mirror_cause::too_many_partitions,
+          topic.name + " has " + std::to_string(topic.partitions.size()) +
+              " partitions at the source, and a mirrored topic has at most 1,024"};
+}
+
+class catalog_planner {
+ public:
+  catalog_planner(const wire::mirror_link& link, const mirror_tables& tables)
+      : link_(link), tables_(tables), changes_{.link = link.name} {}
+
+  /// Decides whether the topic needs its settings, and then takes it into `selected`.
+  void select(const source_topic& topic) {
+    const auto found = tables_.table.topics().find(topic.name);
+    if (found == tables_.table.topics().end())
+      return select_new(topic);
+    const auto& row = *found->second;
+    if (row.link != link_.name) {
+      if (wire::matches_patterns(link_.topics, topic.name))
+        note(topic.name,
+             {mirror_cause::name_exists, topic.name + " belongs to another link, or once did"});
+      return;
+    }
+    if (!row.is_fetched())
+      return;
+    if (topic.trouble.is_set())
+      return note(topic.name, topic.trouble);
+    // A stop would drop the offsets that a recopy has saved, so it waits for the recopy's end.
+    const bool may_stop = row.step != wire::mirror_step::restoring;
+    const bool has_new_id = !row.uuid.empty() && !topic.uuid.empty() && row.uuid != topic.uuid;
+    if (may_stop && has_new_id)
+      return stop(row, {mirror_cause::recreated, topic.name + " has the id " + topic.uuid +
+                                                     " at the source, and had " + row.uuid});
+    if (may_stop && topic.partitions.size() > wire::mirror_partitions_max)
+      return stop(row, catalog_too_wide(topic));
+    selected.push_back({&topic, &row});
+  }
+
+  /// Plans the row and the shape of a selected topic.
+  void shape(std::size_t index, const mirror_result<wire::topic_settings>& effective) {
+    const auto& [topic, stored] = selected[index];
+    const auto local = tables_.topics.find(topic->name);
+    const bool exists = local != tables_.topics.end();
+    if (!effective)
+      note(topic->name, effective.error());
+    if (!effective && !exists) // Without its settings a topic might lose records to retention.
+      return;
+    const auto replicas =
+        exists ? std::optional{local->second.replicas} : mirrored_replicas(tables_);
+    const auto judged = effective ? judge_settings(*effective, replicas)
+                                  : judged_settings{local->second.settings, stored->left_out};
+    if (!replicas && wire::number_in(wire::value_of(judged.kept, "min.insync.replicas")) > 1)
+      guessed_.insert(topic->name);
+    const auto had = exists ? local->second.logs.size() : 0;
+    const auto partitions =
+        std::max(had, std::min(topic->partitions.size(), wire::mirror_partitions_max));
+    auto row = stored != nullptr ? *stored : new_row(*topic);
+    row.left_out = judged.left_out;
+    if (!row.partitions.empty())
+      row.partitions.resize(std::max(partitions, row.partitions.size()));
+    if (stored == nullptr || row != *stored) {
+      ++row.revision;
+      changes_.rows.push_back(std::move(row));
+    }
+    if (!exists || had != partitions || local->second.settings != judged.kept)
+      changes_.shapes.push_back({topic->name, static_cast<std::uint32_t>(partitions), judged.kept});
+  }
+
+  void note_unlisted(const source_catalog& catalog, std::span<const std::string> only) {
+    std::set<std::string_view> listed;
+    for (const auto& each : catalog.topics)
+      listed.insert(each.name);
+    const std::set<std::string_view> asked{only.begin(), only.end()};
+    for (const auto& [name, row] : tables_.table.topics())
+      if (row->link == link_.name && row->is_fetched() && !listed.contains(name) &&
+          (asked.empty() || asked.contains(name)))
+        note(name, {mirror_cause::not_listed, "the source does not list " + name});
+  }
+
+  mirror_result<catalog_round> commit(const std::string& cluster, mirror_site& site) {
+    if (link_.source_cluster.empty())
+      changes_.source_cluster = cluster;
+    if (changes_.source_cluster.empty() && changes_.rows.empty() && changes_.shapes.empty())
+      return std::move(round_);
+    const auto updated = site.update(changes_);
+    if (!updated)
+      return tl::unexpected{updated.error()};
+    for (const auto& each : updated->refused) {
+      guessed_.erase(each.subject);
+      if (each.trouble.is_set())
+        note(each.subject, each.trouble);
+      else
+        round_.incomplete = true;
+    }
+    // The next round knows the replicas of the new topics, and judges min.insync.replicas by them.
+    round_.incomplete = round_.incomplete || !guessed_.empty();
+    return std::move(round_);
+  }
+
+  struct selected_topic {
+    const source_topic* topic = nullptr;
+    const wire::mirror_topic* row = nullptr; ///< A new topic has no row yet.
+  };
+  std::vector<selected_topic> selected;
+
+ private:
+  void select_new(const source_topic& topic) {
+    if (wire::is_broker_topic(topic.name) || !wire::matches_patterns(link_.topics, topic.name))
+      return;
+    if (const auto why = why_not_mirrored(topic); why.is_set())
+      return note(topic.name, why);
+    selected.push_back({&topic, nullptr});
+  }
+
+  [[nodiscard]] wire::mirror_topic new_row(const source_topic& topic) const {
+    const auto base = catalog_greatest_epoch(topic) + wire::mirror_epoch_margin;
+    return {.name = topic.name,
+            .link = link_.name,
+            .uuid = topic.uuid,
+            .epoch_base = base,
+            .first_epoch_base = base};
+  }
+
+  void stop(wire::mirror_topic row, const wire::mirror_trouble& why) {
+    ++row.revision;
+    row.state = wire::mirror_state::stopped;
+    row.step = wire::mirror_step::none;
+    row.trouble = {why.cause, wire::mirror_text(why.detail)};
+    note(row.name, why);
+    changes_.rows.push_back(std::move(row));
+  }
+
+  void note(const std::string& topic, const wire::mirror_trouble& why) {
+    round_.incomplete = round_.incomplete || why.cause == mirror_cause::unreachable;
+    if (round_.notes.size() < wire::mirror_link_notes_max)
+      round_.notes.push_back(
+          {wire::mirror_text("topic " + topic), {why.cause, wire::mirror_text(why.detail)}});
+  }
+
+  const wire::mirror_link& link_;
+  const mirror_tables& tables_;
+  wire::mirror_update changes_;
+  catalog_round round_;
+  std::set<std::string> guessed_;
+};
+
+} // namespace
+
+wire::mirror_trouble why_not_mirrored(const source_topic& topic) {
+  if (topic.trouble.is_set())
+    return topic.trouble;
+  if (topic.partitions.size() > wire::mirror_partitions_max)
+    return catalog_too_wide(topic);
+  // A source tells the epochs of a topic reliably only once the topic has a leader.
+  if (std::ranges::all_of(topic.partitions,
+                          [](const source_leader& each) { return each.broker < 0; }))
+    return {mirror_cause::unreachable, "no partition of " + topic.name + " has a leader"};
+  if (catalog_greatest_epoch(topic) > catalog_epoch_max)
+    return {mirror_cause::bad_answer,
+            "the leader epochs of " + topic.name + " leave no room for higher ones"};
+  return {};
+}
+
+std::optional<std::uint32_t> mirrored_replicas(const mirror_tables& tables) noexcept {
+  if (tables.topics.empty())
+    return std::nullopt;
+  return tables.topics.begin()->second.replicas;
+}
+
+mirror_result<catalog_round> copy_topics(const wire::mirror_link& link, const mirror_tables& tables,
+                                         std::span<const std::string> only, mirror_source& source,
+                                         mirror_site& site) {
+  const auto catalog = source.catalog(only);
+  if (!catalog)
+    return tl::unexpected{catalog.error()};
+  if (!link.source_cluster.empty() && catalog->cluster != link.source_cluster)
+    return tl::unexpected{wire::mirror_trouble{
+        mirror_cause::other_cluster,
+        wire::mirror_text("the cluster '" + catalog->cluster + "' answers, and the link has '" +
+                          link.source_cluster + "'")}};
+  catalog_planner planner{link, tables};
+  for (const auto& each : catalog->topics)
+    planner.select(each);
+  std::vector<std::string> names;
+  names.reserve(planner.selected.size());
+  for (const auto& each : planner.selected)
+    names.push_back(each.topic->name);
+  if (!names.empty()) {
+    const auto effective = source.settings(names);
+    for (std::size_t index = 0; index < names.size(); ++index)
+      planner.shape(index, effective.at(index));
+  }
+  planner.note_unlisted(*catalog, only);
+  return planner.commit(catalog->cluster, site);
+}
+
+} // namespace lance::cluster
