@@ -5,8 +5,24 @@
 
 #include "client/admin/mirrors.hpp"
 #include "runtime/shell_word.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::client::cli {
+
+namespace {
+
+// The source has no say in how this cluster stores a topic, or for which groups it keeps records.
+bool is_local_change(const apply_change& change) {
+  auto rest = change.policy;
+  rest.replicas.reset();
+  rest.mode.reset();
+  rest.durability.reset();
+  std::erase_if(rest.settings,
+                [](const auto& each) { return each.name == wire::keep_for_setting; });
+  return change.action == apply_action::change && rest == wire::topic_policy{};
+}
+
+} // namespace
 
 tried<std::vector<std::string>> spare_mirrors(std::vector<apply_change>& changes,
                                               const wire::mirror_list& mirrors) {
@@ -31,7 +47,7 @@ tried<std::vector<std::string>> spare_mirrors(std::vector<apply_change>& changes
     if (each.row.state != wire::mirror_state::own && !each.row.deleted)
       links[each.row.name] = each.row.link;
   const auto is_mirrored = [&](const apply_change& each) {
-    return each.kind == apply_kind::topic && links.contains(each.name);
+    return each.kind == apply_kind::topic && links.contains(each.name) && !is_local_change(each);
   };
   std::vector<std::string> warnings;
   for (const auto& each : changes)

@@ -10,9 +10,9 @@
 
 namespace lance::client::cli {
 
-/// Removes the changes of topics that are not own, and returns a warning for each. The function
-/// fails if a change deletes a kind of entry that a link copies, because `lnc` cannot tell which
-/// entries are the link's.
+/// Removes the changes that topics refuse until they are own, and returns a warning for each. The
+/// function fails if a change deletes a kind of entry that a link copies, because `lnc` cannot tell
+/// which entries are the link's.
 [[nodiscard]] tried<std::vector<std::string>> spare_mirrors(std::vector<apply_change>& changes,
                                                             const wire::mirror_list& mirrors);
 

@@ -19,6 +19,16 @@ TEST_CASE("apply: leaves a mirrored topic alone until it is own") {
   CHECK(changes[0].name == "moved");
 }
 
+TEST_CASE("apply: changes the replicas of a mirrored topic, but not its retention") {
+  const wire::mirror_list mirrors{.topics = {{.row = {.name = "copied", .link = "old"}}}};
+  std::vector<apply_change> changes{{apply_action::change, apply_kind::topic, "copied"}};
+  changes[0].policy.replicas = 5;
+  CHECK(spare_mirrors(changes, mirrors).value().empty());
+  changes.at(0).policy.max_age_secs = 60;
+  CHECK(spare_mirrors(changes, mirrors).value().size() == 1);
+  CHECK(changes.empty());
+}
+
 TEST_CASE("apply: prunes no ACL while a link copies ACLs") {
   wire::mirror_list mirrors{.links = {{.link = {.name = "old", .acls = true}}},
                             .topics = {{.row = {.name = "copied", .link = "old"}}}};
