@@ -20,6 +20,13 @@ struct fetched_log {
   wire::mirror_progress progress{};
   std::uint64_t complete_ns = 0; ///< This is `progress.complete_ms` on the steady clock.
   bool is_fetching = false;      ///< The source answers for the log, and the copy is not paused.
+  std::uint64_t led_ns = 0;      ///< This node began to copy the log at this steady time.
+};
+/// The course has stored a gap in the topic's row, or has stopped the topic for `trouble`.
+struct fetch_event {
+  std::string topic{};
+  wire::mirror_trouble trouble{};
+  wire::mirror_gap gap{};
 };
 struct fetch_totals {
   std::uint64_t bytes = 0;
@@ -39,6 +46,8 @@ class fetch_course {
   /// The owner sends the progress with mirror_site::report().
   [[nodiscard]] std::vector<fetched_log> logs() const;
   [[nodiscard]] fetch_totals totals() const noexcept;
+  /// Returns the events since the previous call. The course keeps at most 1,024 of them.
+  [[nodiscard]] std::vector<fetch_event> take_events();
 
  private:
   struct state;

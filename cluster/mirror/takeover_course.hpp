@@ -16,15 +16,21 @@
 
 namespace lance::cluster {
 
+/// A node runs fail-overs on a thread of their own, because a call to a lost source takes seconds.
+enum class takeover_part : std::uint8_t { all, failovers, with_source };
+
 class takeover_course {
  public:
-  takeover_course(std::string link, mirror_source& source, mirror_site& site);
+  takeover_course(std::string link, mirror_source& source, mirror_site& site,
+                  takeover_part part = takeover_part::all);
   ~takeover_course();
 
   /// Advances all topics together, and returns the steady time of the next step. A fail-over comes
   /// first, and makes no call to the source.
   std::uint64_t step();
   [[nodiscard]] std::vector<wire::mirror_excess> excess() const;
+  /// Returns the topics whose fence the course has created since the previous call.
+  [[nodiscard]] std::vector<std::string> take_fenced();
 
  private:
   struct state;

@@ -1,0 +1,280 @@
+#include "cluster/mirror/fetch_answers.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "wire/kafka/error_code.hpp"
+#include "wire/kafka/record_batch.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+// Returns true if the cursor is still the end of the log. A replaced leader has an old cursor, and
+// must not store what it concludes from that.
+bool fetch_cursor_holds(fetch_context& with, fetch_partition& part) {
+  const wire::mirror_log_request request{.log = part.shown.log,
+                                         .verb = wire::mirror_log_verb::inspect};
+  const auto log = with.site.ask_logs({&request, 1}).front();
+  if (log && log->in_term == part.cursor->in_term && log->end == part.cursor->next)
+    return true;
+  with.reopen(part, log ? errc::not_leader : log.error().code);
+  return false;
+}
+
+bool fetch_store_row(fetch_context& with, fetch_partition& part, wire::mirror_topic row) {
+  ++row.revision;
+  const auto answer = with.site.update({.link = with.link, .rows = {std::move(row)}});
+  if (answer && answer->refused.empty())
+    return true;
+  with.retry(part, answer ? trouble_of(part, wire::mirror_cause::local_failure,
+                                       "the topic's row cannot be changed. " +
+                                           answer->refused.front().trouble.detail)
+                          : answer.error());
+  return false;
+}
+
+// Returns the time up to which any leader has reported the copy as complete, or 0.
+mirror_result<std::int64_t> fetch_complete_ms(fetch_context& with, const fetch_partition& part) {
+  const auto reported = with.site.progress(part.shown.topic);
+  if (!reported)
+    return tl::unexpected{reported.error()};
+  auto complete_ms = part.shown.progress.complete_ms;
+  for (const auto& each : *reported)
+    if (each.partition == part.shown.progress.partition)
+      complete_ms = std::max(complete_ms, each.complete_ms);
+  return complete_ms;
+}
+
+// Adds the gap to the row, unless a previous leader has done so before it failed.
+bool fetch_store_gap(fetch_context& with, fetch_partition& part, std::int64_t to) {
+  auto row = with.row_of(part);
+  wire::mirror_gap gap{part.shown.progress.partition, part.cursor->next, to, with.site.wall_ms()};
+  for (const auto& known : row.gaps)
+    if (known.partition == gap.partition && known.from <= gap.from && gap.from < known.to)
+      gap.from = known.to;
+  if (gap.from >= gap.to)
+    return true;
+  const auto offsets = static_cast<std::uint64_t>(gap.to - gap.from);
+  if (row.gaps.size() >= wire::mirror_notes_max)
+    row.gaps.erase(row.gaps.begin());
+  row.gaps.push_back(gap);
+  row.gap_offsets += offsets;
+  if (!fetch_store_row(with, part, std::move(row)))
+    return false;
+  with.totals.gap_offsets += offsets;
+  with.note({.topic = part.shown.topic, .gap = gap});
+  return true;
+}
+
+// Prepares the log to go on at `to`, above its end. The deletion precedes the blank batches,
+// because a successor that finds them no longer sees that the copy was overtaken.
+bool fetch_prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t to) {
+  if (!part.appends.empty()) {
+    part.pause.fail(with.site.steady_ns());
+    return false;
+  }
+  auto& cursor = *part.cursor;
+  if (cursor.tail->is_new && part.shown.progress.complete_ms == 0)
+    return true;
+  if (!fetch_cursor_holds(with, part) || !fetch_store_gap(with, part, to))
+    return false;
+  if (cursor.next > 0) {
+    const wire::mirror_log_request request{.log = part.shown.log,
+                                           .verb = wire::mirror_log_verb::trim,
+                                           .in_term = cursor.in_term,
+                                           .offset = cursor.next,
+                                           .overtaken = true};
+    if (const auto log = with.site.ask_logs({&request, 1}).front(); !log) {
+      with.reopen(part, log.error().code);
+      return false;
+    }
+  }
+  cursor.start = cursor.next;
+  return true;
+}
+
+// Returns true if the log may take batches with gaps. Compaction at the source keeps a tombstone or
+// a marker for delete.retention.ms after it has removed the records that these stand for. A log
+// with such records must therefore have been complete, or empty, within that time.
+bool fetch_gap_is_harmless(fetch_context& with, fetch_partition& part) {
+  constexpr std::int64_t default_retention_ms = 86'400'000;
+  const auto& settings = with.topic_of(part).settings;
+  const auto& cursor = *part.cursor;
+  if (!wire::is_compacted(settings) || cursor.tail->is_new || cursor.start >= cursor.next)
+    return true;
+  const auto retention_ms = wire::number_in(wire::value_of(settings, "delete.retention.ms"))
+                                .value_or(default_retention_ms);
+  const auto now_ms = with.site.wall_ms();
+  auto since_ms = std::max(part.began_ms, part.shown.progress.complete_ms);
+  if (now_ms - since_ms <= retention_ms)
+    return true;
+  const auto reported = fetch_complete_ms(with, part);
+  if (!reported) {
+    with.retry(part, reported.error());
+    return false;
+  }
+  since_ms = std::max(since_ms, *reported);
+  if (since_ms == 0)
+    since_ms = std::max(cursor.tail->appended_ms, with.link_row().created_ms);
+  if (now_ms - since_ms <= retention_ms) {
+    part.began_ms = since_ms;
+    return true;
+  }
+  part.verdict = {
+      trouble_of(part, wire::mirror_cause::compaction_overtook,
+                 "the source has compacted records from offset " + std::to_string(cursor.next) +
+                     " on while the copy was " + std::to_string(now_ms - since_ms) +
+                     " ms behind, and delete.retention.ms is " + std::to_string(retention_ms) +
+                     ", so a tombstone or an abort marker may be gone")};
+  return false;
+}
+
+void fetch_take_error(fetch_context& with, fetch_partition& part, std::int16_t error) {
+  using wire::mirror_cause;
+  using wire::kafka::error_code;
+  const auto trouble = [&](mirror_cause cause) {
+    return trouble_of(part, cause,
+                      "the source answers Fetch with the error " + std::to_string(error));
+  };
+  part.is_checked = false;
+  switch (static_cast<error_code>(error)) {
+  case error_code::offset_out_of_range:
+    part.cursor->out_of_range = true;
+    part.cursor->knows_floor = false;
+    part.cursor->floor = 0;
+    return with.retry(part, trouble(mirror_cause::refused_by_source));
+  case error_code::corrupt_message:
+    return count_bad_answer(with, part, trouble(mirror_cause::corrupt_batch));
+  case error_code::topic_authorization_failed:
+    return with.pause(part, trouble_of(part, mirror_cause::not_authorized,
+                                       "the source does not allow Read on the topic"));
+  case error_code::unknown_topic_or_partition:
+  case error_code::unknown_topic_id:
+  case error_code::inconsistent_topic_id:
+    part.leader.reset();
+    return with.retry(part, trouble(mirror_cause::not_listed));
+  default:
+    part.leader.reset();
+    return with.retry(part, trouble(mirror_cause::refused_by_source));
+  }
+}
+
+// Returns the offset up to which the log gets blank batches before the answer's batches. The floor
+// may lie inside a batch, which is then copied whole.
+std::int64_t fetch_first_offset(const fetch_cursor& cursor, const source_records& answer) {
+  if (answer.asked.offset <= cursor.next)
+    return cursor.next;
+  if (answer.batches.size() >= wire::kafka::batch_head_bytes)
+    return std::clamp(wire::kafka::read_batch_head(answer.batches.data()).base_offset, cursor.next,
+                      answer.asked.offset);
+  return answer.watermark <= answer.asked.offset ? answer.asked.offset : cursor.next;
+}
+
+} // namespace
+
+std::vector<mirror_frame> take_fetch_answer(fetch_context& with, fetch_partition& part,
+                                            const source_records& answer, fetch_moment sent) {
+  if (answer.error != 0) {
+    fetch_take_error(with, part, answer.error);
+    return {};
+  }
+  auto& cursor = *part.cursor;
+  part.shown.progress.source_end = answer.watermark;
+  cursor.floor = std::max(cursor.floor, std::min(answer.start, answer.watermark));
+
+  std::vector<mirror_frame> frames;
+  const auto first = fetch_first_offset(cursor, answer);
+  if (first > cursor.next) {
+    auto blanks = blank_frames(cursor.next, first);
+    if (!blanks) {
+      count_bad_answer(with, part, trouble_of(part, blanks.error().cause, blanks.error().detail));
+      return {};
+    }
+    if (!fetch_prepare_jump(with, part, first))
+      return {};
+    frames = std::move(*blanks);
+  }
+  auto framed = frame_batches(answer.batches, first);
+  if (framed.has_gap && !fetch_gap_is_harmless(with, part))
+    return {};
+
+  if (!framed.frames.empty()) {
+    if (cursor.tail->is_new || cursor.start >= cursor.next)
+      part.began_ms = sent.wall_ms;
+    cursor.tail->is_new = false;
+    if (framed.last_epoch >= 0)
+      cursor.tail = copied_tail{framed.last_epoch, framed.end, sent.wall_ms};
+    part.bad_answers = 0;
+  }
+  cursor.next = framed.frames.empty() ? first : framed.end;
+  std::ranges::move(framed.frames, std::back_inserter(frames));
+  if (!frames.empty()) {
+    std::uint64_t bytes = 0;
+    for (const auto& frame : frames)
+      bytes += frame.payload().size();
+    part.appends.push_back({.end = cursor.next, .bytes = bytes});
+    part.append_bytes += bytes;
+  }
+
+  if (framed.trouble.is_set()) {
+    auto trouble = trouble_of(part, framed.trouble.cause, framed.trouble.detail);
+    if (trouble.cause == wire::mirror_cause::corrupt_batch)
+      count_bad_answer(with, part, trouble);
+    else
+      part.verdict = {std::move(trouble)};
+    return frames;
+  }
+  // A new leader of the source may tell a watermark below records that its predecessor has
+  // acknowledged.
+  const bool reached =
+      answer.watermark >= 0 && cursor.next >= std::max(answer.watermark, cursor.inherited_end);
+  part.bad_answers = 0;
+  if (part.appends.empty()) {
+    part.pause = {};
+    part.shown.progress.trouble = {};
+    if (reached)
+      part.complete(sent);
+  } else if (reached) {
+    part.appends.back().completes = sent;
+  }
+  return frames;
+}
+
+void count_bad_answer(fetch_context& with, fetch_partition& part,
+                      const wire::mirror_trouble& trouble) {
+  constexpr unsigned bad_answers_max = 3;
+  if (++part.bad_answers >= bad_answers_max)
+    part.verdict = {trouble};
+  else
+    with.retry(part, trouble);
+}
+
+void stop_fetched_topic(fetch_context& with, fetch_partition& part) {
+  const auto verdict = *part.verdict;
+  part.shown.progress.trouble = verdict.trouble;
+  if (!fetch_cursor_holds(with, part))
+    return;
+  auto row = with.row_of(part);
+  if (verdict.trouble.cause == wire::mirror_cause::truncated) {
+    // The other partitions are no longer fetched after the stop, so this is their last check.
+    const auto& logs = with.topic_of(part).logs;
+    const auto partings = find_partings(with.source, with.site, row, logs);
+    row.partitions.resize(logs.size());
+    for (std::size_t at = 0; at < logs.size(); ++at)
+      row.partitions[at].parted = partings[at].value_or(-1);
+    if (auto& own = row.partitions[part.shown.progress.partition].parted; own < 0)
+      own = verdict.parted >= 0 ? verdict.parted : part.cursor->next;
+  }
+  row.state = wire::mirror_state::stopped;
+  row.step = wire::mirror_step::none;
+  row.trouble = verdict.trouble;
+  if (!fetch_store_row(with, part, std::move(row)))
+    return;
+  with.note({.topic = part.shown.topic, .trouble = verdict.trouble});
+  part.close();
+  part.pause.until_ns = with.site.steady_ns() + s_in_ns; // The tables get the row meanwhile.
+}
+
+} // namespace lance::cluster

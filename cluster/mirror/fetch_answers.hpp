@@ -1,0 +1,25 @@
+// These functions decide what the source's answer for one partition means, and store the gaps and
+// the stops that follow from it. They block only in these two rare cases.
+#pragma once
+
+#include <vector>
+
+#include "cluster/mirror/fetch_partition.hpp"
+
+namespace lance::cluster {
+
+/// Returns the frames to append, and counts them as one append under way if there are any. They
+/// point into `answer`. The Fetch was sent at `sent`.
+[[nodiscard]] std::vector<mirror_frame> take_fetch_answer(fetch_context& with,
+                                                          fetch_partition& part,
+                                                          const source_records& answer,
+                                                          fetch_moment sent);
+
+/// Counts a corrupted or malformed answer. The third one in a row gives the partition a verdict.
+void count_bad_answer(fetch_context& with, fetch_partition& part,
+                      const wire::mirror_trouble& trouble);
+
+/// Stops the topic of a partition that has a verdict and no append under way.
+void stop_fetched_topic(fetch_context& with, fetch_partition& part);
+
+} // namespace lance::cluster

@@ -1,0 +1,469 @@
+#include "cluster/mirror/fetch_course.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "cluster/mirror/fetch_answers.hpp"
+#include "cluster/mirror/fetch_setup.hpp"
+#include "runtime/plant.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+/// One step reads so many tails, so that open logs are fetched while others are being opened.
+constexpr std::size_t fetch_tails_per_step = 128;
+/// A broker whose partitions are all up to date rests so long for each of them. Every Fetch names
+/// all partitions, so fetching each small batch at once would take a core on both sides.
+constexpr std::uint64_t fetch_rest_ns = 50 * us_in_ns;
+/// The course cannot wait for the source and the site at once, and alternates at this interval.
+constexpr std::uint64_t fetch_poll_ns = 5 * ms_in_ns;
+constexpr std::uint64_t fetch_trim_ns = s_in_ns;
+/// The broker holds a Fetch only so long while one of its partitions is left out for a moment.
+constexpr std::uint32_t fetch_short_wait_ms = 20;
+
+} // namespace
+
+struct fetch_broker {
+  /// The broker has answered the last Fetch. Until then it gets no request that blocks, but only a
+  /// small Fetch whose records are dropped.
+  bool answers = false;
+  std::optional<fetch_moment> sent; ///< A Fetch is under way.
+  std::vector<log_id> asked;
+  log_id first{}; ///< The next Fetch begins with this log.
+  fetch_backoff pause;
+};
+
+struct fetch_outgoing {
+  log_id log{};
+  std::vector<mirror_frame> frames{};
+};
+
+struct fetch_course::state {
+  fetch_context with;
+  source_fetch_limits limits;
+  std::vector<log_id> led{};
+  std::map<log_id, fetch_partition> partitions{};
+  fetch_partitions wanted{}; ///< The partitions ascend by their logs.
+  std::map<std::int32_t, fetch_broker> brokers{};
+  std::uint64_t rate = 0; ///< This node may fetch so many bytes a second, or any for 0.
+  std::uint64_t rate_until_ns = 0;
+  std::uint64_t trim_ns = 0;
+  std::uint64_t append_bytes = 0;
+  std::size_t appends = 0;
+  bool has_more_tails = false;
+
+  template <class Test>
+  [[nodiscard]] fetch_partitions due(Test test) const {
+    const auto now = with.site.steady_ns();
+    fetch_partitions found;
+    for (auto* part : wanted)
+      if (part->is_due(now) && test(*part))
+        found.push_back(part);
+    return found;
+  }
+
+  void follow_tables();
+  void want(log_id log, const wire::mirror_topic& row, std::uint32_t partition);
+  void prepare();
+  void trim();
+  void start_fetches();
+  void start_fetch(std::int32_t id, fetch_partitions parts, bool leaves_out);
+  void take_failure(fetch_broker& broker, const fetch_partitions& asked,
+                    const wire::mirror_trouble& trouble);
+  void take(const source_fetched& fetched, std::vector<fetch_outgoing>& outgoing);
+  void take_appended(std::uint64_t wait_ns);
+  [[nodiscard]] std::uint64_t time_to_wait(std::uint64_t most_ns) const;
+};
+
+void fetch_course::state::follow_tables() {
+  auto tables = with.site.tables();
+  auto now_led = with.site.led_logs();
+  if (tables == with.tables && now_led == led)
+    return;
+  with.tables = std::move(tables);
+  led = std::move(now_led);
+  for (auto& [log, part] : partitions)
+    part.is_wanted = false;
+  const auto* link = with.tables != nullptr ? with.tables->table.find_link(with.link) : nullptr;
+  std::uint64_t fetched = 0;
+  if (link != nullptr)
+    for (const auto& [name, topic] : with.tables->topics) {
+      const auto* row = with.tables->table.find_topic(name);
+      if (row == nullptr || row->link != with.link || !row->is_fetched())
+        continue;
+      fetched += topic.logs.size();
+      for (std::uint32_t at = 0; at < topic.logs.size(); ++at)
+        if (std::ranges::binary_search(led, topic.logs[at]))
+          want(topic.logs[at], *row, at);
+    }
+  std::erase_if(partitions, [](const auto& each) {
+    return !each.second.is_wanted && each.second.appends.empty();
+  });
+  wanted.clear();
+  for (auto& [log, part] : partitions)
+    if (part.is_wanted)
+      wanted.push_back(&part);
+    else
+      part.close();
+  const auto before = std::exchange(rate, 0);
+  if (link != nullptr && link->rate != 0 && fetched != 0)
+    rate = std::max<std::uint64_t>(1, link->rate / fetched * wanted.size() +
+                                          link->rate % fetched * wanted.size() / fetched);
+  if (rate != before)
+    rate_until_ns = 0;
+}
+
+void fetch_course::state::want(log_id log, const wire::mirror_topic& row, std::uint32_t partition) {
+  auto& part = partitions[log];
+  if (part.shown.topic != row.name || part.epoch_base != row.epoch_base ||
+      part.shown.progress.partition != partition) {
+    fetch_partition fresh;
+    fresh.shown = {.log = log,
+                   .topic = row.name,
+                   .progress = {.partition = partition},
+                   .led_ns = with.site.steady_ns()};
+    fresh.epoch_base = row.epoch_base;
+    fresh.appends = std::move(part.appends);
+    for (auto& each : fresh.appends)
+      each.completes = {};
+    fresh.append_bytes = part.append_bytes;
+    part = std::move(fresh);
+  }
+  part.is_wanted = true;
+}
+
+void fetch_course::state::prepare() {
+  const auto now = with.site.steady_ns();
+  for (auto* part : wanted)
+    if (part->verdict && part->appends.empty() && part->pause.until_ns <= now)
+      stop_fetched_topic(with, *part);
+
+  if (with.site.disk_is_short())
+    for (auto* part : due([](const fetch_partition&) { return true; }))
+      with.pause(*part, {wire::mirror_cause::disk_full, "the disk of node " +
+                                                            std::to_string(with.site.self().value) +
+                                                            " has reached disk.warn"});
+
+  const auto closed =
+      due([](const fetch_partition& part) { return !part.cursor && part.appends.empty(); });
+  if (!closed.empty())
+    open_fetched_logs(with, closed);
+
+  auto unread = due([](const fetch_partition& part) { return part.cursor && !part.cursor->tail; });
+  has_more_tails = unread.size() > fetch_tails_per_step;
+  unread.resize(std::min(unread.size(), fetch_tails_per_step));
+  for (auto* part : unread)
+    read_fetched_tail(with, *part);
+
+  const auto unrouted =
+      due([](const fetch_partition& part) { return part.cursor && !part.leader; });
+  if (!unrouted.empty())
+    route_fetched_logs(with, unrouted, wanted);
+
+  const auto unchecked = due([this](const fetch_partition& part) {
+    if (part.is_checked || !part.leader || !part.cursor || !part.cursor->tail)
+      return false;
+    const auto broker = brokers.find(part.leader->broker);
+    return broker != brokers.end() && broker->second.answers;
+  });
+  if (!unchecked.empty())
+    check_fetched_logs(with, unchecked);
+}
+
+// Deletes the records that the source has deleted.
+void fetch_course::state::trim() {
+  if (with.site.steady_ns() < trim_ns)
+    return;
+  const auto start_of = [](const fetch_partition& part) {
+    return std::min(part.cursor->floor, part.shown.progress.end);
+  };
+  const auto behind = due([&](const fetch_partition& part) {
+    return part.cursor && start_of(part) > part.cursor->start;
+  });
+  if (behind.empty())
+    return;
+  std::vector<wire::mirror_log_request> requests;
+  for (const auto* part : behind)
+    requests.push_back({.log = part->shown.log,
+                        .verb = wire::mirror_log_verb::trim,
+                        .in_term = part->cursor->in_term,
+                        .offset = start_of(*part)});
+  const auto answers = with.site.ask_logs(requests);
+  for (std::size_t i = 0; i < behind.size(); ++i)
+    if (answers[i])
+      behind[i]->cursor->start = requests[i].offset;
+    else
+      with.reopen(*behind[i], answers[i].error().code);
+  trim_ns = with.site.steady_ns() + fetch_trim_ns;
+}
+
+void fetch_course::state::start_fetches() {
+  const auto now = with.site.steady_ns();
+  if (now < rate_until_ns || append_bytes >= 4 * std::uint64_t{limits.bytes})
+    return;
+  struct candidates {
+    fetch_partitions parts;
+    bool leaves_out = false;
+  };
+  std::map<std::int32_t, candidates> by_broker;
+  for (auto* part : wanted) {
+    if (!part->leader || !part->cursor || part->verdict || part->asked_broker)
+      continue;
+    const auto& broker = brokers[part->leader->broker];
+    if (broker.sent || now < broker.pause.until_ns)
+      continue;
+    auto& found = by_broker[part->leader->broker];
+    if (part->is_due(now) && (part->is_checked || !broker.answers) &&
+        part->append_bytes < 2 * std::uint64_t{limits.bytes})
+      found.parts.push_back(part);
+    else if (!part->shown.progress.trouble.is_set())
+      found.leaves_out = true;
+  }
+  for (auto& [id, found] : by_broker)
+    if (!found.parts.empty())
+      start_fetch(id, std::move(found.parts), found.leaves_out);
+}
+
+void fetch_course::state::start_fetch(std::int32_t id, fetch_partitions parts, bool leaves_out) {
+  auto& broker = brokers[id];
+  auto asked = limits;
+  std::ranges::rotate(parts, std::ranges::find_if(parts, [&](const fetch_partition* part) {
+                        return part->shown.log >= broker.first;
+                      }));
+  // A malformed answer does not say which partition caused it. Each suspect is fetched alone.
+  const auto suspect = std::ranges::find_if(
+      parts, [](const fetch_partition* part) { return part->bad_answers > 0; });
+  if (!broker.answers || suspect != parts.end()) {
+    auto* alone = broker.answers ? *suspect : parts.front();
+    parts.assign(1, alone);
+    asked.wait_ms = 0;
+  }
+  if (leaves_out)
+    asked.wait_ms = std::min(asked.wait_ms, fetch_short_wait_ms);
+  if (rate != 0)
+    asked.bytes = static_cast<std::uint32_t>(std::min<std::uint64_t>(asked.bytes, rate / 4 + 1));
+  if (!broker.answers)
+    asked.bytes = 1;
+  asked.partition_bytes =
+      std::min(asked.bytes, std::max(asked.partition_bytes,
+                                     static_cast<std::uint32_t>(asked.bytes / parts.size())));
+  std::vector<source_offset> from;
+  from.reserve(parts.size());
+  broker.asked.clear();
+  for (auto* part : parts) {
+    from.push_back({part->at(), std::max(part->cursor->next, part->cursor->floor)});
+    broker.asked.push_back(part->shown.log);
+    part->asked_broker = id;
+  }
+  broker.sent = fetch_moment{with.site.steady_ns(), with.site.wall_ms()};
+  with.source.start_fetch(id, from, asked);
+}
+
+void fetch_course::state::take_failure(fetch_broker& broker, const fetch_partitions& asked,
+                                       const wire::mirror_trouble& trouble) {
+  using wire::mirror_cause;
+  const bool is_malformed =
+      trouble.cause == mirror_cause::bad_answer || trouble.cause == mirror_cause::batch_too_large;
+  // A connection that ends once is no trouble yet, because brokers close idle connections.
+  const bool is_first = broker.answers && trouble.cause == mirror_cause::unreachable;
+  broker.answers = is_malformed;
+  broker.pause.fail(with.site.steady_ns());
+  for (auto* part : asked)
+    if (is_malformed && asked.size() == 1)
+      count_bad_answer(with, *part, trouble);
+    else if (is_malformed)
+      part->bad_answers = std::max(part->bad_answers, 1U);
+  if (is_malformed)
+    return;
+  ++with.totals.retries;
+  for (auto* part : wanted) {
+    if (!part->leader || &brokers[part->leader->broker] != &broker)
+      continue;
+    part->leader.reset();
+    part->is_checked = false;
+    if (!is_first)
+      part->shown.progress.trouble = trouble;
+  }
+}
+
+void fetch_course::state::take(const source_fetched& fetched,
+                               std::vector<fetch_outgoing>& outgoing) {
+  auto& broker = brokers[fetched.broker];
+  if (!broker.sent)
+    return;
+  const auto sent = *std::exchange(broker.sent, std::nullopt);
+  fetch_partitions asked;
+  for (const auto log : broker.asked)
+    if (const auto found = partitions.find(log);
+        found != partitions.end() && found->second.asked_broker == fetched.broker) {
+      found->second.asked_broker.reset();
+      asked.push_back(&found->second);
+    }
+  if (fetched.trouble.is_set())
+    return take_failure(broker, asked, fetched.trouble);
+
+  constexpr std::uint32_t throttle_ms_max = 60'000;
+  const auto now = with.site.steady_ns();
+  broker.pause = {.until_ns = now + std::min(fetched.throttle_ms, throttle_ms_max) * ms_in_ns};
+  if (!std::exchange(broker.answers, true) || fetched.reconnected) {
+    // The address may have another cluster now, or a broker that has lost records.
+    for (auto* part : wanted)
+      if (part->leader && part->leader->broker == fetched.broker) {
+        part->leader.reset();
+        part->is_checked = false;
+      }
+    return;
+  }
+
+  std::map<std::pair<std::string_view, std::uint32_t>, const source_records*> answers;
+  for (const auto& each : fetched.partitions)
+    answers.try_emplace({each.asked.at.topic, each.asked.at.partition}, &each);
+  std::uint64_t bytes = 0;
+  bool lags = false;
+  bool has_next = false;
+  const auto earlier_appends = outgoing.size();
+  for (auto* part : asked) {
+    const auto answer = answers.find({part->shown.topic, part->shown.progress.partition});
+    if (answer == answers.end() && fetched.throttle_ms > 0) {
+      if (now - std::max(part->shown.complete_ns, part->shown.led_ns) > 10 * s_in_ns)
+        part->shown.progress.trouble = {wire::mirror_cause::throttled,
+                                        "a quota of the source delays the copy"};
+      continue;
+    }
+    if (answer == answers.end()) {
+      with.retry(*part, trouble_of(*part, wire::mirror_cause::bad_answer,
+                                   "the source's answer to Fetch lacks the partition"));
+      continue;
+    }
+    bytes += answer->second->batches.size();
+    auto frames = take_fetch_answer(with, *part, *answer->second, sent);
+    const bool is_behind = part->cursor && part->cursor->next < part->shown.progress.source_end;
+    lags = lags || is_behind;
+    if (frames.empty()) {
+      // The next Fetch begins with the first partition for which this answer had no room.
+      if (is_behind && part != asked.front() && !std::exchange(has_next, true))
+        broker.first = part->shown.log;
+      continue;
+    }
+    append_bytes += part->appends.back().bytes;
+    ++appends;
+    outgoing.push_back({part->shown.log, std::move(frames)});
+  }
+  auto rest_ns = lags ? 0 : asked.size() * fetch_rest_ns;
+  if (outgoing.size() == earlier_appends)
+    rest_ns = std::max(asked.size() * fetch_rest_ns, fetch_poll_ns);
+  broker.pause.until_ns = std::max(broker.pause.until_ns, sent.steady_ns + rest_ns);
+  if (rate != 0)
+    rate_until_ns = std::max(rate_until_ns, sent.steady_ns) + bytes * s_in_ns / rate;
+}
+
+void fetch_course::state::take_appended(std::uint64_t wait_ns) {
+  if (appends == 0)
+    return;
+  for (const auto& ended : with.site.appended(wait_ns)) {
+    const auto found = partitions.find(ended.log);
+    if (found == partitions.end() || found->second.appends.empty())
+      continue;
+    auto& part = found->second;
+    const auto done = part.appends.front();
+    part.appends.pop_front();
+    part.append_bytes -= done.bytes;
+    append_bytes -= done.bytes;
+    --appends;
+    if (!ended.outcome) {
+      if (part.cursor)
+        with.reopen(part, ended.outcome.error().code);
+      continue;
+    }
+    with.totals.bytes += done.bytes;
+    if (!part.cursor)
+      continue;
+    part.shown.progress.end = done.end;
+    part.complete(done.completes);
+    if (part.is_due(with.site.steady_ns()) && part.is_checked) {
+      part.pause = {};
+      part.shown.progress.trouble = {};
+    }
+  }
+}
+
+std::uint64_t fetch_course::state::time_to_wait(std::uint64_t most_ns) const {
+  const auto now = with.site.steady_ns();
+  auto wait_ns = has_more_tails ? 0 : most_ns;
+  const auto until = [&](std::uint64_t time_ns) {
+    // A pause that has ended since the fetches were started must not be followed by a long wait.
+    if (time_ns + fetch_poll_ns > now)
+      wait_ns = std::min(wait_ns, std::max(time_ns, now + 100 * us_in_ns) - now);
+  };
+  until(rate_until_ns);
+  for (const auto& [id, broker] : brokers)
+    if (!broker.sent)
+      until(broker.pause.until_ns);
+  for (const auto* part : wanted)
+    until(part->pause.until_ns);
+  return wait_ns;
+}
+
+fetch_course::fetch_course(std::string link, mirror_source& source, mirror_site& site,
+                           source_fetch_limits limits)
+    : state_(std::make_unique<state>(state{{std::move(link), source, site}, limits})) {}
+
+fetch_course::~fetch_course() = default;
+
+void fetch_course::step(std::uint64_t wait_ns) {
+  auto& the = *state_;
+  the.take_appended(0);
+  the.follow_tables();
+  the.prepare();
+  the.trim();
+  the.start_fetches();
+
+  wait_ns = the.time_to_wait(wait_ns);
+  if (the.appends > 0) {
+    if (std::ranges::none_of(the.brokers,
+                             [](const auto& each) { return each.second.sent.has_value(); }))
+      return the.take_appended(wait_ns);
+    wait_ns = std::min(wait_ns, fetch_poll_ns);
+  }
+  const auto answers = the.with.source.finish_fetches(wait_ns);
+  std::vector<fetch_outgoing> outgoing;
+  for (const auto& fetched : answers)
+    the.take(fetched, outgoing);
+  if (outgoing.empty())
+    return;
+  // The source prepares its next answer while this node stores the present one.
+  the.start_fetches();
+  for (const auto& each : outgoing)
+    the.with.site.append(each.log, each.frames);
+  the.take_appended(0);
+}
+
+std::vector<fetched_log> fetch_course::logs() const {
+  std::vector<fetched_log> all;
+  all.reserve(state_->wanted.size());
+  for (const auto* part : state_->wanted) {
+    const auto cause = part->shown.progress.trouble.cause;
+    all.push_back(part->shown);
+    all.back().is_fetching =
+        cause == wire::mirror_cause::none || cause == wire::mirror_cause::throttled;
+  }
+  return all;
+}
+
+fetch_totals fetch_course::totals() const noexcept {
+  return state_->with.totals;
+}
+
+std::vector<fetch_event> fetch_course::take_events() {
+  return std::exchange(state_->with.events, {});
+}
+
+bool has_reached_source(bool is_fetching, std::uint64_t complete_ns,
+                        std::uint64_t asked_ns) noexcept {
+  return !is_fetching || complete_ns > asked_ns ||
+         runtime::planted(runtime::plant::mirror_local_end_told);
+}
+
+} // namespace lance::cluster

@@ -1,0 +1,106 @@
+// The parts of fetch_course share these types: the cursor of one partition, and the context of the
+// course. The course's thread owns them.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/mirror/fetch_course.hpp"
+#include "cluster/mirror/fetch_history.hpp"
+
+namespace lance::cluster {
+
+struct fetch_moment {
+  std::uint64_t steady_ns = 0;
+  std::int64_t wall_ms = 0;
+};
+
+/// The pause doubles with each failure in a row, from 50 ms to 1.6 s.
+struct fetch_backoff {
+  unsigned failures = 0;
+  std::uint64_t until_ns = 0;
+  void fail(std::uint64_t now_ns) noexcept;
+};
+
+/// The site has not confirmed this append yet.
+struct fetch_append {
+  std::int64_t end = 0;
+  std::uint64_t bytes = 0;
+  fetch_moment completes{}; ///< The copy is complete up to this time once the append is committed.
+};
+
+/// The cursor is valid for one term of the log. A closed log has none.
+struct fetch_cursor {
+  term in_term{};
+  std::int64_t start = 0;          ///< The log begins at this offset.
+  std::int64_t next = 0;           ///< The log ends here after all appends that are under way.
+  std::optional<copied_tail> tail; ///< The tail is unknown until it has been read.
+  std::int64_t floor = 0;          ///< The source has no wanted record below this offset.
+  std::int64_t inherited_end = 0;  ///< Earlier leaders of the source may have acknowledged so much.
+  bool knows_floor = false;
+  bool out_of_range = false;
+};
+
+/// A verdict ends the copy of the topic once the partition's appends have ended.
+struct fetch_verdict {
+  wire::mirror_trouble trouble{};
+  std::int64_t parted = -1;
+};
+
+struct fetch_partition {
+  fetched_log shown{};
+  std::int32_t epoch_base = 0; ///< A recopy changes the base, and may use the log's number again.
+  bool is_wanted = true;
+  std::optional<fetch_cursor> cursor;
+  std::optional<source_leader> leader;
+  bool is_checked = false; ///< The leader has confirmed the tail since the last new connection.
+  std::optional<std::int32_t> asked_broker; ///< This broker has a Fetch of the partition.
+  std::deque<fetch_append> appends;
+  std::uint64_t append_bytes = 0;
+  std::int64_t began_ms = 0; ///< This node appended the first records of the log at this time.
+  unsigned bad_answers = 0;  ///< So many answers in a row were corrupted or malformed.
+  fetch_backoff pause;
+  std::optional<fetch_verdict> verdict;
+
+  [[nodiscard]] source_partition at() const { return {shown.topic, shown.progress.partition}; }
+  [[nodiscard]] bool is_due(std::uint64_t now_ns) const noexcept {
+    return is_wanted && !verdict && pause.until_ns <= now_ns;
+  }
+  /// Forgets the cursor, so that the log is opened again.
+  void close() noexcept;
+  void complete(fetch_moment sent) noexcept;
+};
+using fetch_partitions = std::vector<fetch_partition*>;
+
+struct fetch_context {
+  std::string link;
+  mirror_source& source;
+  mirror_site& site;
+  std::shared_ptr<const mirror_tables> tables{};
+  fetch_totals totals{};
+  std::vector<fetch_event> events{};
+
+  /// A wanted partition always has its row, its topic and its link in `tables`.
+  [[nodiscard]] const wire::mirror_topic& row_of(const fetch_partition& part) const;
+  [[nodiscard]] const mirrored_topic& topic_of(const fetch_partition& part) const;
+  [[nodiscard]] const wire::mirror_link& link_row() const;
+
+  /// Pauses the partition, and shows the trouble.
+  void pause(fetch_partition& part, wire::mirror_trouble trouble);
+  /// Pauses the partition for something that an election causes, which is shown only if it lasts.
+  void retry(fetch_partition& part, wire::mirror_trouble trouble);
+  /// Closes the log after a refusal of this cluster, and retries.
+  void reopen(fetch_partition& part, errc code);
+  void note(fetch_event event);
+};
+
+/// Returns a trouble whose sentence begins with the number of the partition.
+[[nodiscard]] wire::mirror_trouble trouble_of(const fetch_partition& part, wire::mirror_cause cause,
+                                              const std::string& detail);
+
+} // namespace lance::cluster

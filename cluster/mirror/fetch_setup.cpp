@@ -1,0 +1,267 @@
+#include "cluster/mirror/fetch_setup.hpp"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+#include "runtime/plant.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+std::vector<std::string> fetch_topics_of(const fetch_partitions& parts) {
+  std::set<std::string> names;
+  for (const auto* part : parts)
+    names.insert(part->shown.topic);
+  return {names.begin(), names.end()};
+}
+
+// Returns the topics that are fetched, and whose rows in this node's tables are the newest ones.
+mirror_result<std::set<std::string>> fetch_confirmed_topics(fetch_context& with,
+                                                            const fetch_partitions& parts) {
+  const auto names = fetch_topics_of(parts);
+  if (runtime::planted(runtime::plant::mirror_stale_fetcher))
+    return std::set<std::string>{names.begin(), names.end()};
+  const auto answer = with.site.update({.link = with.link, .asked = names});
+  if (!answer)
+    return tl::unexpected{answer.error()};
+  std::set<std::string> confirmed;
+  for (const auto& standing : answer->standings) {
+    const auto* row = with.tables->table.find_topic(standing.name);
+    if (standing.is_fetched && row != nullptr && row->revision == standing.revision)
+      confirmed.insert(standing.name);
+  }
+  return confirmed;
+}
+
+mirror_result<source_leader> fetch_leader_in(const source_topic* topic,
+                                             const wire::mirror_topic& row,
+                                             const fetch_partition& part) {
+  using wire::mirror_cause;
+  const auto refuse = [&](mirror_cause cause, const std::string& detail) {
+    return tl::unexpected{trouble_of(part, cause, detail)};
+  };
+  if (topic != nullptr && topic->trouble.is_set())
+    return tl::unexpected{topic->trouble};
+  if (topic != nullptr && !row.uuid.empty() && !topic->uuid.empty() && topic->uuid != row.uuid)
+    return refuse(mirror_cause::recreated, "the source's topic has the new id " + topic->uuid);
+  if (topic == nullptr || part.shown.progress.partition >= topic->partitions.size())
+    return refuse(mirror_cause::not_listed, "the source does not list the partition");
+  return topic->partitions[part.shown.progress.partition];
+}
+
+void fetch_lose_leader(fetch_context& with, fetch_partition& part,
+                       const wire::mirror_trouble& trouble) {
+  part.leader.reset();
+  part.is_checked = false;
+  with.retry(part, trouble);
+}
+
+void fetch_judge_truncated(fetch_partition& part, std::int64_t source_end) {
+  const auto end = part.cursor->next;
+  part.verdict = {trouble_of(part, wire::mirror_cause::truncated,
+                             "the source has lost records that were copied: its log agrees at "
+                             "most up to offset " +
+                                 std::to_string(std::min(source_end, end)) +
+                                 ", and the copy ends at " + std::to_string(end)),
+                  std::min(source_end, end)};
+}
+
+// Returns the partitions whose tails the source still has.
+fetch_partitions fetch_check_tails(fetch_context& with, const fetch_partitions& parts) {
+  fetch_partitions intact;
+  fetch_partitions asking;
+  std::vector<source_epoch> asked;
+  for (auto* part : parts) {
+    const auto epoch = part->cursor->tail->epoch;
+    if (epoch < 0 || runtime::planted(runtime::plant::mirror_epoch_unchecked)) {
+      intact.push_back(part);
+      continue;
+    }
+    asking.push_back(part);
+    asked.push_back({part->at(), epoch});
+  }
+  if (asked.empty())
+    return intact;
+  const auto answers = with.source.epoch_ends(asked);
+  for (std::size_t i = 0; i < asking.size(); ++i) {
+    auto& part = *asking[i];
+    const auto& tail = *part.cursor->tail;
+    if (!answers[i]) {
+      fetch_lose_leader(with, part, answers[i].error());
+    } else if (answers[i]->end < 0) {
+      fetch_lose_leader(with, part,
+                        trouble_of(part, wire::mirror_cause::other_cluster,
+                                   "the source's leader does not know the epoch " +
+                                       std::to_string(tail.epoch) + " of the last copied batch"));
+    } else if (is_truncated(tail, *answers[i])) {
+      fetch_judge_truncated(part, answers[i]->end);
+    } else {
+      part.cursor->inherited_end = part.leader->epoch > tail.epoch ? answers[i]->end : 0;
+      intact.push_back(&part);
+    }
+  }
+  return intact;
+}
+
+// Raises the floor of each partition to the offset that the source tells.
+void fetch_raise_floors(fetch_context& with, const fetch_partitions& parts, source_position which) {
+  if (parts.empty())
+    return;
+  std::vector<source_partition> asked;
+  for (const auto* part : parts)
+    asked.push_back(part->at());
+  const auto answers = with.source.offsets(asked, which, with.link_row().since_ms);
+  for (std::size_t i = 0; i < parts.size(); ++i)
+    if (answers[i])
+      parts[i]->cursor->floor = std::max(parts[i]->cursor->floor, *answers[i]);
+    else
+      fetch_lose_leader(with, *parts[i], answers[i].error());
+}
+
+// An offset that is out of range and not below the source's start may lie beyond its end.
+void fetch_check_ends(fetch_context& with, const fetch_partitions& parts) {
+  if (parts.empty())
+    return;
+  std::vector<source_epoch> asked;
+  for (const auto* part : parts)
+    asked.push_back({part->at(), part->leader->epoch});
+  const auto answers = with.source.epoch_ends(asked);
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    auto& part = *parts[i];
+    if (!answers[i])
+      fetch_lose_leader(with, part, answers[i].error());
+    else if (answers[i]->end >= 0 && answers[i]->end < part.cursor->next)
+      fetch_judge_truncated(part, answers[i]->end);
+  }
+}
+
+} // namespace
+
+void open_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
+  std::vector<wire::mirror_log_request> requests;
+  for (const auto* part : parts)
+    requests.push_back({.log = part->shown.log, .verb = wire::mirror_log_verb::inspect});
+  const auto terms = with.site.ask_logs(requests);
+  const auto confirmed = fetch_confirmed_topics(with, parts);
+
+  requests.clear();
+  fetch_partitions opening;
+  std::vector<log_id> logs;
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    auto& part = *parts[i];
+    if (!terms[i]) {
+      with.reopen(part, terms[i].error().code);
+    } else if (!confirmed) {
+      with.retry(part, confirmed.error());
+    } else if (!confirmed->contains(part.shown.topic)) {
+      with.retry(part, trouble_of(part, wire::mirror_cause::local_failure,
+                                  "the metadata of this node is out of date"));
+    } else {
+      opening.push_back(&part);
+      logs.push_back(part.shown.log);
+      requests.push_back({.log = part.shown.log,
+                          .verb = wire::mirror_log_verb::open,
+                          .in_term = terms[i]->in_term,
+                          .revision = with.row_of(part).revision});
+    }
+  }
+  if (opening.empty())
+    return;
+  const auto opened = with.site.ask_logs(requests);
+  const auto extents = with.site.extents(logs);
+  for (std::size_t i = 0; i < opening.size(); ++i) {
+    auto& part = *opening[i];
+    if (!opened[i] || !extents[i]) {
+      with.reopen(part, opened[i] ? extents[i].error().code : opened[i].error().code);
+      continue;
+    }
+    part.cursor = fetch_cursor{};
+    part.cursor->in_term = requests[i].in_term;
+    part.cursor->start = extents[i]->start;
+    part.cursor->next = opened[i]->end;
+    part.shown.progress.end = opened[i]->end;
+  }
+}
+
+void read_fetched_tail(fetch_context& with, fetch_partition& part) {
+  const auto tail = find_copied_tail(
+      with.site, part.shown.log, {.start = part.cursor->start, .end = part.cursor->next},
+      returned_end(with.row_of(part), part.shown.progress.partition));
+  if (tail) {
+    part.cursor->tail = *tail;
+    return;
+  }
+  part.close();
+  with.retry(part, tail.error());
+}
+
+void route_fetched_logs(fetch_context& with, const fetch_partitions& parts,
+                        const fetch_partitions& all) {
+  const auto names = fetch_topics_of(parts);
+  const auto catalog = with.source.catalog(names);
+  if (!catalog) {
+    const bool is_foreign = catalog.error().cause == wire::mirror_cause::other_cluster;
+    for (auto* part : is_foreign ? all : parts) {
+      part->leader.reset();
+      part->asked_broker.reset();
+      with.pause(*part, catalog.error());
+    }
+    return;
+  }
+  std::map<std::string_view, const source_topic*> listed;
+  for (const auto& name : names)
+    listed[name] = nullptr;
+  for (const auto& topic : catalog->topics)
+    if (const auto found = listed.find(topic.name); found != listed.end())
+      found->second = &topic;
+  const auto now = with.site.steady_ns();
+  for (auto* part : all) {
+    const auto topic = listed.find(part->shown.topic);
+    if (topic == listed.end())
+      continue;
+    const auto leader = fetch_leader_in(topic->second, with.row_of(*part), *part);
+    if (leader && part->leader && leader->broker == part->leader->broker &&
+        leader->epoch == part->leader->epoch)
+      continue;
+    part->is_checked = false;
+    part->asked_broker.reset();
+    part->leader.reset();
+    if (leader && leader->broker >= 0)
+      part->leader = *leader;
+    else if (!part->is_due(now))
+      continue;
+    else if (leader)
+      with.retry(*part, trouble_of(*part, wire::mirror_cause::unreachable,
+                                   "the source has no leader for the partition"));
+    else
+      with.pause(*part, leader.error());
+  }
+}
+
+void check_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
+  const auto intact = fetch_check_tails(with, parts);
+  const auto those = [&](auto has) {
+    fetch_partitions found;
+    for (auto* part : intact)
+      if (part->leader && !part->verdict && has(*part->cursor))
+        found.push_back(part);
+    return found;
+  };
+  fetch_raise_floors(with, those([](const fetch_cursor& at) { return !at.knows_floor; }),
+                     source_position::start);
+  if (with.link_row().since_ms > 0)
+    fetch_raise_floors(
+        with, those([](const fetch_cursor& at) { return !at.knows_floor && at.tail->is_new; }),
+        source_position::time);
+  fetch_check_ends(
+      with, those([](const fetch_cursor& at) { return at.out_of_range && at.floor <= at.next; }));
+  for (auto* part : those([](const fetch_cursor&) { return true; })) {
+    part->cursor->knows_floor = true;
+    part->cursor->out_of_range = false;
+    part->is_checked = true;
+  }
+}
+
+} // namespace lance::cluster

@@ -1,0 +1,20 @@
+// These steps prepare partitions for their next Fetch, in this order. Each step asks for many
+// partitions at once, pauses those that fail, and blocks as the source and the site do.
+#pragma once
+
+#include "cluster/mirror/fetch_partition.hpp"
+
+namespace lance::cluster {
+
+/// Opens closed logs with the three steps of design.md, and gives them a cursor.
+void open_fetched_logs(fetch_context& with, const fetch_partitions& parts);
+/// Reads the last batch that the log has from the source.
+void read_fetched_tail(fetch_context& with, fetch_partition& part);
+/// Asks for the leaders of `parts`. The source then names the new epochs in each Fetch, so the
+/// function also updates each other partition of these topics in `all`.
+void route_fetched_logs(fetch_context& with, const fetch_partitions& parts,
+                        const fetch_partitions& all);
+/// Asks the leaders whether they still have the tails, and where the copies have to go on.
+void check_fetched_logs(fetch_context& with, const fetch_partitions& parts);
+
+} // namespace lance::cluster

@@ -1,0 +1,241 @@
+#include "cluster/mirror/takeover_course.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "cluster/mirror/takeover_round.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+constexpr std::uint64_t takeover_round_ns = 100 * ms_in_ns;
+/// The next round follows a change of rows after this time, in which the tables get the rows.
+constexpr std::uint64_t takeover_next_ns = 10 * ms_in_ns;
+constexpr std::uint64_t takeover_watch_ns = 5 * s_in_ns;
+
+} // namespace
+
+struct takeover_course::state {
+  std::string link;
+  mirror_source& source;
+  mirror_site& site;
+  takeover_part part;
+  std::map<std::string, takeover_memory> memories{};
+  std::map<std::string, std::uint64_t> excess{};
+  std::set<std::string> fenced{}; ///< take_fenced() has not returned these topics yet.
+  /// The rows of these topics changed while their fences were being created.
+  std::set<std::string> doubtful{};
+  std::uint64_t watch_ns = 0;
+
+  template <class Test>
+  [[nodiscard]] std::vector<takeover_topic> rows_with(const mirror_tables& tables,
+                                                      Test test) const {
+    std::vector<takeover_topic> found;
+    for (const auto& [name, row] : tables.table.topics())
+      if (row->link == link && !row->deleted && test(*row))
+        found.push_back({.row = *row});
+    return found;
+  }
+
+  void confirm(std::vector<takeover_topic>& topics);
+  [[nodiscard]] bool cut_over(const mirror_tables& tables, std::vector<takeover_topic> topics);
+  void note_fences(std::vector<takeover_topic> topics);
+  void lift_stray_fences(const mirror_tables& tables);
+  void watch(const mirror_tables& tables);
+  void fence_after_failover(std::vector<takeover_topic> topics);
+};
+
+// Keeps the topics whose rows are the newest ones, so that old tables cause no call to the source.
+void takeover_course::state::confirm(std::vector<takeover_topic>& topics) {
+  if (topics.empty())
+    return;
+  wire::mirror_update question{.link = link};
+  for (const auto& topic : topics)
+    question.asked.push_back(topic.row.name);
+  const auto answer = site.update(question);
+  std::vector<takeover_topic> confirmed;
+  for (std::size_t i = 0; answer && i < std::min(topics.size(), answer->standings.size()); ++i)
+    if (answer->standings[i].revision == topics[i].row.revision) {
+      confirmed.push_back(std::move(topics[i]));
+      confirmed.back().nodes_know = answer->standings[i].nodes_know;
+    }
+  topics = std::move(confirmed);
+}
+
+bool takeover_course::state::cut_over(const mirror_tables& tables,
+                                      std::vector<takeover_topic> topics) {
+  confirm(topics);
+  for (auto& topic : topics) {
+    topic.memory = &memories[topic.row.name];
+    if (topic.memory->ordered_ms != topic.row.ordered_ms)
+      *topic.memory = {.ordered_ms = topic.row.ordered_ms};
+  }
+  takeover_round round{link, source, site, tables};
+  round.cut_over(topics);
+  std::erase_if(topics, [&](const takeover_topic& topic) {
+    return std::ranges::find(round.fenced(), topic.row.name) == round.fenced().end();
+  });
+  note_fences(std::move(topics));
+  return round.has_advanced();
+}
+
+// An undo or a return may have lifted a fence just before this course created it.
+void takeover_course::state::note_fences(std::vector<takeover_topic> topics) {
+  for (const auto& topic : topics) {
+    fenced.insert(topic.row.name);
+    doubtful.insert(topic.row.name);
+  }
+  confirm(topics);
+  for (const auto& topic : topics)
+    doubtful.erase(topic.row.name);
+}
+
+// Besides doubtful fences, this lifts those of topics that a fetcher has stopped in a cut-over.
+void takeover_course::state::lift_stray_fences(const mirror_tables& tables) {
+  auto topics = rows_with(tables, [this](const wire::mirror_topic& row) {
+    return row.fenced
+               ? row.state == wire::mirror_state::stopped && row.step == wire::mirror_step::none
+               : doubtful.contains(row.name);
+  });
+  confirm(topics);
+  if (topics.empty())
+    return;
+  std::vector<std::string> names;
+  names.reserve(topics.size());
+  for (const auto& topic : topics)
+    names.push_back(topic.row.name);
+  if (!takeover_fences{source}.lift(names))
+    return;
+  wire::mirror_update changes{.link = link};
+  for (auto& topic : topics) {
+    doubtful.erase(topic.row.name);
+    if (std::exchange(topic.row.fenced, false)) {
+      ++topic.row.revision;
+      changes.rows.push_back(std::move(topic.row));
+    }
+  }
+  if (!changes.rows.empty())
+    (void)site.update(changes); // The next watch repeats a change that has failed.
+}
+
+void takeover_course::state::watch(const mirror_tables& tables) {
+  auto topics = rows_with(
+      tables, [](const wire::mirror_topic& row) { return row.state == wire::mirror_state::own; });
+  std::vector<std::string> names; // The names ascend, as the rows do.
+  names.reserve(topics.size());
+  for (const auto& topic : topics)
+    names.push_back(topic.row.name);
+  std::erase_if(excess,
+                [&](const auto& each) { return !std::ranges::binary_search(names, each.first); });
+  if (topics.empty())
+    return;
+  const auto catalog = source.catalog(names);
+  std::vector<takeover_topic> unfenced;
+  for (auto& topic : topics) {
+    const auto& row = topic.row;
+    const auto there = find_source_topic(catalog, row);
+    if (!there) {
+      if (there.error().cause == wire::mirror_cause::not_listed ||
+          there.error().cause == wire::mirror_cause::recreated)
+        excess[row.name] = 0;
+      continue;
+    }
+    if (const auto ends = source_offsets_of(source, **there, source_position::watermark)) {
+      std::uint64_t beyond = 0;
+      for (std::size_t at = 0; at < ends->size(); ++at) {
+        const auto fork =
+            std::max<std::int64_t>(at < row.partitions.size() ? row.partitions[at].fork : 0, 0);
+        beyond += static_cast<std::uint64_t>(std::max((*ends)[at], fork) - fork);
+      }
+      excess[row.name] = beyond;
+    }
+    if (row.order.failover && row.order.fence)
+      unfenced.push_back(std::move(topic));
+  }
+  fence_after_failover(std::move(unfenced));
+}
+
+void takeover_course::state::fence_after_failover(std::vector<takeover_topic> topics) {
+  takeover_fences fences{source};
+  std::erase_if(topics, [&](const takeover_topic& topic) {
+    return fences.exists(topic.row.name).value_or(true);
+  });
+  wire::mirror_update changes{.link = link};
+  for (auto& topic : topics)
+    if (!std::exchange(topic.row.fenced, true)) {
+      ++topic.row.revision;
+      changes.rows.push_back(topic.row);
+    }
+  if (!changes.rows.empty()) {
+    // A refused row may have the revision of another change, such as the start of a return.
+    const auto answer = site.update(changes);
+    if (!answer || !answer->refused.empty())
+      return;
+  }
+  confirm(topics);
+  std::vector<std::string> names;
+  names.reserve(topics.size());
+  for (const auto& topic : topics)
+    names.push_back(topic.row.name);
+  if (!names.empty() && fences.create(names))
+    note_fences(std::move(topics));
+}
+
+takeover_course::takeover_course(std::string link, mirror_source& source, mirror_site& site,
+                                 takeover_part part)
+    : state_(std::make_unique<state>(state{std::move(link), source, site, part})) {}
+
+takeover_course::~takeover_course() = default;
+
+std::uint64_t takeover_course::step() {
+  auto& the = *state_;
+  const auto tables = the.site.tables();
+  if (tables == nullptr)
+    return the.site.steady_ns() + takeover_round_ns;
+  const auto sealing = [&](bool failover) {
+    return the.rows_with(*tables, [failover](const wire::mirror_topic& row) {
+      return row.state == wire::mirror_state::sealing && row.order.failover == failover;
+    });
+  };
+  const auto next_round = [&](bool has_advanced) {
+    return the.site.steady_ns() + (has_advanced ? takeover_next_ns : takeover_round_ns);
+  };
+
+  if (the.part != takeover_part::with_source)
+    if (auto topics = sealing(true); !topics.empty()) {
+      the.confirm(topics);
+      takeover_round round{the.link, the.source, the.site, *tables};
+      round.fail_over(topics);
+      return next_round(round.has_advanced());
+    }
+  if (the.part == takeover_part::failovers)
+    return next_round(false);
+  if (auto topics = sealing(false); !topics.empty())
+    return next_round(the.cut_over(*tables, std::move(topics)));
+
+  the.memories.clear();
+  if (the.site.steady_ns() >= the.watch_ns) {
+    the.lift_stray_fences(*tables);
+    the.watch(*tables);
+    the.watch_ns = the.site.steady_ns() + takeover_watch_ns;
+  }
+  return next_round(false);
+}
+
+std::vector<wire::mirror_excess> takeover_course::excess() const {
+  std::vector<wire::mirror_excess> all;
+  all.reserve(state_->excess.size());
+  for (const auto& [topic, offsets] : state_->excess)
+    all.push_back({topic, offsets});
+  return all;
+}
+
+std::vector<std::string> takeover_course::take_fenced() {
+  const auto topics = std::exchange(state_->fenced, {});
+  return {topics.begin(), topics.end()};
+}
+
+} // namespace lance::cluster

@@ -1,0 +1,33 @@
+// Creates, finds and lifts the fences of topics at the source. One round of a take-over uses one
+// object, which asks each broker for its ACLs at most once. Calls block as those of the source do.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/mirror/mirror_source.hpp"
+
+namespace lance::cluster {
+
+class takeover_fences {
+ public:
+  explicit takeover_fences(mirror_source& source) : source_(source) {}
+
+  /// Returns whether the fence exists. Errors: no_fence, if the source has no authorizer, or if a
+  /// new fence would lock out the readers.
+  [[nodiscard]] mirror_result<bool> exists(const std::string& topic);
+  /// Succeeds if each broker that leads a partition of the topic shows the fence.
+  [[nodiscard]] mirror_result<> holds(const source_topic& topic);
+  [[nodiscard]] mirror_result<> create(const std::vector<std::string>& topics);
+  [[nodiscard]] mirror_result<> lift(const std::vector<std::string>& topics);
+
+ private:
+  [[nodiscard]] const mirror_result<std::vector<wire::acl>>& acls_at(std::int32_t broker);
+
+  mirror_source& source_;
+  std::map<std::int32_t, mirror_result<std::vector<wire::acl>>> acls_;
+};
+
+} // namespace lance::cluster

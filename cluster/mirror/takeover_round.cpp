@@ -1,0 +1,385 @@
+#include "cluster/mirror/takeover_round.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/mirror/catalog_course.hpp"
+#include "cluster/mirror/fetch_history.hpp"
+#include "cluster/mirror/group_course.hpp"
+#include "runtime/plant.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+constexpr std::uint64_t takeover_quiet_ns = s_in_ns;
+
+tl::unexpected<wire::mirror_trouble> takeover_waits(const std::string& detail) {
+  return tl::unexpected{
+      wire::mirror_trouble{wire::mirror_cause::timed_out, wire::mirror_text(detail)}};
+}
+
+tl::unexpected<wire::mirror_trouble> takeover_log_failed(std::size_t partition, errc code) {
+  return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::local_failure,
+                                             "partition " + std::to_string(partition) +
+                                                 " of this cluster answers " +
+                                                 std::string{wire_code(code)}}};
+}
+
+// Waiting does not cure these causes, so a cut-over fails at once.
+bool takeover_is_hopeless(wire::mirror_cause cause) noexcept {
+  using wire::mirror_cause;
+  return cause == mirror_cause::no_fence || cause == mirror_cause::not_authorized ||
+         cause == mirror_cause::login_refused || cause == mirror_cause::bad_credentials ||
+         cause == mirror_cause::address_refused || cause == mirror_cause::other_cluster ||
+         cause == mirror_cause::recreated || cause == mirror_cause::truncated;
+}
+
+bool takeover_checks_fence(const wire::mirror_topic& row) noexcept {
+  return row.order.fence && !runtime::planted(runtime::plant::mirror_end_before_fence);
+}
+
+} // namespace
+
+void takeover_round::fail_over(std::vector<takeover_topic>& topics) {
+  for (const auto& topic : topics) {
+    auto row = seal(topic.row);
+    if (!row)
+      continue;
+    const auto progress = site_.progress(row->name);
+    if (!progress)
+      continue;
+    for (const auto& each : *progress)
+      if (each.partition < row->partitions.size()) {
+        row->partitions[each.partition].source_end = each.source_end;
+        row->partitions[each.partition].complete_ms = each.complete_ms;
+      }
+    owned_.push_back(std::move(*row));
+  }
+  finish(nullptr);
+}
+
+void takeover_round::cut_over(std::vector<takeover_topic>& topics) {
+  using wire::mirror_step;
+  undo(topics);
+  std::erase_if(topics, [](const auto& topic) { return topic.row.step == mirror_step::undoing; });
+  if (topics.empty())
+    return finish(&source_);
+  copy_all_shapes(topics);
+  std::vector<std::string> names;
+  names.reserve(topics.size());
+  for (const auto& topic : topics)
+    names.push_back(topic.row.name);
+  const auto catalog = source_.catalog(names);
+  for (auto& topic : topics) {
+    const auto done =
+        find_source_topic(catalog, topic.row).and_then([&](const source_topic* there) {
+          switch (topic.row.step) {
+          case mirror_step::quieting:
+            return quiet(topic, *there);
+          case mirror_step::fencing:
+            return fence(topic, *there);
+          case mirror_step::draining:
+            return drain(topic, *there);
+          default:
+            return stop(topic, *there);
+          }
+        });
+    if (!done)
+      wait_or_fail(topic.row, done.error());
+  }
+  import_for_drained();
+  if (!fenced_.empty())
+    if (const auto created = fences_.create(fenced_); !created) {
+      for (const auto& topic : topics)
+        if (std::ranges::find(fenced_, topic.row.name) != fenced_.end())
+          wait_or_fail(topic.row, created.error());
+      fenced_.clear();
+    }
+  finish(&source_);
+}
+
+mirror_result<> takeover_round::quiet(takeover_topic& topic, const source_topic& there) {
+  auto& memory = *topic.memory;
+  // A cut-over that cannot fence fails before it has made producers wait for long.
+  if (topic.row.order.fence && memory.ends.empty())
+    if (const auto exists = fences_.exists(topic.row.name); !exists)
+      return tl::unexpected{exists.error()};
+  if (!topic.nodes_know)
+    return takeover_waits("a node of this cluster has not confirmed that it forwards no more");
+  auto ends = source_ends_of(source_, there);
+  if (!ends)
+    return tl::unexpected{ends.error()};
+  const auto now = site_.steady_ns();
+  if (*ends != memory.ends) {
+    if (!memory.ends.empty() && !memory.sequences)
+      memory.sequences = source_sequences_of(source_, there);
+    memory.ends = std::move(*ends);
+    memory.ends_ns = site_.steady_ns();
+  } else if (now - memory.ends_ns >= takeover_quiet_ns) {
+    go_to(topic.row, wire::mirror_step::fencing);
+    return {};
+  }
+  if (topic.row.order.force) {
+    go_to(topic.row, wire::mirror_step::fencing);
+    return {};
+  }
+  if (memory.sequences && is_overdue(topic.row))
+    return tl::unexpected{still_written_by(*memory.sequences, source_sequences_of(source_, there))};
+  return takeover_waits("the source's ends have not yet stood still for a second");
+}
+
+mirror_result<> takeover_round::fence(takeover_topic& topic, const source_topic& there) {
+  if (topic.row.order.fence) {
+    const auto exists = fences_.exists(topic.row.name);
+    if (!exists)
+      return tl::unexpected{exists.error()};
+    if (!*exists && is_overdue(topic.row))
+      return takeover_waits("the source does not show the fence");
+    // A fence that the operator has created is not the link's, so `undoing` leaves it alone.
+    if (!*exists && !topic.row.fenced) {
+      auto row = topic.row;
+      row.fenced = true;
+      go_to(std::move(row), wire::mirror_step::fencing);
+      return {};
+    }
+    if (!*exists) {
+      fenced_.push_back(topic.row.name);
+      if (takeover_checks_fence(topic.row))
+        return {};
+    }
+    if (takeover_checks_fence(topic.row))
+      if (auto holds = fences_.holds(there); !holds)
+        return holds;
+  }
+  go_to(topic.row, wire::mirror_step::draining);
+  return {};
+}
+
+mirror_result<> takeover_round::drain(takeover_topic& topic, const source_topic& there) {
+  const auto& row = topic.row;
+  if (!topic.memory->has_shape)
+    return shapes_copied_;
+  const auto* logs = logs_of(row);
+  if (logs == nullptr || logs->size() != there.partitions.size()) {
+    topic.memory->has_shape = false;
+    return takeover_waits("the topic does not yet have the source's " +
+                          std::to_string(there.partitions.size()) + " partitions");
+  }
+  // A partition may have moved to a broker that has not applied the fence.
+  if (takeover_checks_fence(row))
+    if (auto holds = fences_.holds(there); !holds)
+      return holds;
+  const auto ends = settled_ends_of(source_, there);
+  if (!ends && ends.error().cause == wire::mirror_cause::open_transactions) {
+    if (auto aborted = abort_named(row); !aborted)
+      return aborted;
+    if (is_overdue(row) && transactions())
+      return tl::unexpected{open_in(*transactions(), row.name)};
+  }
+  if (!ends)
+    return tl::unexpected{ends.error()};
+  const auto extents = site_.extents(*logs);
+  for (std::size_t at = 0; at < extents.size(); ++at) {
+    if (!extents[at])
+      return takeover_log_failed(at, extents[at].error().code);
+    if (extents[at]->end != (*ends)[at])
+      return takeover_waits("the copy of partition " + std::to_string(at) + " ends at " +
+                            std::to_string(extents[at]->end) + ", and the source at " +
+                            std::to_string((*ends)[at]));
+  }
+  drained_.push_back(row);
+  return {};
+}
+
+mirror_result<> takeover_round::stop(takeover_topic& topic, const source_topic& there) {
+  auto row = seal(topic.row);
+  if (!row)
+    return tl::unexpected{row.error()};
+  const auto now_ms = site_.wall_ms();
+  if (!runtime::planted(runtime::plant::mirror_end_before_fence)) {
+    if (row->order.fence)
+      if (auto holds = fences_.holds(there); !holds)
+        return holds;
+    const auto ends = settled_ends_of(source_, there);
+    if (!ends)
+      return tl::unexpected{ends.error()};
+    if (!std::ranges::equal(*ends, row->partitions, {}, {}, &wire::mirror_fork::fork))
+      return tl::unexpected{
+          wire::mirror_trouble{wire::mirror_cause::still_written,
+                               "the source has taken records while the logs were being sealed"}};
+  }
+  // Equal ends do not prove equal records: the source may have been truncated and written again.
+  if (!runtime::planted(runtime::plant::mirror_epoch_unchecked))
+    for (const auto& parted : find_partings(source_, site_, topic.row, *logs_of(topic.row))) {
+      if (!parted)
+        return tl::unexpected{parted.error()};
+      if (*parted >= 0)
+        return tl::unexpected{wire::mirror_trouble{
+            wire::mirror_cause::truncated,
+            "the source has lost copied records from offset " + std::to_string(*parted) + " on"}};
+    }
+  for (auto& each : row->partitions) {
+    each.source_end = each.fork;
+    each.complete_ms = now_ms;
+  }
+  owned_.push_back(std::move(*row));
+  return {};
+}
+
+mirror_result<> takeover_round::abort_named(const wire::mirror_topic& row) {
+  const auto& named = row.order.abort_transactions;
+  if (named.empty())
+    return {};
+  if (!transactions())
+    return tl::unexpected{transactions().error()};
+  // InitProducerId for an id without an open transaction would only destroy its last outcome.
+  for (auto& each : **transactions_) {
+    if (each.state != "Ongoing" || std::ranges::find(named, each.id) == named.end())
+      continue;
+    if (auto aborted = source_.abort_transaction(each.id); !aborted)
+      return aborted;
+    each.state = "PrepareAbort";
+  }
+  return {};
+}
+
+// The transactions are listed after the ends of all drained topics were found stable, so that each
+// transaction with records in these topics has its outcome.
+void takeover_round::import_for_drained() {
+  if (drained_.empty())
+    return;
+  transactions_.reset();
+  const auto imported = transactions().and_then([this](const std::vector<source_transaction>& all) {
+    return site_.import_transactions(imports_of(all));
+  });
+  for (const auto& row : drained_)
+    if (imported || (row.order.force && !transactions()))
+      go_to(row, wire::mirror_step::stopping);
+    else
+      wait_or_fail(row, imported.error());
+}
+
+mirror_result<wire::mirror_topic> takeover_round::seal(const wire::mirror_topic& row) {
+  const auto* logs = logs_of(row);
+  if (logs == nullptr)
+    return takeover_waits("the topic has not been created in this cluster");
+  std::vector<wire::mirror_log_request> requests;
+  requests.reserve(logs->size());
+  for (const auto log : *logs)
+    requests.push_back({.log = log, .verb = wire::mirror_log_verb::seal, .revision = row.revision});
+  const auto sealed = site_.ask_logs(requests);
+  auto own = row;
+  own.state = wire::mirror_state::own;
+  own.trouble = {};
+  own.partitions.resize(logs->size());
+  own.aborted.clear();
+  own.aborted_count = 0;
+  for (std::uint32_t at = 0; at < sealed.size(); ++at) {
+    if (!sealed[at])
+      return takeover_log_failed(at, sealed[at].error().code);
+    own.partitions[at].fork = sealed[at]->end;
+    own.partitions[at].stable = sealed[at]->stable;
+    own.partitions[at].source_end = -1;
+    own.partitions[at].complete_ms = 0;
+    own.aborted_count += sealed[at]->open_count;
+    for (const auto& open : sealed[at]->open)
+      if (own.aborted.size() < wire::mirror_transactions_max)
+        own.aborted.push_back({at, open.producer, open.first_offset});
+  }
+  return own;
+}
+
+const mirror_result<std::vector<source_transaction>>& takeover_round::transactions() {
+  if (!transactions_)
+    transactions_ = source_.transactions();
+  return *transactions_;
+}
+
+const std::vector<log_id>* takeover_round::logs_of(const wire::mirror_topic& row) const {
+  const auto topic = tables_.topics.find(row.name);
+  return topic != tables_.topics.end() ? &topic->second.logs : nullptr;
+}
+
+bool takeover_round::is_overdue(const wire::mirror_topic& row) const noexcept {
+  return site_.wall_ms() - row.ordered_ms >= static_cast<std::int64_t>(row.order.timeout_ms);
+}
+
+void takeover_round::go_to(wire::mirror_topic row, wire::mirror_step step) {
+  row.step = step;
+  ++row.revision;
+  changed_.push_back(std::move(row));
+}
+
+void takeover_round::wait_or_fail(const wire::mirror_topic& row,
+                                  const wire::mirror_trouble& trouble) {
+  using wire::mirror_step;
+  const bool fails = is_overdue(row) || takeover_is_hopeless(trouble.cause);
+  if (fails) {
+    auto failed = row;
+    failed.trouble = trouble;
+    if (!row.fenced)
+      failed.state = row.earlier;
+    go_to(std::move(failed), row.fenced ? mirror_step::undoing : mirror_step::none);
+  } else if (row.step == mirror_step::stopping &&
+             trouble.cause != wire::mirror_cause::local_failure) {
+    go_to(row, mirror_step::draining); // The logs may have to take further batches.
+  }
+}
+
+void takeover_round::copy_all_shapes(std::vector<takeover_topic>& topics) {
+  std::vector<std::string> names;
+  for (const auto& topic : topics)
+    if (topic.row.step == wire::mirror_step::draining && !topic.memory->has_shape)
+      names.push_back(topic.row.name);
+  if (names.empty())
+    return;
+  shapes_copied_ = copy_shapes(link_, names, source_, site_);
+  for (auto& topic : topics)
+    if (shapes_copied_ && topic.row.step == wire::mirror_step::draining)
+      topic.memory->has_shape = true;
+}
+
+// A topic stays in `undoing` until the source has answered, because its producers fail there.
+void takeover_round::undo(const std::vector<takeover_topic>& topics) {
+  std::vector<std::string> fenced;
+  for (const auto& topic : topics)
+    if (topic.row.step == wire::mirror_step::undoing && topic.row.fenced)
+      fenced.push_back(topic.row.name);
+  const auto lifted = fenced.empty() ? mirror_result<>{} : fences_.lift(fenced);
+  for (const auto& topic : topics) {
+    if (topic.row.step != wire::mirror_step::undoing)
+      continue;
+    // Credentials that may not change ACLs have not created the fence either.
+    if (topic.row.fenced && !lifted) {
+      const auto exists = fences_.exists(topic.row.name);
+      if (exists ? *exists : exists.error().cause != wire::mirror_cause::no_fence)
+        continue;
+    }
+    auto row = topic.row;
+    row.state = row.earlier;
+    row.fenced = false;
+    go_to(std::move(row), wire::mirror_step::none);
+  }
+}
+
+void takeover_round::finish(mirror_source* source) {
+  std::vector<std::string> with_groups;
+  for (const auto& row : owned_)
+    if (row.order.failover || row.order.with_groups)
+      with_groups.push_back(row.name);
+  const auto released =
+      with_groups.empty() ? mirror_result<>{} : release_groups(link_, with_groups, source, site_);
+  for (auto& row : owned_)
+    if (released || !(row.order.failover || row.order.with_groups))
+      go_to(std::move(row), wire::mirror_step::none);
+    else if (!row.order.failover)
+      wait_or_fail(*tables_.table.find_topic(row.name), released.error());
+  if (changed_.empty())
+    return;
+  const auto count = changed_.size();
+  const auto answer = site_.update({.link = link_, .rows = std::move(changed_)});
+  has_advanced_ = answer && answer->refused.size() < count;
+}
+
+} // namespace lance::cluster

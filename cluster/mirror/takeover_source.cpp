@@ -1,0 +1,166 @@
+#include "cluster/mirror/takeover_source.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "runtime/plant.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+tl::unexpected<wire::mirror_trouble> takeover_refusal(wire::mirror_cause cause,
+                                                      const std::string& detail) {
+  return tl::unexpected{wire::mirror_trouble{cause, wire::mirror_text(detail)}};
+}
+
+std::vector<source_partition> takeover_partitions_of(const source_topic& topic) {
+  std::vector<source_partition> all;
+  all.reserve(topic.partitions.size());
+  for (std::uint32_t at = 0; at < topic.partitions.size(); ++at)
+    all.push_back({topic.name, at});
+  return all;
+}
+
+// The list leaves room in a trouble for the sentence around it.
+std::string takeover_list(const std::vector<std::string>& names) {
+  constexpr std::size_t bytes_max = 600;
+  std::string list;
+  std::size_t shown = 0;
+  for (; shown < names.size() && list.size() < bytes_max / 2; ++shown)
+    list += (shown == 0 ? "" : ", ") + wire::mirror_text(names[shown], bytes_max / 2);
+  if (shown < names.size())
+    list += " and " + std::to_string(names.size() - shown) + " more";
+  return list;
+}
+
+} // namespace
+
+mirror_result<const source_topic*> find_source_topic(const mirror_result<source_catalog>& catalog,
+                                                     const wire::mirror_topic& row) {
+  using wire::mirror_cause;
+  if (!catalog)
+    return tl::unexpected{catalog.error()};
+  const auto topic = std::ranges::find(catalog->topics, row.name, &source_topic::name);
+  if (topic == catalog->topics.end())
+    return takeover_refusal(mirror_cause::not_listed, "the source does not list the topic");
+  if (topic->trouble.is_set())
+    return tl::unexpected{topic->trouble};
+  if (!row.uuid.empty() && !topic->uuid.empty() && topic->uuid != row.uuid)
+    return takeover_refusal(mirror_cause::recreated,
+                            "the source's topic has the new id " + topic->uuid);
+  for (std::size_t at = 0; at < topic->partitions.size(); ++at)
+    if (topic->partitions[at].broker < 0)
+      return takeover_refusal(mirror_cause::unreachable,
+                              "the source has no leader for partition " + std::to_string(at));
+  return &*topic;
+}
+
+mirror_result<std::vector<std::int64_t>>
+source_offsets_of(mirror_source& source, const source_topic& topic, source_position which) {
+  std::vector<std::int64_t> offsets;
+  for (const auto& each : source.offsets(takeover_partitions_of(topic), which, 0)) {
+    if (!each)
+      return tl::unexpected{each.error()};
+    offsets.push_back(*each);
+  }
+  return offsets;
+}
+
+mirror_result<std::vector<std::int64_t>> source_ends_of(mirror_source& source,
+                                                        const source_topic& topic) {
+  if (runtime::planted(runtime::plant::mirror_watermark_as_end))
+    return source_offsets_of(source, topic, source_position::watermark);
+  std::vector<source_epoch> epochs;
+  epochs.reserve(topic.partitions.size());
+  for (std::uint32_t at = 0; at < topic.partitions.size(); ++at)
+    epochs.push_back({{topic.name, at}, topic.partitions[at].epoch});
+  std::vector<std::int64_t> ends;
+  for (const auto& each : source.epoch_ends(epochs)) {
+    if (!each)
+      return tl::unexpected{each.error()};
+    if (each->end < 0)
+      return takeover_refusal(wire::mirror_cause::refused_by_source,
+                              "the source does not tell the end of partition " +
+                                  std::to_string(ends.size()));
+    ends.push_back(each->end);
+  }
+  return ends;
+}
+
+mirror_result<std::vector<std::int64_t>> settled_ends_of(mirror_source& source,
+                                                         const source_topic& topic) {
+  auto ends = source_ends_of(source, topic);
+  if (!ends)
+    return ends;
+  auto watermarks = source_offsets_of(source, topic, source_position::watermark);
+  if (!watermarks)
+    return watermarks;
+  auto stable = source_offsets_of(source, topic, source_position::stable);
+  if (!stable)
+    return stable;
+  for (std::size_t at = 0; at < ends->size(); ++at) {
+    if ((*watermarks)[at] != (*ends)[at])
+      return takeover_refusal(wire::mirror_cause::timed_out,
+                              "partition " + std::to_string(at) + " of the source ends at " +
+                                  std::to_string((*ends)[at]) + ", but its high watermark is " +
+                                  std::to_string((*watermarks)[at]));
+    if ((*stable)[at] < (*ends)[at] && !runtime::planted(runtime::plant::mirror_local_abort))
+      return tl::unexpected{open_in({}, topic.name)};
+  }
+  return ends;
+}
+
+source_sequences source_sequences_of(mirror_source& source, const source_topic& topic) {
+  source_sequences sequences;
+  const auto answers = source.producers(takeover_partitions_of(topic));
+  for (std::uint32_t at = 0; at < answers.size(); ++at)
+    if (answers[at])
+      for (const auto& each : *answers[at])
+        sequences[{each.producer, at}] = each.last_sequence;
+  return sequences;
+}
+
+wire::mirror_trouble still_written_by(const source_sequences& before,
+                                      const source_sequences& after) {
+  std::set<std::int64_t> producers;
+  for (const auto& [key, sequence] : after)
+    if (const auto known = before.find(key); known == before.end() || known->second != sequence)
+      producers.insert(key.first);
+  std::vector<std::string> names;
+  names.reserve(producers.size());
+  for (const auto producer : producers)
+    names.push_back(std::to_string(producer));
+  return {wire::mirror_cause::still_written,
+          "the topic is still written at the source, by " +
+              (names.empty() ? "producers whose ids the source does not tell"
+                             : "the producer ids " + takeover_list(names))};
+}
+
+wire::mirror_trouble open_in(const std::vector<source_transaction>& transactions,
+                             const std::string& topic) {
+  std::vector<std::string> ids;
+  for (const auto& each : transactions)
+    if (each.state == "Ongoing" && std::ranges::find(each.topics, topic) != each.topics.end())
+      ids.push_back(each.id);
+  return {wire::mirror_cause::open_transactions,
+          "transactions are open at the source" + (ids.empty() ? "" : ": " + takeover_list(ids)) +
+              ". Their producers can still commit them. Stop a Flink job with a savepoint first, "
+              "because an abort loses the records of its last checkpoint"};
+}
+
+std::vector<wire::imported_transaction>
+imports_of(const std::vector<source_transaction>& transactions) {
+  std::vector<wire::imported_transaction> imports;
+  for (const auto& each : transactions) {
+    if (each.producer < 0 || each.epoch < 0 || each.state == "Dead")
+      continue;
+    const bool committed = each.state == "CompleteCommit" || each.state == "PrepareCommit";
+    const bool aborted = each.state == "CompleteAbort" || each.state == "PrepareAbort";
+    imports.push_back(
+        {each.id, each.producer, each.epoch, committed || aborted, committed, each.timeout_ms});
+  }
+  return imports;
+}
+
+} // namespace lance::cluster

@@ -1,0 +1,46 @@
+// A take-over asks the source these questions about a topic. The source needs a catalog of the
+// topic first, and the calls block as its own do.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/mirror/mirror_source.hpp"
+#include "wire/mirror_calls.hpp"
+
+namespace lance::cluster {
+
+/// Returns the row's topic. Errors: not_listed, recreated, unreachable (a partition without a
+/// leader), and the trouble of the catalog or the topic.
+[[nodiscard]] mirror_result<const source_topic*>
+find_source_topic(const mirror_result<source_catalog>& catalog, const wire::mirror_topic& row);
+
+[[nodiscard]] mirror_result<std::vector<std::int64_t>>
+source_offsets_of(mirror_source& source, const source_topic& topic, source_position which);
+/// Returns the ends of the leaders' logs, which may lie beyond their high watermarks.
+[[nodiscard]] mirror_result<std::vector<std::int64_t>> source_ends_of(mirror_source& source,
+                                                                      const source_topic& topic);
+/// Returns the ends if all records are replicated and no transaction is open. Errors:
+/// open_transactions, timed_out (a watermark lags).
+[[nodiscard]] mirror_result<std::vector<std::int64_t>> settled_ends_of(mirror_source& source,
+                                                                       const source_topic& topic);
+
+/// The key is a producer id and a partition, and the value the last sequence.
+using source_sequences = std::map<std::pair<std::int64_t, std::uint32_t>, std::int32_t>;
+/// Leaves out the partitions that do not answer.
+[[nodiscard]] source_sequences source_sequences_of(mirror_source& source,
+                                                   const source_topic& topic);
+/// Returns the trouble `still_written`, which names the producers whose sequences differ.
+[[nodiscard]] wire::mirror_trouble still_written_by(const source_sequences& before,
+                                                    const source_sequences& after);
+
+/// Returns the trouble `open_transactions`, which names the open transactional ids of the topic.
+[[nodiscard]] wire::mirror_trouble open_in(const std::vector<source_transaction>& transactions,
+                                           const std::string& topic);
+[[nodiscard]] std::vector<wire::imported_transaction>
+imports_of(const std::vector<source_transaction>& transactions);
+
+} // namespace lance::cluster

@@ -1,0 +1,185 @@
+#include "cluster/mirror/fetch_course.hpp"
+
+#include <optional>
+
+#include <catch2/catch.hpp>
+
+#include "tests/cluster/mirror/copy_scene.hpp"
+
+namespace lance::cluster::fetch_stories {
+
+using wire::mirror_cause;
+using wire::mirror_state;
+
+struct story {
+  copy_scene::source there;
+  copy_scene::site here;
+  std::optional<fetch_course> course;
+
+  explicit story(const wire::mirror_link& link = {}) : here(link) { restart(); }
+  void restart() {
+    (void)there.finish_fetches(0);
+    course.emplace("old", there, here, source_fetch_limits{});
+  }
+  void run(std::uint64_t seconds = 5) {
+    for (auto steps = seconds * 20; steps > 0; --steps) {
+      course->step(0);
+      here.now_ns += 50 * ms_in_ns;
+    }
+  }
+  [[nodiscard]] fetched_log first() const { return course->logs().at(0); }
+};
+
+TEST_CASE("fetch_course: copies each batch once, also across a restart") {
+  story the;
+  the.there.logs[0].write(3);
+  the.run();
+  the.restart();
+  the.there.logs[0].write(2);
+  const auto written_ns = the.here.now_ns;
+  the.run();
+  REQUIRE(the.here.logs[0].batches.size() == 2);
+  CHECK(the.here.logs[0].batches[1].bytes == the.there.logs[0].batches[1]);
+  CHECK(the.first().progress.end == 5);
+  CHECK(has_reached_source(the.first().is_fetching, the.first().complete_ns, written_ns));
+  CHECK_FALSE(has_reached_source(true, the.first().complete_ns, the.here.now_ns));
+}
+
+TEST_CASE("fetch_course: opens no log unless the leader of the metadata agrees") {
+  story the;
+  the.here.says_fetched = false;
+  the.there.logs[0].write(1);
+  the.run();
+  CHECK_FALSE(the.here.logs[0].is_open);
+  the.here.says_fetched = true;
+  the.run();
+  CHECK(the.here.logs[0].end == 1);
+}
+
+TEST_CASE("fetch_course: a start inside a batch is no gap, and the log begins there") {
+  story the;
+  auto& log = the.there.logs[0];
+  log.end = 100;
+  log.write(10);
+  log.start = 105;
+  the.run();
+  CHECK(the.here.logs[0].start == 105);
+  CHECK(the.here.logs[0].batches.back().bytes == log.batches.back());
+  CHECK(the.here.row().gaps.empty());
+}
+
+TEST_CASE("fetch_course: leaves out the batches before the link's time") {
+  story the{{.since_ms = 4}};
+  the.there.logs[0].write(4);
+  the.there.logs[0].write(4);
+  the.run();
+  CHECK(the.here.logs[0].start == 4);
+  CHECK(the.here.logs[0].end == 8);
+}
+
+TEST_CASE("fetch_course: stores the gap when retention has overtaken the copy") {
+  story the;
+  auto& log = the.there.logs[0];
+  log.write(3);
+  the.run();
+  log.write(7);
+  log.write(2);
+  log.start = 10;
+  the.run();
+  const auto row = the.here.row();
+  REQUIRE(row.gaps.size() == 1);
+  CHECK(row.gaps[0].from == 3);
+  CHECK(row.gaps[0].to == 10);
+  CHECK(the.course->totals().gap_offsets == 7);
+  CHECK(the.here.logs[0].was_overtaken);
+  CHECK(the.here.logs[0].end == 12);
+}
+
+TEST_CASE("fetch_course: stops a topic that the source has truncated and written again") {
+  story the;
+  auto& log = the.there.logs[0];
+  log.write(3);
+  log.write(3);
+  the.run();
+  log.batches.pop_back();
+  log.end = 3;
+  ++log.epoch;
+  log.write(3);
+  log.write(3);
+  if (GENERATE(false, true))
+    the.restart();
+  the.run();
+  const auto row = the.here.row();
+  CHECK(row.state == mirror_state::stopped);
+  CHECK(row.trouble.cause == mirror_cause::truncated);
+  CHECK(row.partitions.at(0).parted == 3);
+  CHECK(the.here.logs[0].end == 6);
+}
+
+TEST_CASE("fetch_course: a wrong checksum stops the topic behind the intact batches") {
+  story the;
+  auto& log = the.there.logs[0];
+  log.write(1);
+  log.write(1);
+  log.batches.back().back() ^= std::byte{1};
+  the.run();
+  CHECK(the.here.row().trouble.cause == mirror_cause::corrupt_batch);
+  CHECK(the.here.logs[0].end == 1);
+  CHECK(the.course->take_events().size() == 1);
+}
+
+TEST_CASE("fetch_course: a gap of compaction stops only a copy that was too long behind") {
+  const bool is_late = GENERATE(false, true);
+  story the;
+  the.here.settings = {{"cleanup.policy", "compact"}, {"delete.retention.ms", "60000"}};
+  auto& log = the.there.logs[0];
+  log.write(1);
+  the.run();
+  the.there.is_away = true;
+  the.run(is_late ? 70 : 10);
+  CHECK(the.first().progress.trouble.cause == mirror_cause::unreachable);
+  CHECK_FALSE(the.first().is_fetching);
+  log.end += 5;
+  log.write(1);
+  the.there.is_away = false;
+  the.run(10);
+  CHECK(the.here.row().trouble.cause ==
+        (is_late ? mirror_cause::compaction_overtook : mirror_cause::none));
+  CHECK(the.here.logs[0].end == (is_late ? 1 : 7));
+}
+
+TEST_CASE("fetch_course: a partition that fails does not hold up another one") {
+  story the;
+  the.there.logs[0].error = 29;
+  the.there.logs[1].write(2);
+  the.run();
+  CHECK(the.first().progress.trouble.cause == mirror_cause::not_authorized);
+  CHECK(the.here.logs[1].end == 2);
+}
+
+TEST_CASE("fetch_course: pauses while the disk is short") {
+  story the;
+  the.run();
+  the.here.is_full = true;
+  the.run(1);
+  the.there.logs[0].write(1);
+  the.run();
+  CHECK(the.first().progress.trouble.cause == mirror_cause::disk_full);
+  CHECK(the.here.logs[0].end == 0);
+  the.here.is_full = false;
+  the.run();
+  CHECK(the.here.logs[0].end == 1);
+}
+
+TEST_CASE("fetch_course: waits until the rate has paid for the previous answer") {
+  story the{{.rate = 10}};
+  the.there.logs[0].write(5); // The batch has 121 bytes.
+  the.run();
+  the.there.logs[0].write(1);
+  the.run();
+  CHECK(the.here.logs[0].end == 5);
+  the.run();
+  CHECK(the.here.logs[0].end == 6);
+}
+
+} // namespace lance::cluster::fetch_stories

@@ -1,0 +1,149 @@
+#include "cluster/mirror/takeover_course.hpp"
+
+#include <functional>
+
+#include <catch2/catch.hpp>
+
+#include "cluster/mirror/fetch_course.hpp"
+#include "tests/cluster/mirror/copy_scene.hpp"
+
+namespace lance::cluster::takeover_stories {
+
+using Catch::Matchers::Contains;
+using wire::mirror_cause;
+using wire::mirror_state;
+using wire::mirror_step;
+
+struct story {
+  copy_scene::source there;
+  copy_scene::site here;
+  fetch_course fetcher{"old", there, here, {}};
+  takeover_course course{"old", there, here};
+
+  story() {
+    there.logs[0].write(3);
+    run(2);
+  }
+  void order(const wire::mirror_order& options) {
+    auto row = here.row();
+    ++row.revision;
+    row.state = mirror_state::sealing;
+    row.step = options.failover ? mirror_step::stopping : mirror_step::quieting;
+    row.order = options;
+    row.ordered_ms = here.wall_ms();
+    here.store(row);
+  }
+  void run(
+      std::uint64_t seconds, const std::function<void()>& each_step = [] {}) {
+    for (auto steps = seconds * 10; steps > 0; --steps) {
+      each_step();
+      fetcher.step(0);
+      (void)course.step();
+      here.now_ns += 100 * ms_in_ns;
+    }
+  }
+};
+
+TEST_CASE("takeover_course: a cut-over fences, imports the outcomes, and stores the forks") {
+  story the;
+  the.there.ids = {{"sink", "CompleteCommit", 5, 2}};
+  the.order({});
+  the.there.logs[0].write(2);
+  the.run(5);
+  const auto row = the.here.row();
+  REQUIRE(row.state == mirror_state::own);
+  CHECK(row.fenced);
+  CHECK(the.there.is_fenced());
+  CHECK(row.partitions.at(0).fork == 5);
+  CHECK_FALSE(the.here.logs[0].is_open);
+  CHECK(the.here.imported.at(0).committed);
+
+  the.there.logs[0].write(4);
+  the.run(6);
+  CHECK(the.course.excess().at(0).beyond_fork == 4);
+}
+
+TEST_CASE("takeover_course: names the producer that still writes, and creates no fence") {
+  story the;
+  the.order({.timeout_ms = 3000});
+  the.run(4, [&] {
+    the.there.logs[0].write(1);
+    ++the.there.sequence;
+  });
+  const auto row = the.here.row();
+  CHECK(row.state == mirror_state::following);
+  CHECK(row.trouble.cause == mirror_cause::still_written);
+  CHECK_THAT(row.trouble.detail, Contains("77") && !Contains("88"));
+  CHECK_FALSE(the.there.is_fenced());
+}
+
+TEST_CASE("takeover_course: waits until no node forwards, even with force") {
+  story the;
+  the.here.nodes_know = false;
+  the.order({.force = true});
+  the.run(5);
+  CHECK(the.here.row().step == mirror_step::quieting);
+}
+
+TEST_CASE("takeover_course: refuses a fence that would lock out the readers") {
+  story the;
+  the.there.rules.clear();
+  the.order({});
+  the.run(1);
+  CHECK(the.here.row().trouble.cause == mirror_cause::no_fence);
+  CHECK_THAT(the.here.row().trouble.detail, Contains("--allow-principal"));
+  the.order({.fence = false});
+  the.run(5);
+  CHECK(the.here.row().state == mirror_state::own);
+  CHECK_FALSE(the.here.row().trouble.is_set());
+  CHECK(the.there.rules.empty());
+}
+
+TEST_CASE("takeover_course: an open transaction undoes the cut-over unless it is named") {
+  story the;
+  the.there.logs[0].open_from = 1;
+  the.there.ids = {{"sink", "Ongoing", 5, 2, 1000, {"orders"}}};
+  the.order({.timeout_ms = 4000});
+  the.run(5);
+  CHECK(the.here.row().state == mirror_state::following);
+  CHECK_THAT(the.here.row().trouble.detail, Contains("sink") && Contains("savepoint"));
+  CHECK_FALSE(the.there.is_fenced());
+
+  the.order({.abort_transactions = {"sink"}});
+  the.run(5);
+  CHECK(the.here.row().state == mirror_state::own);
+  CHECK(the.here.imported.at(0).ended);
+  CHECK_FALSE(the.here.imported.at(0).committed);
+}
+
+TEST_CASE("takeover_course: does not take a stalled watermark for the end") {
+  story the;
+  the.there.logs[0].end = 5;
+  the.there.logs[0].unreplicated = 2;
+  the.order({});
+  the.run(10);
+  CHECK(the.here.row().step == mirror_step::draining);
+}
+
+TEST_CASE("takeover_course: a fail-over asks no source, and fences it when it is back") {
+  story the;
+  the.there.is_away = true;
+  the.here.reported = {{.partition = 0, .end = 3, .source_end = 9, .complete_ms = 1234}};
+  the.order({.failover = true});
+  const auto calls = the.there.calls;
+  (void)the.course.step();
+  CHECK(the.there.calls == calls);
+  const auto row = the.here.row();
+  REQUIRE(row.state == mirror_state::own);
+  CHECK(row.partitions.at(0) ==
+        wire::mirror_fork{.fork = 3, .stable = 3, .source_end = 9, .complete_ms = 1234});
+
+  the.run(6);
+  CHECK_FALSE(the.there.is_fenced());
+  the.there.is_away = false;
+  the.run(6);
+  CHECK(the.there.is_fenced());
+  CHECK(the.here.row().fenced);
+}
+
+} // namespace lance::cluster::takeover_stories
