@@ -65,6 +65,8 @@ constexpr std::array section_table{
     section{"quota", "Quotas for clients and topics."},
     section{"log", "Log of this process, on standard error."},
     section{"tee", "Tees: continuous copies of topics to other topics, clusters and services."},
+    section{"mirror",
+            "Mirrors: copies of the topics of Kafka or another LANCE, with their offsets."},
 };
 
 // One key is one paragraph.
@@ -467,6 +469,20 @@ constexpr key key_table[] = {
     {"tee", "targets", kind::text, [](config& c) -> field { return &c.tee.targets; },
      "Hosts, addresses and networks (10.0.0.0/8) that tees may send to; empty: public addresses "
      "only."},
+
+    {"mirror", "credentials_dir", kind::path,
+     [](config& c) -> field { return &c.mirror.credentials_dir; },
+     "Directory of the files NAME.toml that lnc mirror create --credentials names; empty: none."},
+    {"mirror", "targets", kind::text, [](config& c) -> field { return &c.mirror.targets; },
+     "Hosts, addresses and networks (10.0.0.0/8) that mirrors may connect to; empty: public "
+     "addresses only."},
+    {"mirror", "fetch_bytes", kind::size, [](config& c) -> field { return &c.mirror.fetch_bytes; },
+     "Bytes that a link fetches from one broker of its source at a time; a larger batch is fetched "
+     "as a whole.",
+     64 * kib, 64 * mib},
+    {"mirror", "timeout_ms", kind::duration,
+     [](config& c) -> field { return &c.mirror.timeout_ms; },
+     "Timeout for one request to a source; then the link retries it.", 1000, 600'000},
 };
 
 } // namespace

@@ -168,7 +168,8 @@ result<> server::parts::choose_resources(const config::loaded& from, std::string
     explanation = chosen.refusal;
     return fail(errc::bad_config);
   }
-  if (!tee_reach::parse(values.tee.targets, explanation))
+  if (!tee_reach::parse(values.tee.targets, explanation) ||
+      !tee_reach::parse(values.mirror.targets, explanation, "mirror"))
     return fail(errc::bad_config);
   storage = storage_options(values, chosen);
   if (const auto wrong = storage::validate(storage); !wrong.empty()) {
@@ -285,7 +286,9 @@ http_extras server::parts::open_console(const config::config& values) {
 
 http_providers server::parts::http_pages() {
   http_providers pages;
-  pages.metrics_text = [this] { return metrics.text() + kafka_requests->text(); };
+  pages.metrics_text = [this] {
+    return metrics.text() + kafka_requests->text() + actors->mirror_metrics_text();
+  };
   pages.group_metrics_text = [this] { return lag_metrics(*actors->lags().last()); };
   pages.groups_text = [this] { return lag_json(*actors->lags().last()); };
   pages.histograms_text = [this] { return metrics.histograms_text(); };
@@ -386,7 +389,8 @@ bool server::serves(const config::config& values) {
 
 std::string check_files(const config::config& values, std::string& notice) {
   std::string why;
-  if (!tee_reach::parse(values.tee.targets, why))
+  if (!tee_reach::parse(values.tee.targets, why) ||
+      !tee_reach::parse(values.mirror.targets, why, "mirror"))
     return why;
   if (!certificate_watch::make(values.tls, seconds_now(runtime::real_clock{}), why))
     return why;

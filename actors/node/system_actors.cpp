@@ -15,6 +15,7 @@
 #include "actors/health/principal_warnings.hpp"
 #include "actors/kafka/protocols.hpp"
 #include "actors/metadata/metadata_actor.hpp"
+#include "actors/mirror/mirror_actor.hpp"
 #include "actors/net/network_actor.hpp"
 #include "actors/net/own_node.hpp"
 #include "actors/node/build_commit.hpp"
@@ -77,6 +78,7 @@ result<> node_actors::start(const config::config& values, const client_sockets& 
   if (values.tee.enabled)
     tees_ = system_->spawn<tee_actor>(tee_options_of(values, reach, networks_),
                                       std::ref(with_.metrics.make_set()));
+  spawn_mirrors(values);
   supervisor_.emplace(*system_);
   tell_routes();
   if (history_ != nullptr)
@@ -323,6 +325,24 @@ void node_actors::spawn_upkeep(const config::config& values) {
   upkeep_ = system_->spawn<upkeep_actor>(std::move(options), std::move(with_.disk.watch));
 }
 
+void node_actors::spawn_mirrors(const config::config& values) {
+  std::string unused; // The start has validated the list.
+  mirror_options options;
+  options.node = with_.disk.directory->identity().id;
+  options.source.dial =
+      judged_dialer(*tee_reach::parse(values.mirror.targets, unused, "mirror"), &client::dial);
+  options.source.credentials_dir = values.mirror.credentials_dir;
+  options.source.timeout = std::chrono::milliseconds{values.mirror.timeout_ms};
+  options.fetch_bytes = static_cast<std::uint32_t>(values.mirror.fetch_bytes);
+  options.networks = networks_;
+  options.answered = answered();
+  mirrors_ = system_->spawn<mirror_actor>(std::move(options), std::ref(mirror_metrics_));
+}
+
+std::string node_actors::mirror_metrics_text() const {
+  return mirror_metrics_.text(runtime::real_clock{}.steady_ns());
+}
+
 // -- who knows whom --------------------------------------------------------------------------
 
 // Where answers to clients go: the forwarder stands behind the network actors.
@@ -349,7 +369,7 @@ void node_actors::tell_routes() {
   self->send(upkeep_, upkeep_routes{ingestion_, storage_, metadata_});
   self->send(groups_, coordinator_routes{ingestion_, storage_, to_answer, metadata_});
   self->send(metadata_, metadata_routes{ingestion_, storage_, to_answer, upkeep_, self,
-                                        with_.cluster.directory(), tees_, groups_});
+                                        with_.cluster.directory(), tees_, groups_, mirrors_});
   describable_ = true;
 }
 

@@ -33,6 +33,7 @@
 #include "actors/kafka/request_metrics.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/metadata/journal.hpp"
+#include "actors/mirror/mirror_metrics.hpp"
 #include "actors/net/inner_line.hpp"
 #include "actors/net/listener.hpp"
 #include "actors/node/choice.hpp"
@@ -93,6 +94,8 @@ class node_actors {
 
   /// The page of partitions. Nothing: the logs are not there yet, or busy for long. Any thread.
   [[nodiscard]] std::optional<std::string> describe_partitions() const;
+  /// Any thread may call the function.
+  [[nodiscard]] std::string mirror_metrics_text() const;
   /// How far consumer groups lag. Any thread.
   [[nodiscard]] const lag_book& lags() const noexcept { return lags_; }
   [[nodiscard]] const share_board& shares() const noexcept { return shares_; }
@@ -114,11 +117,13 @@ class node_actors {
   void provide_health(const config::config& values);
   void spawn_groups(const config::config& values);
   void spawn_upkeep(const config::config& values);
+  void spawn_mirrors(const config::config& values);
   void tell_routes();
   [[nodiscard]] std::vector<caf::actor> answered() const;
   /// The future is not valid before the actors know each other. Any thread may call the function.
   [[nodiscard]] std::future<std::vector<partition_facts>> ask_for_replicas() const;
   void end_tees(caf::scoped_actor& self) const;
+  void end_mirrors();
   void hand_leadership_over(caf::scoped_actor& self, std::chrono::steady_clock::time_point until);
   bool close_logs_behind_clients(caf::scoped_actor& self,
                                  std::chrono::steady_clock::time_point until);
@@ -127,6 +132,7 @@ class node_actors {
   lag_book lags_;
   share_board shares_;
   retention_holds holds_;
+  mirror_metrics mirror_metrics_;
   client_table clients_;
   std::unique_ptr<history::recorder> history_; ///< A node without a console keeps no history.
   std::optional<history_judge> history_judge_;
@@ -149,6 +155,7 @@ class node_actors {
   caf::actor groups_; ///< coordinates consumer groups
   caf::actor upkeep_;
   caf::actor tees_; ///< null: tee.enabled is false
+  caf::actor mirrors_;
   std::atomic<bool> describable_{
       false}; ///< `metadata_` is there for other threads, with its routes
   std::atomic<bool> networks_serve_{false};

@@ -3,6 +3,7 @@
 
 #include <caf/send.hpp>
 
+#include "actors/messages/mirror_messages.hpp"
 #include "actors/node/system_actors.hpp"
 #include "actors/tees/tee_messages.hpp"
 #include "runtime/log.hpp"
@@ -25,6 +26,7 @@ bool node_actors::close(std::uint64_t limit_ms) {
   const auto until = std::chrono::steady_clock::now() + milliseconds{limit_ms};
   caf::scoped_actor self{*system_};
   end_tees(self);
+  end_mirrors();
   if (!with_.cluster.alone())
     hand_leadership_over(self, until);
   return close_logs_behind_clients(self, until);
@@ -37,6 +39,16 @@ void node_actors::end_tees(caf::scoped_actor& self) const {
     return;
   self->send(tees_, stop_tees{self});
   self->receive([](const tees_stopped&) {}, caf::after(most) >> [] {});
+}
+
+// A mirror has nothing to save, so the wait only keeps its requests out of the drain.
+void node_actors::end_mirrors() {
+  if (!mirrors_)
+    return;
+  // A late answer must not reach the actor that waits for the following steps.
+  caf::scoped_actor waiting{*system_};
+  waiting->send(mirrors_, stop_mirrors{waiting});
+  waiting->receive([](const mirrors_stopped&) {}, caf::after(std::chrono::seconds{1}) >> [] {});
 }
 
 // Other nodes lead what was led here before clients are sent away: they notice no more than a frame
@@ -87,7 +99,7 @@ void node_actors::end() {
   supervisor_.reset();
   // Some are held by their timers, others by actors that still have something to answer to them;
   // and they hold the rest. Tees end first: their last message goes through the others.
-  for (auto* each : {&tees_, &upkeep_, &groups_, &metadata_}) {
+  for (auto* each : {&tees_, &mirrors_, &upkeep_, &groups_, &metadata_}) {
     if (!*each)
       continue;
     caf::anon_send_exit(*each, caf::exit_reason::user_shutdown);

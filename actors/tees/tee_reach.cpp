@@ -133,8 +133,10 @@ bool is_public(const wide_address& address) noexcept {
   });
 }
 
-std::optional<tee_reach> tee_reach::parse(std::string_view list, std::string& wrong) {
+std::optional<tee_reach> tee_reach::parse(std::string_view list, std::string& wrong,
+                                          std::string_view section) {
   tee_reach made;
+  made.section_ = section;
   for (const auto word : listed_words(list)) {
     const auto slash = word.find('/');
     auto host = word.substr(0, slash);
@@ -153,7 +155,7 @@ std::optional<tee_reach> tee_reach::parse(std::string_view list, std::string& wr
     }
     if (!good) {
       wrong =
-          "tee.targets: '" + std::string{word} +
+          made.section_ + ".targets: '" + std::string{word} +
           "' is not a host, address or network: write collector.example, 10.0.0.5 or 10.0.0.0/8";
       return std::nullopt;
     }
@@ -205,7 +207,8 @@ client::dialer judged_dialer(tee_reach reach, client::dialer through) {
     }
     auto last = client::outcome<std::unique_ptr<client::transport>>{
         client::refuse(errc::not_authorized,
-                       "tees of this node may not send to this address: add it to tee.targets",
+                       reach.section() + "s of this node may not send to this address: add it to " +
+                           reach.section() + ".targets",
                        client::to_text(where))};
     for (const auto& text : allowed) {
       // An address that does not answer leaves time for the next one.

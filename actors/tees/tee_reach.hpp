@@ -32,7 +32,11 @@ class tee_reach {
  public:
   /// `list`: hosts, addresses and networks (10.0.0.0/8), separated by commas; empty: what is
   /// public. Nothing, and a sentence in `wrong`, where it cannot be read.
-  [[nodiscard]] static std::optional<tee_reach> parse(std::string_view list, std::string& wrong);
+  /// Errors name the keys of `section`, which is `tee` or `mirror`.
+  [[nodiscard]] static std::optional<tee_reach> parse(std::string_view list, std::string& wrong,
+                                                      std::string_view section = "tee");
+
+  [[nodiscard]] const std::string& section() const noexcept { return section_; }
 
   /// The operator named some.
   [[nodiscard]] bool listed() const noexcept { return !names_.empty() || !networks_.empty(); }
@@ -47,6 +51,7 @@ class tee_reach {
     wide_address address{};
     unsigned bits = 128;
   };
+  std::string section_ = "tee";
   std::vector<std::string> names_;
   std::vector<network> networks_;
 };

@@ -1,0 +1,51 @@
+// Answers AskMirror (67). Each question that needs the source gets a thread and connections of its
+// own. Only the mirror actor calls the functions, and only the destructor blocks.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "actors/messages/control_request.hpp"
+#include "actors/mirror/link_thread.hpp"
+
+namespace lance::actors {
+
+class link_questions {
+ public:
+  /// Any thread may call `reply`. The means outlive the object.
+  link_questions(const link_means& means, std::function<void(control_reply)> reply);
+
+  /// `asked.link` is the whole link. The question is answered once, or refused if the queue is
+  /// full.
+  void ask(const reply_address& from, wire::ask_mirror_request asked);
+  void refuse(const reply_address& to, errc code, const std::string& sentence) const;
+  void answer(const reply_address& to, byte_view payload) const;
+  /// Removes the threads that have ended, and starts the next questions.
+  void advance();
+  /// Refuses the questions that wait, and stops the threads.
+  void stop();
+  [[nodiscard]] bool is_idle() const noexcept;
+
+ private:
+  struct question {
+    reply_address from{};
+    wire::ask_mirror_request asked{};
+    std::uint64_t since_ns = 0;
+  };
+  struct queue {
+    std::deque<question> waiting;
+    std::vector<std::unique_ptr<link_thread>> threads;
+  };
+  void advance(queue& some);
+  void work_on(link_thread& thread, const question& what) const;
+
+  const link_means& means_;
+  const std::function<void(control_reply)> reply_;
+  queue of_clients_; ///< Any client causes `has_topic`, which must not keep operators waiting.
+  queue of_operators_;
+};
+
+} // namespace lance::actors

@@ -1,0 +1,132 @@
+// Reports the state of a link on this node to the leader of `__meta`. The work has its own thread,
+// because a cut-over waits for the reports while the fetcher may wait for the source.
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "actors/mirror/link_work.hpp"
+#include "runtime/log.hpp"
+
+namespace lance::actors {
+
+namespace {
+
+bool link_blames_source(wire::mirror_cause cause) noexcept {
+  using wire::mirror_cause;
+  return cause != mirror_cause::none && cause != mirror_cause::local_failure &&
+         cause != mirror_cause::disk_full;
+}
+
+wire::mirror_link_facts link_facts_of(const link_results& results) {
+  auto facts = results.groups;
+  if (results.catalog.trouble.is_set())
+    facts.trouble = results.catalog.trouble;
+  facts.topics_ms = results.catalog.topics_ms;
+  facts.access_ms = results.catalog.access_ms;
+  facts.notes.insert(facts.notes.begin(), results.catalog.notes.begin(),
+                     results.catalog.notes.end());
+  facts.notes.resize(std::min(facts.notes.size(), wire::mirror_link_notes_max));
+  return facts;
+}
+
+class link_reporter {
+ public:
+  link_reporter(link_thread& thread, link_shared& link) : thread_(thread), link_(link) {}
+
+  /// Returns false if the next report is needed soon.
+  bool report() {
+    link_results results;
+    {
+      const std::lock_guard lock{link_.guard};
+      results = link_.results;
+    }
+    wire::mirror_report made{.link = link_.name, .node = link_.means.node};
+    mirror_figures counted;
+    const bool is_final = add_topics(results, made, counted);
+    made.refused_names = link_.board->take_refused_names(link_.name);
+    counted.leads_meta = link_.means.view->duties()->leads_meta;
+    if (counted.leads_meta) {
+      made.facts.push_back(link_facts_of(results));
+      made.excess = results.excess;
+    }
+    show(counted, made);
+    log_source(results, counted.leads_meta);
+    if (thread_.site().report(made))
+      return is_final;
+    for (const auto& name : made.refused_names)
+      link_.board->note_refused_name(link_.name, name);
+    return false;
+  }
+
+ private:
+  // Returns false if forwarded batches keep the report of a revision back. The actor has told the
+  // forwarder of these tables before it has published them.
+  bool add_topics(const link_results& results, wire::mirror_report& to, mirror_figures& counted) {
+    std::map<std::string_view, std::vector<wire::mirror_progress>> progress;
+    for (const auto& each : results.logs)
+      progress[each.topic].push_back(each.progress);
+    const auto tables = thread_.site().tables();
+    bool is_final = true;
+    for (const auto& [name, row] : tables->table.topics()) {
+      if (row->link != link_.name || row->deleted)
+        continue;
+      ++counted.topics[static_cast<std::size_t>(row->state)];
+      if (row->state != wire::mirror_state::forwarding && !link_.forwarder->is_idle(name)) {
+        is_final = false;
+        continue;
+      }
+      to.topics.push_back(
+          {name, row->revision, link_.board->jumped(name), std::move(progress[name])});
+      counted.jumped_records += to.topics.back().jumped;
+    }
+    return is_final;
+  }
+
+  void show(const mirror_figures& counted, const wire::mirror_report& made) {
+    const auto forwarded = link_.forwarder->forwarded_bytes();
+    link_.metrics.change(link_.name, [&](mirror_figures& figures) {
+      figures.forwarded_bytes += forwarded - std::exchange(forwarded_bytes_, forwarded);
+      figures.jumped_records = std::max(figures.jumped_records, counted.jumped_records);
+      figures.leads_meta = counted.leads_meta;
+      figures.topics = counted.topics;
+      figures.beyond_fork_records = 0;
+      for (const auto& each : made.excess)
+        figures.beyond_fork_records += each.beyond_fork;
+    });
+  }
+
+  // Logs one line when the source begins to fail, and one when it has recovered.
+  void log_source(const link_results& results, bool leads_meta) {
+    const wire::mirror_trouble* trouble = nullptr;
+    if (leads_meta && link_blames_source(results.catalog.trouble.cause))
+      trouble = &results.catalog.trouble;
+    for (const auto& each : results.logs)
+      if (trouble == nullptr && link_blames_source(each.progress.trouble.cause))
+        trouble = &each.progress.trouble;
+    if (trouble != nullptr && !source_fails_)
+      runtime::log(runtime::log_level::warning, "mirror_source_failed",
+                   {{"link", link_.name},
+                    {"cause", wire::to_text(trouble->cause)},
+                    {"detail", trouble->detail}});
+    if (trouble == nullptr && source_fails_)
+      runtime::log(runtime::log_level::info, "mirror_source_recovered", {{"link", link_.name}});
+    source_fails_ = trouble != nullptr;
+  }
+
+  link_thread& thread_;
+  link_shared& link_;
+  std::uint64_t forwarded_bytes_ = 0;
+  bool source_fails_ = false;
+};
+
+} // namespace
+
+void report_for_link(link_thread& thread, link_shared& link) {
+  link_reporter reporter{thread, link};
+  while (!thread.is_stopped()) {
+    const auto rest_ns = reporter.report() ? s_in_ns : 100 * ms_in_ns;
+    thread.rest_until(thread.site().steady_ns() + rest_ns);
+  }
+}
+
+} // namespace lance::actors

@@ -1,0 +1,48 @@
+// Owns the threads of one link on this node. Only the mirror actor calls the functions, and only
+// the destructor blocks.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "actors/mirror/link_work.hpp"
+
+namespace lance::actors {
+
+class link_runner {
+ public:
+  /// Starts no thread. The means and the metrics outlive the runner.
+  link_runner(wire::mirror_link link, const link_means& means, std::shared_ptr<mirror_board> board,
+              mirror_metrics& metrics);
+  ~link_runner();
+  link_runner(const link_runner&) = delete;
+  link_runner& operator=(const link_runner&) = delete;
+
+  /// Starts the threads that are missing, and stops those of the leader if the node no longer leads
+  /// `__meta`. Throws std::system_error if a thread cannot be started.
+  void run(bool leads_meta);
+  /// Lets the forwarder take the batches of the topics that are `forwarding`, and of no others.
+  void set_forwarded(const cluster::mirror_tables& tables, bool tables_current);
+  /// Makes the threads look at the tables now.
+  void nudge() noexcept;
+  void refresh() noexcept;
+  void stop();
+
+  /// Returns false if the threads have to be replaced for this version of the link.
+  [[nodiscard]] bool serves(const wire::mirror_link& link) const noexcept;
+  [[nodiscard]] bool is_stopped() const noexcept { return is_stopped_; }
+  [[nodiscard]] bool has_ended() const noexcept;
+
+ private:
+  using thread_list = std::vector<std::unique_ptr<link_thread>>;
+  void start_for_node();
+  void start_for_leader();
+
+  const wire::mirror_link link_;
+  link_shared shared_;
+  thread_list of_node_;
+  thread_list of_leader_;
+  bool is_stopped_ = false;
+};
+
+} // namespace lance::actors

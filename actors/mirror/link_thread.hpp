@@ -1,0 +1,71 @@
+// One thread of a link, with its own source and site. The mirror actor owns it, and never waits for
+// it: the actor stops the thread, and destroys the object once the thread has ended.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <thread>
+
+#include "actors/mirror/kafka_source.hpp"
+#include "actors/mirror/link_view.hpp"
+#include "actors/mirror/own_site.hpp"
+#include "client/net/wakeup.hpp"
+
+namespace lance::actors {
+
+/// All threads of a node share these means, which outlive them.
+struct link_means {
+  node_id node{};
+  client::dialer inner{}; ///< The dialer connects to this node.
+  source_means source{};
+  std::uint32_t fetch_bytes = 8 * MiB;
+  const link_view* view = nullptr;
+  std::function<void()> on_end{}; ///< Each thread calls this function last.
+};
+
+class link_thread {
+ public:
+  /// Does not start the thread. Throws std::system_error if few file descriptors are left.
+  link_thread(const wire::mirror_link& link, const link_means& means);
+  /// Stops the thread and waits, at worst for the lookup of a host name.
+  ~link_thread();
+  link_thread(const link_thread&) = delete;
+  link_thread& operator=(const link_thread&) = delete;
+
+  /// Throws std::system_error if the system has no thread left.
+  void start(std::function<void(link_thread&)> work);
+  /// Ends the thread's connections and waits. Does not block.
+  void stop() noexcept;
+  /// Ends the present or the next rest. Does not block.
+  void nudge() noexcept;
+  [[nodiscard]] bool is_stopped() const noexcept { return stopped_.load(); }
+  [[nodiscard]] bool has_ended() const noexcept { return ended_.load(); }
+  /// Connections that are made with these means end when the thread is stopped.
+  [[nodiscard]] const source_means& means() const noexcept { return means_; }
+
+  // Only the thread itself calls the following functions.
+  void rest_until(std::uint64_t steady_ns);
+  [[nodiscard]] cluster::mirror_source& source() noexcept { return *source_; }
+  [[nodiscard]] own_site& site() noexcept { return site_; }
+
+ private:
+  [[nodiscard]] client::dialer ending_with_thread(client::dialer dial);
+
+  const link_means& shared_;
+  client::wakeup stopping_;
+  std::atomic<bool> stopped_{false};
+  std::atomic<bool> ended_{false};
+  std::mutex guard_;
+  std::condition_variable nudged_;
+  bool is_nudged_ = false;
+  source_means means_;
+  std::unique_ptr<cluster::mirror_source> source_;
+  own_site site_;
+  std::thread thread_;
+};
+
+} // namespace lance::actors

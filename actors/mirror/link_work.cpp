@@ -1,0 +1,177 @@
+#include "actors/mirror/link_work.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "cluster/mirror/catalog_course.hpp"
+#include "cluster/mirror/group_course.hpp"
+#include "cluster/mirror/return_course.hpp"
+#include "runtime/log.hpp"
+
+namespace lance::actors {
+
+namespace {
+
+void link_log_event(const std::string& link, const cluster::fetch_event& event) {
+  if (event.trouble.is_set())
+    return runtime::log(runtime::log_level::error, "mirror_topic_stopped",
+                        {{"link", link},
+                         {"topic", event.topic},
+                         {"cause", wire::to_text(event.trouble.cause)},
+                         {"detail", event.trouble.detail}});
+  runtime::log(runtime::log_level::warning, "mirror_gap_stored",
+               {{"link", link},
+                {"topic", event.topic},
+                {"partition", event.gap.partition},
+                {"from", event.gap.from},
+                {"to", event.gap.to}});
+}
+
+// Shows the fetcher's progress to ListOffsets, the metrics and the thread that reports.
+void link_publish(link_shared& link, std::vector<cluster::fetched_log> logs,
+                  const cluster::fetch_totals& before, const cluster::fetch_totals& now) {
+  std::map<log_id, mirror_board::log_progress> progress;
+  std::optional<std::uint64_t> oldest_ns;
+  std::uint64_t lag = 0;
+  for (const auto& each : logs) {
+    progress.emplace_hint(progress.end(), each.log,
+                          mirror_board::log_progress{each.is_fetching, each.complete_ns});
+    const auto since_ns = each.complete_ns != 0 ? each.complete_ns : each.led_ns;
+    oldest_ns = std::min(oldest_ns.value_or(since_ns), since_ns);
+    if (each.progress.end >= 0 && each.progress.source_end > each.progress.end)
+      lag += static_cast<std::uint64_t>(each.progress.source_end - each.progress.end);
+  }
+  link.board->set_progress(link.name, std::move(progress));
+  link.metrics.change(link.name, [&](mirror_figures& figures) {
+    figures.oldest_ns = oldest_ns;
+    figures.lag_records = lag;
+    figures.copied_bytes += now.bytes - before.bytes;
+    figures.retries += now.retries - before.retries;
+    figures.gap_records += now.gap_offsets - before.gap_offsets;
+  });
+  const std::lock_guard lock{link.guard};
+  link.results.logs = std::move(logs);
+}
+
+// Copies users, tokens and quotas every 30 s, beside the catalog's ACLs.
+class link_users {
+ public:
+  void refresh() noexcept { due_ns_ = 0; }
+
+  void step(link_thread& thread, const wire::mirror_link& link) {
+    auto& site = thread.site();
+    if (link.revision == revision_ && site.steady_ns() < due_ns_)
+      return;
+    revision_ = link.revision;
+    const auto began_ms = site.wall_ms();
+    copied_ = copy_users(link, thread.means(), site, site.admin());
+    if (copied_)
+      copied_ms_ = began_ms;
+    due_ns_ = site.steady_ns() + (copied_ ? 30 : 5) * s_in_ns;
+  }
+
+  void describe(wire::mirror_link_facts& facts) const {
+    facts.access_ms = std::min(facts.access_ms, copied_ms_);
+    if (copied_)
+      facts.notes.insert(facts.notes.end(), copied_->begin(), copied_->end());
+    else
+      facts.notes.insert(facts.notes.begin(), {.subject = "users", .trouble = copied_.error()});
+  }
+
+ private:
+  std::uint64_t revision_ = 0;
+  std::uint64_t due_ns_ = 0;
+  std::int64_t copied_ms_ = 0;
+  cluster::mirror_result<std::vector<wire::mirror_note>> copied_;
+};
+
+} // namespace
+
+void fetch_for_link(link_thread& thread, link_shared& link) {
+  // An idle copy is up to twice the wait old, and ListOffsets waits as long.
+  constexpr std::uint32_t source_wait_ms = 250;
+  constexpr std::uint64_t publish_ns = 20 * ms_in_ns;
+  auto& site = thread.site();
+  cluster::fetch_course course{link.name,
+                               thread.source(),
+                               site,
+                               {.wait_ms = source_wait_ms, .bytes = link.means.fetch_bytes}};
+  cluster::fetch_totals shown;
+  std::uint64_t shown_ns = 0;
+  bool is_shown = false;
+  while (!thread.is_stopped()) {
+    course.step(is_shown ? 200 * ms_in_ns : publish_ns);
+    for (const auto& event : course.take_events())
+      link_log_event(link.name, event);
+    is_shown = site.steady_ns() - shown_ns >= publish_ns;
+    if (!is_shown || thread.is_stopped())
+      continue;
+    link_publish(link, course.logs(), shown, course.totals());
+    shown = course.totals();
+    shown_ns = site.steady_ns();
+  }
+  link_publish(link, {}, shown, course.totals());
+  link.forwarder->stop();
+}
+
+void copy_catalog_for_link(link_thread& thread, link_shared& link) {
+  cluster::catalog_course course{link.name, thread.source(), thread.site()};
+  link_users users;
+  while (!thread.is_stopped()) {
+    if (link.refresh.exchange(false)) {
+      course.refresh();
+      users.refresh();
+    }
+    const auto next_ns = course.step();
+    wire::mirror_link_facts facts;
+    course.describe(facts);
+    const auto tables = thread.site().tables();
+    if (const auto* row = tables->table.find_link(link.name); row != nullptr && row->users) {
+      users.step(thread, *row);
+      users.describe(facts);
+    }
+    if (!thread.is_stopped()) {
+      const std::lock_guard lock{link.guard};
+      link.results.catalog = std::move(facts);
+    }
+    thread.rest_until(next_ns);
+  }
+}
+
+void copy_groups_for_link(link_thread& thread, link_shared& link) {
+  cluster::group_course course{link.name, thread.source(), thread.site()};
+  while (!thread.is_stopped()) {
+    const auto next_ns = course.step();
+    wire::mirror_link_facts facts;
+    course.describe(facts);
+    if (!thread.is_stopped()) {
+      const std::lock_guard lock{link.guard};
+      link.results.groups = std::move(facts);
+    }
+    thread.rest_until(next_ns);
+  }
+}
+
+void take_over_for_link(link_thread& thread, link_shared& link, cluster::takeover_part part) {
+  cluster::takeover_course course{link.name, thread.source(), thread.site(), part};
+  while (!thread.is_stopped()) {
+    const auto next_ns = course.step();
+    for (const auto& topic : course.take_fenced())
+      runtime::log(runtime::log_level::info, "mirror_fence_created",
+                   {{"link", link.name}, {"topic", topic}});
+    if (part != cluster::takeover_part::failovers) {
+      const std::lock_guard lock{link.guard};
+      link.results.excess = course.excess();
+    }
+    thread.rest_until(next_ns);
+  }
+}
+
+void return_for_link(link_thread& thread, link_shared& link) {
+  cluster::return_course course{link.name, thread.source(), thread.site()};
+  while (!thread.is_stopped())
+    thread.rest_until(course.step());
+}
+
+} // namespace lance::actors

@@ -1,0 +1,397 @@
+#include "actors/mirror/own_site.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "actors/kafka/transactional_ids.hpp"
+#include "actors/messages/group_logs.hpp"
+#include "actors/mirror/own_site_updates.hpp"
+#include "client/admin/groups.hpp"
+#include "client/admin/mirrors.hpp"
+#include "wire/kafka/codec.hpp"
+#include "wire/kafka/lwp_records.hpp"
+#include "wire/kafka/record_batch.hpp"
+
+namespace lance::actors {
+
+namespace {
+
+tl::unexpected<wire::mirror_trouble> site_failure(const client::failure& why) {
+  return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::local_failure,
+                                             wire::mirror_text(client::to_text(why))}};
+}
+
+client::outcome<byte_view> site_answer_of(const client::reply_frame& reply) {
+  if (reply.is(wire::command::topic_response))
+    return reply.payload;
+  if (reply.is(wire::command::error_response))
+    return tl::unexpected{client::failure_of_reply(reply.payload, "this node")};
+  return client::refuse(errc::bad_frame, "the reply does not belong to the request");
+}
+
+template <class Message>
+client::outcome<Message> site_decoded(const client::outcome<byte_view>& answer) {
+  if (!answer)
+    return tl::unexpected{answer.error()};
+  if (auto message = wire::decode_mirror_call<Message>(*answer))
+    return *std::move(message);
+  return client::refuse(errc::bad_frame, "the reply cannot be decoded");
+}
+
+cluster::site_batch site_batch_of(const wire::fetched_batch& stored) {
+  const auto& entry = stored.entry;
+  cluster::site_batch batch;
+  batch.from = static_cast<std::int64_t>(entry.first_record.value);
+  batch.end = batch.from + entry.record_count;
+  batch.appended_ms = static_cast<std::int64_t>(entry.time_ns / ms_in_ns);
+  batch.record_batch = entry.record_batch && stored.payload.size() >= wire::kafka::batch_head_bytes;
+  if (!batch.record_batch) {
+    wire::kafka::append_record_batch(batch.bytes, entry, stored.payload);
+    return batch;
+  }
+  batch.bytes.assign(stored.payload.begin(), stored.payload.end());
+  const auto head = wire::kafka::read_batch_head(batch.bytes.data());
+  wire::kafka::store_be(batch.bytes.data(), entry.base_offset(head.last_offset_delta));
+  return batch;
+}
+
+bool site_batch_is_blank(const cluster::site_batch& batch) noexcept {
+  return batch.record_batch && wire::kafka::read_batch_head(batch.bytes.data()).is_blank();
+}
+
+} // namespace
+
+own_site::own_site(node_id self, const link_view& view, const client::connection_options& options)
+    : self_(self), view_(view), options_(options), admin_(options), connector_(options),
+      appends_(options) {}
+
+std::uint64_t own_site::steady_ns() const noexcept {
+  return runtime::real_clock{}.steady_ns();
+}
+
+std::int64_t own_site::wall_ms() const noexcept {
+  return static_cast<std::int64_t>(runtime::real_clock{}.wall_ns() / ms_in_ns);
+}
+
+// -- requests ----------------------------------------------------------------------------------
+
+client::outcome<> own_site::connect() {
+  if (line_ != nullptr && !line_->stale())
+    return {};
+  line_.reset();
+  auto made = connector_.connect(client::deadline::after(options_.connect_timeout));
+  if (!made)
+    return tl::unexpected{made.error()};
+  line_ = std::move(*made);
+  return {};
+}
+
+client::outcome<byte_view> own_site::call(wire::command code, byte_view payload) {
+  if (auto ready = connect(); !ready)
+    return tl::unexpected{ready.error()};
+  const auto reply = line_->call(wire::control_header(code), payload,
+                                 client::deadline::after(options_.request_timeout));
+  if (reply)
+    return site_answer_of(*reply);
+  line_.reset();
+  return tl::unexpected{reply.error()};
+}
+
+void own_site::call_all(wire::command code, std::size_t count,
+                        const std::function<std::vector<std::byte>(std::size_t)>& payload_of,
+                        const reply_taker& take) {
+  // So many small requests fit into the socket's buffer, so a post never waits for a receive.
+  constexpr std::size_t in_flight_max = 128;
+  auto ready = count == 0 ? client::outcome<>{} : connect();
+  std::size_t posted = 0;
+  std::size_t taken = 0;
+  while (ready && taken < count) {
+    const auto until = client::deadline::after(options_.request_timeout);
+    if (posted < count && posted - taken < in_flight_max) {
+      ready = line_->post(wire::control_header(code), payload_of(posted++), until);
+    } else if (const auto reply = line_->receive(until)) {
+      take(taken++, site_answer_of(*reply));
+    } else {
+      ready = tl::unexpected{reply.error()};
+    }
+  }
+  if (!ready)
+    line_.reset();
+  for (; taken < count; ++taken)
+    take(taken, tl::unexpected{ready.error()});
+}
+
+// -- the leader of __meta ----------------------------------------------------------------------
+
+cluster::mirror_result<wire::mirror_updated> own_site::update(const wire::mirror_update& changes) {
+  wire::mirror_updated all;
+  std::set<std::string> refused;
+  for (auto& part : split_update(changes)) {
+    // An earlier part may have had the row on which a deletion or a shape depends.
+    std::erase_if(part.replaced, [&](const std::string& name) { return refused.contains(name); });
+    std::erase_if(part.shapes, [&](const auto& shape) { return refused.contains(shape.name); });
+    auto answer = site_decoded<wire::mirror_updated>(
+        call(wire::command::update_mirror, wire::encode_mirror_call(part)));
+    if (!answer)
+      return site_failure(answer.error());
+    for (auto& note : answer->refused) {
+      refused.insert(note.subject);
+      all.refused.push_back(std::move(note));
+    }
+    for (auto& standing : answer->standings)
+      all.standings.push_back(std::move(standing));
+  }
+  return all;
+}
+
+cluster::mirror_result<> own_site::report(const wire::mirror_report& report) {
+  for (const auto& part : split_report(report))
+    if (const auto answer = call(wire::command::report_mirror, wire::encode_mirror_call(part));
+        !answer)
+      return site_failure(answer.error());
+  return {};
+}
+
+cluster::mirror_result<std::vector<wire::mirror_progress>>
+own_site::progress(const std::string& topic) {
+  auto list = client::describe_mirrors(admin_, {.topics = {topic}, .partitions = true});
+  if (!list)
+    return site_failure(list.error());
+  for (auto& each : list->topics)
+    if (each.row.name == topic)
+      return std::move(each.partitions);
+  return std::vector<wire::mirror_progress>{};
+}
+
+// -- logs --------------------------------------------------------------------------------------
+
+std::vector<result<wire::mirror_log_state>>
+own_site::ask_logs(std::span<const wire::mirror_log_request> requests) {
+  std::vector<result<wire::mirror_log_state>> states;
+  states.reserve(requests.size());
+  call_all(
+      wire::command::mirror_log, requests.size(),
+      [&](std::size_t at) { return wire::encode_mirror_call(requests[at]); },
+      [&](std::size_t, const client::outcome<byte_view>& answer) {
+        if (auto state = site_decoded<wire::mirror_log_state>(answer))
+          states.emplace_back(*std::move(state));
+        else
+          states.emplace_back(fail(state.error().code));
+      });
+  return states;
+}
+
+std::vector<result<cluster::site_extent>> own_site::extents(std::span<const log_id> logs) {
+  // The stable ends are read first, so that none lies above its log's end.
+  const auto stable = admin_.extents(logs);
+  const auto whole = stable ? admin_.uncommitted_extents(logs) : stable;
+  const auto number = [](const wire::offset_lookup_reply& place) {
+    return static_cast<std::int64_t>(place.first_record.value);
+  };
+  std::vector<result<cluster::site_extent>> all;
+  all.reserve(logs.size());
+  for (std::size_t at = 0; at < logs.size(); ++at) {
+    if (!whole) {
+      all.emplace_back(fail(whole.error().code));
+      continue;
+    }
+    const auto& lower = (*stable)[at];
+    const auto& upper = (*whole)[at];
+    if (lower && upper)
+      all.emplace_back(cluster::site_extent{number(upper->first),
+                                            std::max(number(upper->first), number(lower->last)),
+                                            number(upper->last)});
+    else
+      all.emplace_back(fail(lower ? upper.error().code : lower.error().code));
+  }
+  return all;
+}
+
+client::outcome<wire::batches_view> own_site::fetch(log_id log, byte_offset start,
+                                                    std::uint32_t bytes, bool stable) {
+  const auto asked = wire::encode(wire::fetch_batches_request{.log = log,
+                                                              .start = start,
+                                                              .max_bytes = bytes,
+                                                              .formats = true,
+                                                              .uncommitted = !stable,
+                                                              .gaps = true});
+  return admin_.ask<wire::batches_view>(
+      {wire::command::fetch_batches, asked, wire::command::batches_reply},
+      &wire::batches_view::decode);
+}
+
+cluster::mirror_result<std::vector<cluster::site_batch>>
+own_site::read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable) {
+  const auto place =
+      admin_.uncommitted_lookup(log, wire::lookup_kind::record, static_cast<std::uint64_t>(offset));
+  if (!place)
+    return site_failure(place.error());
+  auto seen = fetch(log, place->offset, bytes, stable);
+  if (!seen)
+    return site_failure(seen.error());
+  std::vector<cluster::site_batch> batches;
+  while (const auto batch = seen->next())
+    batches.push_back(site_batch_of(*batch));
+  if (!stable || std::ranges::none_of(batches, site_batch_is_blank))
+    return batches;
+
+  // A committed read shows an aborted batch as a blank one. An uncommitted read has its records.
+  auto stored = fetch(log, place->offset, bytes, false);
+  if (!stored)
+    return site_failure(stored.error());
+  std::size_t compared = 0;
+  for (; compared < batches.size(); ++compared) {
+    auto& batch = batches[compared];
+    const auto same = stored->next();
+    if (!same || same->entry.first_record.value != static_cast<std::uint64_t>(batch.from))
+      break;
+    if (site_batch_is_blank(batch)) {
+      batch = site_batch_of(*same);
+      batch.aborted = !site_batch_is_blank(batch);
+    }
+  }
+  if (compared == 0)
+    return site_failure({.code = errc::throttled,
+                         .retriable = true,
+                         .node = {},
+                         .topic = {},
+                         .sentence = "the log was compacted while it was read"});
+  batches.resize(compared);
+  return batches;
+}
+
+// Returns the record at which a consumer of LWP goes on that has committed only bytes.
+cluster::mirror_result<std::int64_t> own_site::record_at(log_id log, byte_offset offset) {
+  auto batches = fetch(log, offset, 1, false);
+  if (!batches && batches.error().code != errc::offset_out_of_range)
+    return site_failure(batches.error());
+  if (const auto batch = batches ? batches->next() : std::nullopt) {
+    auto record = batch->entry.first_record.value;
+    if (!batch->entry.record_batch && offset > batch->entry.offset)
+      record += wire::kafka::records_before(
+          batch->payload, offset.value - batch->entry.offset.value, batch->entry.record_count);
+    return static_cast<std::int64_t>(record);
+  }
+  const auto end = admin_.uncommitted_lookup(log, wire::lookup_kind::latest);
+  if (!end)
+    return site_failure(end.error());
+  return static_cast<std::int64_t>(end->first_record.value);
+}
+
+// -- groups and transactions -------------------------------------------------------------------
+
+cluster::mirror_result<wire::mirror_groups_state>
+own_site::change_groups(const std::string& link,
+                        std::span<const wire::mirror_group_change> changes) {
+  wire::mirror_groups_state all;
+  const auto logs = static_cast<std::uint32_t>(view_.duties()->group_logs.size());
+  if (logs == 0 && changes.empty())
+    return all;
+  // Without logs, the coordinator refuses the changes and has the logs created.
+  for (const auto& request : split_group_changes(link, changes, std::max(logs, 1U))) {
+    const auto answer = site_decoded<wire::mirror_groups_state>(
+        call(wire::command::mirror_groups, wire::encode_mirror_call(request)));
+    if (!answer)
+      return site_failure(answer.error());
+    all.own.insert(all.own.end(), answer->own.begin(), answer->own.end());
+    all.wanted.insert(all.wanted.end(), answer->wanted.begin(), answer->wanted.end());
+  }
+  for (auto* names : {&all.own, &all.wanted}) {
+    std::ranges::sort(*names);
+    names->erase(std::unique(names->begin(), names->end()), names->end());
+  }
+  return all;
+}
+
+cluster::mirror_result<std::vector<wire::mirror_offset>>
+own_site::group_offsets(const std::string& topic) {
+  const auto groups = client::groups{options_}.list();
+  if (!groups)
+    return site_failure(groups.error());
+  std::vector<std::pair<std::string, wire::group_partition_info>> found;
+  std::optional<client::failure> failed;
+  call_all(
+      wire::command::describe_group, groups->size(),
+      [&](std::size_t at) { return wire::encode_group_name((*groups)[at].name); },
+      [&](std::size_t at, const client::outcome<byte_view>& answer) {
+        if (!answer) {
+          if (answer.error().code != errc::unknown_member) // The group was not just deleted.
+            failed = answer.error();
+        } else if (auto group = wire::decode_group_description(*answer)) {
+          for (auto& each : group->partitions)
+            if (each.topic == topic && (each.committed_record || each.committed))
+              found.emplace_back((*groups)[at].name, std::move(each));
+        } else {
+          failed = client::refuse(errc::bad_frame, "the reply cannot be decoded").value();
+        }
+      });
+  if (failed)
+    return site_failure(*failed);
+  std::vector<wire::mirror_offset> offsets;
+  offsets.reserve(found.size());
+  for (const auto& [group, each] : found) {
+    const auto record = each.committed_record
+                            ? cluster::mirror_result<std::int64_t>{static_cast<std::int64_t>(
+                                  each.committed_record->value)}
+                            : record_at(each.log, *each.committed);
+    if (!record)
+      return tl::unexpected{record.error()};
+    offsets.push_back({group, topic, each.partition, *record, each.metadata});
+  }
+  return offsets;
+}
+
+cluster::mirror_result<>
+own_site::import_transactions(std::span<const wire::imported_transaction> transactions) {
+  std::vector<wire::imported_transaction> usable;
+  for (auto each : transactions) {
+    each.id = kafka::stored_transactional_id(each.id);
+    if (wire::valid_group_name(each.id)) // No producer can use another id in this cluster.
+      usable.push_back(std::move(each));
+  }
+  cluster::mirror_result<> done;
+  call_all(
+      wire::command::import_transaction, usable.size(),
+      [&](std::size_t at) { return wire::encode_mirror_call(usable[at]); },
+      [&](std::size_t, const client::outcome<byte_view>& answer) {
+        if (!answer && done)
+          done = site_failure(answer.error());
+      });
+  return done;
+}
+
+// -- ACLs --------------------------------------------------------------------------------------
+
+cluster::mirror_result<std::vector<wire::acl>> own_site::acls() {
+  auto stored = admin_.describe_acls();
+  if (!stored)
+    return site_failure(stored.error());
+  return *std::move(stored);
+}
+
+cluster::mirror_result<> own_site::change_acls(std::span<const wire::acl> added,
+                                               std::span<const wire::acl> removed) {
+  // Each DENY is added first and removed last, so no client has a right between two changes that
+  // it has neither before nor after them.
+  for (const auto& [adds, permission] :
+       {std::pair{true, wire::acl_permission::deny}, std::pair{false, wire::acl_permission::allow},
+        std::pair{true, wire::acl_permission::allow},
+        std::pair{false, wire::acl_permission::deny}}) {
+    std::vector<wire::acl> some;
+    for (const auto& each : adds ? added : removed)
+      if (each.permission == permission)
+        some.push_back(each);
+    for (const auto batch : wire::in_batches(some)) {
+      const auto done =
+          adds ? admin_.change_access(wire::added_acls{{batch.begin(), batch.end()}})
+               : admin_.change_access(wire::removed_acls{{batch.begin(), batch.end()}});
+      if (!done)
+        return site_failure(done.error());
+    }
+  }
+  return {};
+}
+
+} // namespace lance::actors
