@@ -1,7 +1,6 @@
 #include "cluster/mirror/catalog_acls.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <set>
 
 #include "runtime/plant.hpp"
@@ -101,13 +100,6 @@ copy_acls(const std::string& link, const mirrors& table, mirror_source& source, 
     if (present.contains(each))
       removed.push_back(each);
   }
-  // A change may take several entries. In this order none of them opens what a DENY closes.
-  const auto denies = [](const wire::acl& each) {
-    return each.permission == wire::acl_permission::deny;
-  };
-  std::ranges::stable_partition(added, denies);
-  std::ranges::stable_partition(removed, std::not_fn(denies));
-
   if (!added.empty() || !removed.empty()) {
     // The update also confirms that the link still exists.
     if (const auto updated = site.update(before); !updated)

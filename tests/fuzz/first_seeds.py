@@ -367,7 +367,7 @@ def texts():
     for name, text in (("plain", b"1234\n"), ("no-newline", b"0"), ("largest", b"%d\n" % (2**64 - 1)),
                        ("too-large", b"%d\n" % 2**64), ("no-number", b"-1\n"), ("name", b"reader")):
         yield "offset_file", name, text
-    for name, text in (("scram", b'mechanism = "SCRAM-SHA-256"\nuser = "ann"\npassword = "secret"\n'),
+    for name, text in (("scram", b'mechanism = "SCRAM-SHA-256"\nuser = "ann"\npassword = "pw"\n'),
                        ("certificate", b'tls = true\nca = "/ca"\ncert = "c"\nkey = "k"\n')):
         yield "kafka_credentials", name, text
     partition = struct.pack(">ihqqq", 0, 0, 9, 9, 0)
