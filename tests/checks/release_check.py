@@ -36,7 +36,7 @@ PARTS = {
                    "sim --cluster --disks --seeds 10000", "sim --groups --seeds 100000",
                    "sim --transactions --seeds 100000", "sim --compaction --seeds 100000",
                    "sim --failover --seeds 100000", "sim --failover --many --seeds 1000",
-                   "sim --gaps --seeds 200000"],
+                   "sim --gaps --seeds 200000", "sim --mirror --seeds 100000"],
     "mix": ["mix --minutes 20"],
     "fuzzing": ["fuzz --minutes 20"],
     "faults": ["fault --minutes 15", "fault --cluster --minutes 15", "kafka --faults --minutes 10",

@@ -63,6 +63,10 @@ file(GLOB gap_sim_sources CONFIGURE_DEPENDS gaps/*.cpp)
 add_executable(lance_gap_sim seed_runner.cpp ${gap_sim_sources})
 target_link_libraries(lance_gap_sim PRIVATE lance_planted)
 
+file(GLOB mirror_sim_sources CONFIGURE_DEPENDS mirror/*.cpp)
+add_executable(lance_mirror_sim seed_runner.cpp ${mirror_sim_sources})
+target_link_libraries(lance_mirror_sim PRIVATE lance_planted)
+
 # lance_sim_test(<words of the name> <cost> <program> <argument>...): tests that cost more start first.
 # The forms under a sanitizer are unit tests; the longer ones need an optimised build.
 add_custom_target(simulators)
@@ -89,6 +93,7 @@ elseif(LANCE_SANITIZE) # a hundred times slower
   lance_sim_test("a few compactions" 100 lance_compaction_sim --seeds 8)
   lance_sim_test("a few failovers" 100 lance_failover_sim --seeds 20)
   lance_sim_test("a few gaps" 100 lance_gap_sim --seeds 50)
+  lance_sim_test("a few mirrors" 100 lance_mirror_sim --seeds 10)
   return()
 endif()
 lance_sim_test("a few seeds" 50 lance_sim --seeds 60)
@@ -103,6 +108,7 @@ lance_sim_test("transactions, and their planted bugs are found" 50 lance_transac
 lance_sim_test("compaction, and its planted bugs are found" 50 lance_compaction_sim)
 lance_sim_test("failovers, and their planted bugs are found" 50 lance_failover_sim)
 lance_sim_test("gaps, and their planted bugs are found" 50 lance_gap_sim)
+lance_sim_test("mirrors, and their planted bugs are found" 50 lance_mirror_sim)
 lance_sim_test("planted bugs of replication are found" 100 lance_cluster_sim --plants)
 
 # That the switch switches: a build with plants has the bug it was told, a normal one has none.

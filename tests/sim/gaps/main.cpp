@@ -8,6 +8,6 @@ int main(int count, char** words) {
                           .counted_names = sim::gaps::counted_names,
                           .default_seeds = 5'000,
                           .first_plant = runtime::first_gap_plant,
-                          .end_plant = runtime::plant::count}
+                          .end_plant = runtime::first_mirror_plant}
       .run(count, words);
 }

@@ -1,0 +1,316 @@
+#include "tests/sim/mirror/model_cluster.hpp"
+
+#include <algorithm>
+
+#include "cluster/metadata/duties.hpp"
+#include "cluster/mirror/mirrors_shapes.hpp"
+#include "runtime/check.hpp"
+
+namespace lance::sim::mirror {
+
+namespace {
+
+constexpr std::array<node_id, model_cluster::node_count> model_node_ids{node_id{1}, node_id{2},
+                                                                        node_id{3}};
+constexpr std::int64_t wanted_lasts_ms = 5'000;
+
+} // namespace
+
+model_cluster::model_cluster(environment& world, model_source& source)
+    : world_(world), source_(source), reports_(world.now_ns()) {
+  publish();
+  for (auto& node : nodes)
+    node.tables = tables_;
+}
+
+mirrored_log* model_cluster::log_of(std::uint32_t partition) {
+  const auto found = tables_->topics.find(main_topic);
+  return found == tables_->topics.end() ? nullptr : &logs.at(found->second.logs[partition]);
+}
+
+const wire::mirror_topic* model_cluster::row_at(std::size_t node) const {
+  const auto& tables = *nodes[node].tables;
+  const auto known = tables.topics.find(main_topic);
+  return known != tables.topics.end() && logs.contains(known->second.logs.front())
+             ? tables.table.find_topic(main_topic)
+             : nullptr;
+}
+
+const std::string& model_cluster::topic_of(log_id log) const {
+  return topics_.find(places_.find(log)->topic)->name;
+}
+
+// -- the tables ------------------------------------------------------------------------------
+
+void model_cluster::publish() {
+  tables_ = std::make_shared<const cluster::mirror_tables>(
+      cluster::mirror_tables_of(table_, topics_, places_));
+  nodes[meta_leader].tables = tables_;
+}
+
+void model_cluster::apply(const cluster::mirror_entry& entry) {
+  if (const auto* kept = std::get_if<cluster::mirror_topic_kept>(&entry)) {
+    const auto& next = kept->row;
+    world_.note("row: revision, state, step, cause", next.revision, next.state, next.step,
+                next.trouble.cause);
+    if (next.name == main_topic && row() != nullptr)
+      check_transition(*row(), next);
+  }
+  const auto decoded = cluster::decode_mirror_entry(cluster::encode(entry));
+  world_.require(decoded && table_.apply(*decoded), "the table has refused a planned entry",
+                 entry.index());
+  publish();
+}
+
+void model_cluster::apply_to_topics(const cluster::metadata_entry& entry) {
+  const auto change = topics_.apply(entry).value();
+  const auto& topic = change.row;
+  world_.note("topic: id, change", topic.id.value, change.kind);
+  if (change.kind == cluster::change_kind::deleted) {
+    for (std::uint32_t at = 0; topic.name == main_topic && at < partition_count; ++at) {
+      log_of(at)->compare_outcomes();
+      replaced_ends_[at] = std::max(replaced_ends_[at], log_of(at)->end());
+    }
+    for (const auto log : places_.topic_deleted(topic.id))
+      logs.erase(log);
+    table_.topic_deleted(topic.name);
+    for (auto& [name, group] : groups)
+      if (topic.name == main_topic)
+        group.offsets.clear();
+  } else if (change.kind == cluster::change_kind::created) {
+    while (places_.find(topic.id, partition_count - 1) == nullptr) {
+      const auto planned = cluster::logs_to_place(places_, topic, {}, model_node_ids.front());
+      LANCE_CHECK(!planned.empty(), topic.id.value);
+      for (const auto& each : planned)
+        (void)places_.apply(each);
+    }
+    const auto& original = source_.with_id(table_.find_topic(topic.name)->uuid);
+    for (std::uint32_t at = 0; at < partition_count; ++at) {
+      const auto log = places_.find(topic.id, at)->log;
+      logs.try_emplace(log, world_, log, at, original.logs[at]).first->second.leader =
+          world_.random.below(node_count);
+    }
+  }
+  publish();
+}
+
+bool model_cluster::change(const wire::change_mirror_request& asked) {
+  const auto planned = table_.plan_change(asked, topics_, world_.now_ms);
+  if (!planned || planned->entries.empty())
+    return false;
+  world_.note("operator: verb", asked.verb);
+  for (const auto& each : planned->entries)
+    apply(each);
+  return true;
+}
+
+cluster::mirror_result<wire::mirror_updated>
+model_cluster::update(const wire::mirror_update& asked) {
+  wire::mirror_updated answer;
+  const auto sent = wire::decode_mirror_call<wire::mirror_update>(wire::encode_mirror_call(asked));
+  const auto planned = table_.plan_update(sent.value(), topics_, answer.refused);
+  if (!planned)
+    return tl::unexpected{
+        wire::mirror_trouble{wire::mirror_cause::local_failure, planned.error().sentence}};
+  for (const auto& each : *planned)
+    apply(each);
+  const auto carry_out = [&](const std::string& name, const auto& entry) {
+    if (!entry)
+      answer.refused.push_back({name, entry.error()});
+    else if (*entry)
+      apply_to_topics(**entry);
+  };
+  for (const auto& name : asked.replaced)
+    carry_out(name, cluster::plan_replacement(table_, topics_, asked.link, name));
+  const cluster::topic_facts facts{topics_, places_, model_node_ids.front(), true,
+                                   runtime::newest_formats};
+  for (const auto& each : asked.shapes)
+    carry_out(each.name, cluster::plan_shape(table_, facts, asked.link, each, 1));
+  for (const auto& each : answer.refused)
+    world_.require(!each.trouble.is_set(), "an update was refused: " + each.trouble.detail, 0);
+  for (std::size_t node = 0; node < node_count; ++node)
+    if (nodes[node].is_up)
+      reports_.node_is_up(model_node_ids[node], world_.now_ns());
+  for (const auto& name : asked.asked) {
+    const auto* known = table_.find_topic(name);
+    answer.standings.push_back(
+        known == nullptr
+            ? wire::mirror_standing{name}
+            : reports_.standing_of(*known, model_node_ids, model_node_ids, world_.now_ns()));
+  }
+  return answer;
+}
+
+void model_cluster::check_transition(const wire::mirror_topic& before,
+                                     const wire::mirror_topic& after) {
+  using state = wire::mirror_state;
+  if (before.state == state::sealing && after.state == state::own) {
+    world_.count(after.order.failover ? counted::failover : counted::cutover);
+    for (std::uint32_t at = 0; at < partition_count; ++at)
+      check_fork(after, at);
+  } else if (before.state == state::returning && !after.is_forked()) {
+    world_.count(counted::given_back);
+    for (std::uint32_t at = 0; !before.order.renumber && at < partition_count; ++at)
+      check_returned(before, at);
+  } else if (before.state != after.state && after.state == state::stopped) {
+    world_.count(counted::stop);
+    world_.require(after.trouble.cause == wire::mirror_cause::corrupt_batch ||
+                       (world_.at_source != hazard::none && world_.at_source != hazard::crowd),
+                   "a healthy topic was stopped: " + after.trouble.detail, after.revision);
+  } else if (before.step != after.step && after.step == wire::mirror_step::restoring) {
+    world_.count(counted::recopy);
+  }
+}
+
+void model_cluster::check_fork(const wire::mirror_topic& own, std::uint32_t partition) {
+  const auto& log = *log_of(partition);
+  const auto& place = own.partitions[partition];
+  world_.require(place.fork == log.end(), "the fork is not the log's end", partition);
+  world_.require(own.order.failover || !log.has_open_transactions(),
+                 "a cut-over leaves a transaction open that its producer may commit", partition);
+  if (world_.at_source == hazard::truncation)
+    return;
+  for (const auto& each : log.original().batches)
+    world_.require(each.end() <= place.fork || each.replicated_ms == 0 ||
+                       each.replicated_ms >= place.complete_ms,
+                   "a batch is missing that was acknowledged before the printed time", each.id);
+}
+
+void model_cluster::check_returned(const wire::mirror_topic& before, std::uint32_t partition) {
+  const auto& log = *log_of(partition);
+  for (const auto& each : log.batches()) {
+    const auto offset = head_of(each.bytes).base_offset;
+    const auto* there = log.original().batch_at(offset);
+    // A return cannot compare the records that the source has removed meanwhile.
+    const bool is_removed = offset < log.original().start || world_.at_source == hazard::compaction;
+    world_.require(offset < before.partitions[partition].fork || is_removed ||
+                       (there != nullptr && there->id == each.id),
+                   "a returned batch is not at its offset at the source", each.id);
+  }
+}
+
+// -- reports ---------------------------------------------------------------------------------
+
+void model_cluster::elect_meta(std::size_t node) {
+  meta_leader = node;
+  nodes[node].tables = tables_;
+  reports_ = cluster::mirror_reports{world_.now_ns()};
+  world_.count(counted::election);
+  world_.note("elected: __meta, node", node);
+}
+
+void model_cluster::take(const wire::mirror_report& report) {
+  reports_.take(report, table_, topics_, world_.now_ns());
+}
+
+void model_cluster::report(std::size_t node) {
+  const auto& from = nodes[node];
+  wire::mirror_report told{link_name, model_node_ids[node]};
+  for (const auto& [name, known] : from.tables->table.topics()) {
+    if (known->state != wire::mirror_state::forwarding && from.forwards > 0)
+      continue;
+    wire::mirror_topic_report one{name, known->revision};
+    const auto topic = from.tables->topics.find(name);
+    for (const auto& each : from.fetched)
+      if (topic != from.tables->topics.end() &&
+          std::ranges::count(topic->second.logs, each.log) > 0)
+        one.partitions.push_back(each.progress);
+    told.topics.push_back(std::move(one));
+  }
+  take(told);
+}
+
+std::vector<wire::mirror_progress> model_cluster::progress(const std::string& topic) const {
+  return reports_.status_of(*table_.find_topic(topic), topics_, true, world_.now_ns()).partitions;
+}
+
+// -- logs ------------------------------------------------------------------------------------
+
+result<wire::mirror_log_state> model_cluster::ask(const wire::mirror_log_request& asked) {
+  const auto found = logs.find(asked.log);
+  if (found == logs.end())
+    return fail(errc::topic_not_found);
+  auto& log = found->second;
+  auto& leader = nodes[log.leader];
+  if (!leader.is_up)
+    return fail(errc::forward_failed);
+  result<> done;
+  if (asked.verb == wire::mirror_log_verb::open) {
+    done = log.permit.open(asked.in_term, log.in_term, asked.revision);
+  } else if (asked.verb == wire::mirror_log_verb::seal) {
+    log.permit.seal(log.in_term, asked.revision);
+    const auto* known = leader.tables->table.find_topic(topic_of(asked.log));
+    if (known == nullptr || known->revision < asked.revision)
+      done = fail(errc::throttled);
+  } else if (asked.verb == wire::mirror_log_verb::trim) {
+    done = log.permit.is_open(log.in_term) ? log.trim(asked.offset, asked.overtaken)
+                                           : result<>{fail(errc::fenced)};
+  }
+  return done.map([&] { return log.state(); });
+}
+
+result<> model_cluster::append(std::size_t node, log_id log, const cluster::mirror_frame& frame) {
+  const auto found = logs.find(log);
+  if (found == logs.end() || found->second.leader != node)
+    return fail(errc::forward_failed);
+  if (!found->second.permit.is_open(found->second.in_term))
+    return fail(errc::fenced);
+  return found->second.copy(frame, *table_.find_topic(topic_of(log)));
+}
+
+void model_cluster::tick() {
+  for (std::size_t at = 0; at < node_count; ++at) {
+    auto& node = nodes[at];
+    if (!node.is_up || (at != meta_leader && world_.now_ms < node.frozen_until_ms))
+      continue;
+    node.current_ms = world_.now_ms;
+    if (std::exchange(node.tables, tables_) != tables_ || world_.one_in(15))
+      report(at);
+  }
+  for (std::uint32_t partition = 0; partition < partition_count; ++partition) {
+    auto* log = log_of(partition);
+    const auto* known = log != nullptr && nodes[log->leader].is_up ? row_at(log->leader) : nullptr;
+    if (known == nullptr || !log->has_open_transactions() || !cluster::checks_transactions(known) ||
+        known->step == wire::mirror_step::holding) // A held log takes no marker.
+      continue;
+    world_.require(row()->is_forked(), "a transaction of the source was aborted here", partition);
+    log->abort_open_transactions();
+  }
+}
+
+// -- groups ----------------------------------------------------------------------------------
+
+wire::mirror_groups_state
+model_cluster::change_groups(std::span<const wire::mirror_group_change> changes, bool is_takeover) {
+  wire::mirror_groups_state answer;
+  for (const auto& change : changes) {
+    auto& group = groups[change.group];
+    const bool was_own = group.origin.own;
+    const bool stores = cluster::apply_group_change(group.origin, change);
+    world_.note("group: verb, stored, own", change.verb, stores, group.origin.own);
+    world_.require(!stores || !was_own || change.verb == wire::mirror_group_verb::restore,
+                   "a copy has moved an own group", change.offsets.size());
+    if (!was_own && group.origin.own && !is_takeover) {
+      world_.count(counted::released_group);
+      world_.require(group.wanted_ms != 0, "a group became own though no client came", 0);
+      world_.require(change.offsets.empty() || source_.groups.at(change.group).members == 0,
+                     "a group reads on both sides", 0);
+    }
+    for (const auto& each : change.offsets) {
+      const auto* log = log_of(each.partition);
+      if (!stores || log == nullptr)
+        continue;
+      world_.require(each.offset <= std::max(log->end(), replaced_ends_[each.partition]),
+                     "a group's offset lies above the end of the log", each.offset);
+      group.offsets[each.partition] = each.offset;
+    }
+    if (group.origin.own)
+      answer.own.push_back(change.group);
+  }
+  for (const auto& [name, group] : groups)
+    if (!group.origin.own && world_.now_ms < group.wanted_ms + wanted_lasts_ms)
+      answer.wanted.push_back(name);
+  return answer;
+}
+
+} // namespace lance::sim::mirror
