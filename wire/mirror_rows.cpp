@@ -122,20 +122,20 @@ std::string mirror_text(std::string_view text, std::size_t bytes_max) {
 
 std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string_view topic) {
   const auto name = link.empty() ? std::string{"LINK"} : std::string{link};
-  const auto command = [&](const char* verb) {
+  const auto call_of = [&](const char* verb) {
     return "lnc mirror " + std::string{verb} + " " + name + " " +
            std::string{topic.empty() ? "TOPIC" : topic};
   };
-  const auto copy_or_keep = "copy the topic again with " + command("recopy") +
+  const auto copy_or_keep = "copy the topic again with " + call_of("recopy") +
                             ", which deletes its records here, or keep them with " +
-                            command("failover");
+                            call_of("failover");
   switch (cause) {
   case mirror_cause::none:
     break;
   case mirror_cause::unreachable:
     return "check that each node reaches the source's brokers; change the addresses with lnc "
            "mirror set " +
-           name + " --from HOST:PORT. If the source is lost, run " + command("failover");
+           name + " --from HOST:PORT. If the source is lost, run " + call_of("failover");
   case mirror_cause::login_refused:
     return "correct user, password, mechanism or certificate in the link's file in "
            "mirror.credentials_dir on each node; the next connection reads it";
@@ -159,7 +159,7 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
   case mirror_cause::not_listed:
     return "check that the source has the topic, and that the link's user may describe it. If it "
            "was deleted there, keep the copy with " +
-           command("failover");
+           call_of("failover");
   case mirror_cause::truncated:
     return "this cluster may have the only copy of the last records, so save them with lnc "
            "consume first; then " +
@@ -182,17 +182,17 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
            "pattern that begins with ! in lnc mirror set " +
            name + " --topics";
   case mirror_cause::still_written:
-    return "move these producers to this cluster, or stop them; " + command("cutover") +
+    return "move these producers to this cluster, or stop them; " + call_of("cutover") +
            " --force makes them fail at the source";
   case mirror_cause::no_fence:
     return "let the link's user create ACLs at the source, or stop all producers there and run " +
-           command("cutover") + " --fence none";
+           call_of("cutover") + " --fence none";
   case mirror_cause::open_transactions:
     return "wait until the transactions have ended, and stop a Flink job with a savepoint first; "
            "or abort them with " +
-           command("cutover") + " --abort-transactions ID";
+           call_of("cutover") + " --abort-transactions ID";
   case mirror_cause::needs_renumber:
-    return "run " + command("return") + " --renumber, which changes offsets";
+    return "run " + call_of("return") + " --renumber, which changes offsets";
   case mirror_cause::refused_by_source:
     return "remove the cause at the source, and repeat the command";
   case mirror_cause::timed_out:
