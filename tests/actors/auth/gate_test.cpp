@@ -129,6 +129,7 @@ const std::map<command, needs> table{
     {command::ask_mirror, needs::knowing},
     {command::report_mirror, needs::being_a_node},
     {command::update_mirror, needs::being_a_node},
+    {command::mirror_groups, needs::being_a_node},
     {command::offset_lookup, needs::any},
     {command::delete_records, needs::admin},
     {command::fetch_batches, needs::consume},
