@@ -26,6 +26,9 @@ struct client_login {
   friend bool operator==(const client_login&, const client_login&) = default;
 };
 
+/// A node's own connections have this identity. Those of clients all begin with their kind.
+inline constexpr const char* node_identity_name = "this node";
+
 struct caller {
   /// The names of a certificate come first, then groups, and the user last. A stranger has none.
   /// access_book::with_login() derives user and groups from `login`.

@@ -19,6 +19,10 @@ served_by who_serves(command code) noexcept {
   return what != nullptr ? what->node : served_by::receiver;
 }
 
+bool needs_caller(command code) noexcept {
+  return code == command::describe_access || code == command::change_access;
+}
+
 bool about_groups(command code) noexcept {
   const auto* what = find_operation(code);
   return what != nullptr && what->actor == served_at::groups;

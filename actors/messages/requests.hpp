@@ -27,6 +27,9 @@ namespace lance::actors {
                                            std::uint32_t group_logs) noexcept;
 /// Whether the actor of consumer groups serves it.
 [[nodiscard]] bool about_groups(wire::command code) noexcept;
+/// The handlers of these commands refuse a request without a caller, which may come from a node
+/// without authentication. So a node's own request, as of a mirror, has the node as its caller.
+[[nodiscard]] bool needs_caller(wire::command code) noexcept;
 
 /// An ingest frame as a batch; its pieces are the caller's to fill in.
 [[nodiscard]] incoming_batch batch_of(const wire::frame_header& header, wire::checksum_kind kind,

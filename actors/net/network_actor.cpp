@@ -356,7 +356,7 @@ void network_actor::serve_node(const inner_connection& what) {
     early_.push_back(what);
     return;
   }
-  static const auto node = std::make_shared<const caller>(caller{{"this node"}, true});
+  static const auto node = std::make_shared<const caller>(caller{{node_identity_name}, true});
   auto& fresh = free_connection();
   fresh.begin(home_lane().io(), what.socket->release());
   fresh.client.who = node;
@@ -771,7 +771,9 @@ void network_actor::hand_on(connection& from, const caf::actor& to, wire::comman
     from.refuse(errc::too_large, "a control request is at most 64 KiB long");
     return;
   }
-  const bool by_caller = judged(from, code) && !filtered_by_guard(from, code);
+  const bool is_node = from.client.who != nullptr && from.client.who->node;
+  const bool by_caller =
+      is_node ? needs_caller(code) : judged(from, code) && !filtered_by_guard(from, code);
   send(to, control_request{from.body_address(),
                            code,
                            {payload.begin(), payload.end()},

@@ -553,9 +553,13 @@ bool forward_actor::serve(arrival& what) {
     return true;
   }
   const auto code = wire::command_of(*header);
+  const auto& names = what.head.identities;
+  const bool is_node = !what.head.judged && names.size() == 1 && names[0] == node_identity_name;
+  auto who = is_node && needs_caller(code) ? std::make_shared<const caller>(caller{names, true})
+                                           : take_caller(what.head);
   send(about_groups(code) ? routes_.groups : routes_.metadata,
        control_request{
-           own_address(what.what), code, {payload.begin(), payload.end()}, take_caller(what.head)});
+           own_address(what.what), code, {payload.begin(), payload.end()}, std::move(who)});
   return true;
 }
 
