@@ -75,34 +75,61 @@ mirror_view::mirror_view(std::shared_ptr<const cluster::mirror_tables> tables,
     const auto* row = tables_->table.find_topic(name);
     if (row == nullptr)
       continue;
-    rows_.emplace(topic.id, row);
+    add_topic(topic.id, *row);
     for (std::uint32_t partition = 0; partition < topic.logs.size(); ++partition)
       logs_.emplace(topic.logs[partition], mirrored_log{row, partition});
-    // If a source names two topics with one id, the second one keeps the id of this cluster.
-    if (const auto id = wire::parse_topic_uuid(row->uuid);
-        id && topics_.emplace(*id, topic.id).second)
-      uuids_.emplace(topic.id, *id);
+  }
+}
+
+mirror_view::mirror_view(const std::shared_ptr<const mirror_view>& previous, topic_id topic,
+                         log_id log, mirrored_log added)
+    : tables_(previous->tables_), board_(previous->board_), base_(previous) {
+  if (previous->base_ != nullptr)
+    *this = *previous;
+  if (added.partition == 0)
+    add_topic(topic, *added.row);
+  logs_.emplace(log, added);
+}
+
+void mirror_view::add_topic(topic_id topic, const wire::mirror_topic& row) {
+  rows_.emplace(topic, &row);
+  // If a source names two topics with one id, the second one keeps the id of this cluster.
+  if (const auto id = wire::parse_topic_uuid(row.uuid); id && !topic_of(*id)) {
+    topics_.emplace(*id, topic);
+    uuids_.emplace(topic, *id);
   }
 }
 
 const wire::mirror_topic* mirror_view::row_of(topic_id topic) const noexcept {
-  const auto found = rows_.find(topic);
-  return found == rows_.end() ? nullptr : found->second;
+  for (const auto* layer : {this, base_.get()})
+    if (layer != nullptr)
+      if (const auto found = layer->rows_.find(topic); found != layer->rows_.end())
+        return found->second;
+  return nullptr;
 }
 
 mirrored_log mirror_view::find(log_id log) const noexcept {
-  const auto found = logs_.find(log);
-  return found == logs_.end() ? mirrored_log{} : found->second;
+  for (const auto* layer : {this, base_.get()})
+    if (layer != nullptr)
+      if (const auto found = layer->logs_.find(log); found != layer->logs_.end())
+        return found->second;
+  return {};
 }
 
 std::optional<std::array<std::byte, 16>> mirror_view::uuid_of(topic_id topic) const noexcept {
-  const auto found = uuids_.find(topic);
-  return found == uuids_.end() ? std::nullopt : std::optional{found->second};
+  for (const auto* layer : {this, base_.get()})
+    if (layer != nullptr)
+      if (const auto found = layer->uuids_.find(topic); found != layer->uuids_.end())
+        return found->second;
+  return std::nullopt;
 }
 
 std::optional<topic_id> mirror_view::topic_of(const std::array<std::byte, 16>& id) const noexcept {
-  const auto found = topics_.find(id);
-  return found == topics_.end() ? std::nullopt : std::optional{found->second};
+  for (const auto* layer : {this, base_.get()})
+    if (layer != nullptr)
+      if (const auto found = layer->topics_.find(id); found != layer->topics_.end())
+        return found->second;
+  return std::nullopt;
 }
 
 } // namespace lance::actors

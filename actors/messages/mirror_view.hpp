@@ -74,7 +74,16 @@ class mirror_view {
  public:
   mirror_view(std::shared_ptr<const cluster::mirror_tables> tables,
               std::shared_ptr<mirror_board> board);
+  /// Makes a view with one more log, without copying the tables. tables()->topics lacks the log.
+  /// The previous view's table has the row, and partition 0 brings the topic.
+  mirror_view(const std::shared_ptr<const mirror_view>& previous, topic_id topic, log_id log,
+              mirrored_log added);
 
+  /// Returns how many logs the view has beyond its tables.
+  [[nodiscard]] std::size_t added_logs() const noexcept { return base_ ? logs_.size() : 0; }
+  [[nodiscard]] std::size_t log_count() const noexcept {
+    return logs_.size() + (base_ ? base_->logs_.size() : 0);
+  }
   [[nodiscard]] const std::shared_ptr<const cluster::mirror_tables>& tables() const noexcept {
     return tables_;
   }
@@ -89,8 +98,11 @@ class mirror_view {
   topic_of(const std::array<std::byte, 16>& id) const noexcept;
 
  private:
+  void add_topic(topic_id topic, const wire::mirror_topic& row);
+
   std::shared_ptr<const cluster::mirror_tables> tables_;
   std::shared_ptr<mirror_board> board_;
+  std::shared_ptr<const mirror_view> base_; ///< With a base the maps have only the added logs.
   std::map<topic_id, const wire::mirror_topic*> rows_;
   std::map<log_id, mirrored_log> logs_;
   std::map<topic_id, std::array<std::byte, 16>> uuids_;

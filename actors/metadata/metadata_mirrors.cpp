@@ -165,6 +165,9 @@ metadata_actor::mirror_part::why_access_is_not_copied(const wire::mirror_link& l
   if (acls && !book->rules)
     return "--acls would lock you out, because this cluster has no rules yet: give yourself the "
            "right admin on all topics first (lnc acl)";
+  if (users && !book->rules)
+    return "--users would make each copied user an administrator, because this cluster has no "
+           "rules yet: give yourself the right admin on all topics first (lnc acl)";
   return {};
 }
 
@@ -365,6 +368,8 @@ void metadata_actor::mirror_part::change_next_topic(const update_ref& update) {
 }
 
 void metadata_actor::mirror_part::end_update(const update_ref& update) {
+  if (!update->asked.shapes.empty())
+    news_.catch_up();
   publish();
   note_running_nodes();
   for (const auto& topic : update->asked.asked)
@@ -432,12 +437,18 @@ void metadata_actor::mirror_part::publish() {
     actor_.send(routes.groups, message);
     actor_.send(routes.mirrors, message);
   }
-  if (const auto* view = news_.view())
+  const auto* view = news_.view();
+  if (view == nullptr) // The node never had a mirror.
+    return;
+  if (std::exchange(led_of_, view->tables()) != view->tables()) {
+    led_.clear();
     for (const auto& [name, topic] : view->tables()->topics)
       for (const auto log : topic.logs)
         if (actor_.leads(log))
-          duties.led.push_back(log);
-  std::ranges::sort(duties.led);
+          led_.push_back(log);
+    std::ranges::sort(led_);
+  }
+  duties.led = led_;
   for (std::uint32_t number = 0, count = actor_.group_logs(); number < count; ++number)
     duties.group_logs.push_back(group_log_at(number));
   if (auto news = news_.unless_told(std::move(duties)))
@@ -445,8 +456,17 @@ void metadata_actor::mirror_part::publish() {
 }
 
 void metadata_actor::mirror_part::led(log_id log) {
-  if (news_.view() != nullptr && news_.view()->find(log).row != nullptr)
-    publish();
+  if (news_.view() == nullptr || news_.view()->find(log).row == nullptr)
+    return;
+  const auto at = std::ranges::lower_bound(led_, log);
+  const bool was_led = at != led_.end() && *at == log;
+  if (was_led == actor_.leads(log))
+    return;
+  if (was_led)
+    led_.erase(at);
+  else
+    led_.insert(at, log);
+  publish();
 }
 
 void metadata_actor::mirror_part::disk_changed(bool is_short) {
@@ -464,6 +484,8 @@ void metadata_actor::mirror_part::tick() {
   reports_.prune(actor_.contents_.mirrors, actor_.contents_.topics, now_ns);
   std::erase_if(absent_ns_,
                 [&](const auto& each) { return now_ns > each.second + absent_name_lasts_ns; });
+  news_.catch_up();
+  led_of_ = nullptr; // A replica that has moved away ends its leadership without a message.
   publish();
 }
 

@@ -83,6 +83,8 @@ class metadata_actor::mirror_part {
   std::map<std::uint64_t, held_creation> held_; ///< The key is the cookie of the question.
   std::uint64_t last_cookie_ = 0;
   std::map<std::string, std::uint64_t> absent_ns_; ///< The source lacked each name at this time.
+  std::vector<log_id> led_; ///< This node leads these mirrored logs, which ascend.
+  std::shared_ptr<const cluster::mirror_tables> led_of_; ///< `led_` was made from these tables.
   bool is_disk_short_ = false;
 };
 

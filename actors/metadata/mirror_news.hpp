@@ -15,6 +15,10 @@ namespace lance::actors {
 
 class mirror_news {
  public:
+  /// A view with fewer logs is built again for each change. A larger one takes so many new logs
+  /// before that, since thousands of new topics would otherwise each copy all the others.
+  static constexpr std::size_t added_logs_max = 128;
+
   /// `tables` outlives this object.
   explicit mirror_news(const journal_contents& tables) : tables_(tables) {}
 
@@ -22,22 +26,29 @@ class mirror_news {
   /// topic or log. Other changes wait, so that one view serves many entries.
   [[nodiscard]] bool applied(const applied_entry& what);
   void tables_replaced() noexcept { is_outdated_ = true; }
+  /// Lets the tables of the next view have the new topics, logs and settings. The owner calls this
+  /// function each second.
+  void catch_up() noexcept { is_outdated_ = is_outdated_ || lags_; }
 
   /// Returns nothing if the previous message still holds, or if the node never had a mirror.
   [[nodiscard]] std::optional<mirrors_seen> next_view(bool tables_current);
   /// Returns nothing if the previous message had the same members.
   [[nodiscard]] std::optional<mirror_duties> unless_told(mirror_duties duties);
 
-  /// Returns the view that was sent last, or null.
+  /// Returns the newest view, or null.
   [[nodiscard]] const mirror_view* view() const noexcept { return view_.get(); }
   [[nodiscard]] mirror_board& board() const noexcept { return *board_; }
 
  private:
+  void add_log(const cluster::topic& topic, log_id log, std::uint32_t partition);
+
   const journal_contents& tables_;
   const std::shared_ptr<mirror_board> board_ = std::make_shared<mirror_board>();
   std::shared_ptr<const mirror_view> view_;
   std::optional<mirror_duties> told_;
   bool is_outdated_ = false;
+  bool lags_ = false;      ///< The view's tables lack topics, logs or settings.
+  bool is_untold_ = false; ///< The view has not been sent.
   bool was_current_ = false;
 };
 

@@ -41,8 +41,10 @@ caf::behavior mirror_actor::make_behavior() {
   };
   return {
       [this](const mirrors_seen& what) {
+        const bool has_news = seen_ == nullptr || seen_->tables() != what.view->tables();
         seen_ = what.view;
-        settle();
+        if (has_news)
+          settle();
       },
       [this](mirror_duties& what) {
         view_.set(std::move(what));

@@ -33,6 +33,35 @@ TEST_CASE("mirror news: a view is urgent for a new topic, and absent without mir
   CHECK(seen.view->row_of(id)->name == "orders");
 }
 
+TEST_CASE("mirror news: each of many new topics is in a view, and few views copy the tables") {
+  constexpr std::size_t count = 3 * actors::mirror_news::added_logs_max;
+  actors::journal_contents tables{cluster::metadata{}, cluster::consumer_offsets{}};
+  actors::mirror_news news{tables};
+  const auto apply = [&](const auto& entry) {
+    (void)news.applied(actors::apply_entry(tables, cluster::encode(entry)).value());
+  };
+  const auto name_of = [](std::size_t number) { return "t" + std::to_string(number); };
+  for (std::size_t number = 0; number < count; ++number)
+    apply(cluster::mirror_topic_kept{{.name = name_of(number), .link = "old", .revision = 1}});
+  auto view = news.next_view(true).value().view;
+  std::size_t copies = 0;
+  for (std::size_t number = 0; number < count; ++number) {
+    apply(tables.topics.plan_create({name_of(number)}, 1).value());
+    const auto next = news.next_view(true).value().view;
+    copies += next->tables() != view->tables() ? 1U : 0U;
+    view = next;
+    for (const auto known : {std::size_t{0}, number / 2, number}) {
+      const auto id = tables.topics.find(name_of(known))->id;
+      REQUIRE(view->row_of(id) != nullptr);
+      CHECK(view->find(cluster::log_of(id)).row == view->table().find_topic(name_of(known)));
+    }
+  }
+  CHECK(copies < actors::mirror_news::added_logs_max + 3);
+
+  news.catch_up();
+  CHECK(news.next_view(true).value().view->tables()->topics.size() == count);
+}
+
 TEST_CASE("mirror board: refused names are bounded, and taken once") {
   actors::mirror_board board;
   for (int name = 0; name < 200; ++name)
