@@ -284,12 +284,14 @@ void metadata_actor::node_part::report_upgrade() {
       actor_.clock_.steady_ns() - began_ns_ < patience)
     return;
   reported_upgrade_ = true;
-  const char* meaning = "the formats of the previous version are written, with all its features";
+  std::string meaning = "the formats of the previous version are written, with all its features";
   if (level < runtime::kafka_level)
     meaning = "Kafka's clients are refused, and so are new topics with a dot in their name";
   else if (level < runtime::acl_level)
     meaning = "ACLs are stored as coarser rules, and some topic settings and subscriptions are "
               "refused";
+  if (level < runtime::mirrors_level)
+    meaning += "; mirrors cannot be created";
   runtime::log(
       log_level::info, "upgrade_not_finished",
       {{"formats", level}, {"meaning", meaning}, {"command", "lnc cluster upgrade --finish"}});

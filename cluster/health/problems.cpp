@@ -515,6 +515,8 @@ void unfinished_upgrade(const health_facts& facts, std::vector<finding>& to) {
   else if (status.formats < runtime::acl_level)
     what_waits = "ACLs are stored as coarser rules, and some topic settings and subscriptions are "
                  "refused";
+  if (status.newest_formats >= runtime::mirrors_level && status.formats < runtime::mirrors_level)
+    what_waits += "; mirrors cannot be created";
   if (status.formats < status.newest_formats && status.newest_formats >= runtime::kafka_level)
     to.push_back(
         advice(about_nodes("upgrade_not_finished", "upgrade not finished: until then " + what_waits,

@@ -72,6 +72,8 @@ TEST_CASE("an unfinished upgrade is advice that names what waits for it") {
   CHECK_FALSE(of_level_4[0].degraded);
   CHECK(says(of_level_4[0].problem, "the formats of the previous version are written"));
   CHECK_FALSE(says(of_level_4[0].problem, "refused"));
+  CHECK(says(of_level_4[0].problem, "mirrors cannot be created"));
+  CHECK_FALSE(says(of_level_3[0].problem, "mirrors"));
 }
 
 TEST_CASE("a new cluster is proposed only after ten minutes without a majority") {
