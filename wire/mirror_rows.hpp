@@ -175,7 +175,7 @@ struct mirror_trouble {
 /// The operator gave these options to the running or the last operation.
 struct mirror_order {
   bool failover = false;
-  bool fence = true;
+  bool fence = true; ///< Without this option the link creates no fence, and lifts none unasked.
   bool force = false;
   bool with_groups = false;
   bool renumber = false;
@@ -200,7 +200,8 @@ struct mirror_fork {
   std::int64_t complete_ms = 0; ///< All records that were acknowledged before this time are here.
   std::int64_t parted = -1;     ///< A truncation or a renumbering parted the logs at this offset.
   std::int64_t returned = -1;   ///< Batches below this offset may lack an epoch of the source.
-  std::int64_t return_base = -1; ///< The source had this end when a return began.
+  std::int64_t return_base = -1;    ///< The source had this end when a return began.
+  std::int32_t returned_epoch = -1; ///< The source had reached `returned` in this leader epoch.
   static void layout(auto& self, auto& io) {
     io("fork", self.fork);
     io("stable", self.stable);
@@ -209,6 +210,7 @@ struct mirror_fork {
     io("parted", self.parted);
     io("returned", self.returned);
     io("return_base", self.return_base);
+    io("returned_epoch", self.returned_epoch);
   }
   friend bool operator==(const mirror_fork&, const mirror_fork&) = default;
 };

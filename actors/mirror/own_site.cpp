@@ -306,7 +306,9 @@ own_site::change_groups(const std::string& link,
 }
 
 cluster::mirror_result<std::vector<wire::mirror_offset>>
-own_site::group_offsets(const std::string& topic) {
+own_site::group_offsets_in(std::span<const std::string> topics) {
+  if (topics.empty())
+    return std::vector<wire::mirror_offset>{};
   const auto groups = client::groups{options_}.list();
   if (!groups)
     return site_failure(groups.error());
@@ -321,7 +323,8 @@ own_site::group_offsets(const std::string& topic) {
             failed = answer.error();
         } else if (auto group = wire::decode_group_description(*answer)) {
           for (auto& each : group->partitions)
-            if (each.topic == topic && (each.committed_record || each.committed))
+            if (std::ranges::binary_search(topics, each.topic) &&
+                (each.committed_record || each.committed))
               found.emplace_back((*groups)[at].name, std::move(each));
         } else {
           failed = client::refuse(errc::bad_frame, "the reply cannot be decoded").value();
@@ -338,7 +341,7 @@ own_site::group_offsets(const std::string& topic) {
                             : record_at(each.log, *each.committed);
     if (!record)
       return tl::unexpected{record.error()};
-    offsets.push_back({group, topic, each.partition, *record, each.metadata});
+    offsets.push_back({group, each.topic, each.partition, *record, each.metadata});
   }
   return offsets;
 }

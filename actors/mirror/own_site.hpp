@@ -48,7 +48,11 @@ class own_site final : public cluster::mirror_site {
   change_groups(const std::string& link,
                 std::span<const wire::mirror_group_change> changes) override;
   cluster::mirror_result<std::vector<wire::mirror_offset>>
-  group_offsets(const std::string& topic) override;
+  group_offsets(const std::string& topic) override {
+    return group_offsets_in({&topic, 1});
+  }
+  cluster::mirror_result<std::vector<wire::mirror_offset>>
+  group_offsets_in(std::span<const std::string> topics) override;
   cluster::mirror_result<>
   import_transactions(std::span<const wire::imported_transaction> transactions) override;
 

@@ -11,6 +11,11 @@ namespace {
 /// A blank batch takes up to 2^31 offsets, so a real gap needs far fewer batches than this.
 constexpr int history_blanks_max = 256;
 
+// A lower epoch in the answer means that the source has no batch of the tail's epoch.
+bool history_lacks_epoch(const copied_tail& tail, const source_epoch_end& answer) noexcept {
+  return !tail.is_returned && answer.epoch >= 0 && answer.epoch < tail.epoch;
+}
+
 // Returns the end of the last batch whose epoch is at most `epoch`. Epochs ascend within a log.
 mirror_result<std::int64_t> history_end_of(mirror_site& site, log_id log, site_extent extent,
                                            std::int64_t returned, std::int32_t epoch) {
@@ -52,32 +57,63 @@ mirror_result<copied_tail> find_copied_tail(mirror_site& site, log_id log, site_
   return copied_tail{.is_new = end == 0};
 }
 
+mirror_result<copied_tail> find_checked_tail(mirror_site& site, log_id log, site_extent extent,
+                                             const wire::mirror_topic& row,
+                                             std::uint32_t partition) {
+  const auto returned = returned_end(row, partition);
+  auto tail = find_copied_tail(site, log, extent, returned);
+  if (tail && tail->epoch < 0 && returned > 0) {
+    tail->epoch = row.partitions[partition].returned_epoch;
+    tail->end = returned;
+    tail->is_returned = true;
+  }
+  return tail;
+}
+
 bool is_truncated(const copied_tail& tail, const source_epoch_end& answer) noexcept {
-  // A lower epoch in the answer means that the source has no batch of the tail's epoch.
-  return answer.end >= 0 &&
-         (answer.end < tail.end || (answer.epoch >= 0 && answer.epoch < tail.epoch));
+  return answer.end >= 0 && (answer.end < tail.end || history_lacks_epoch(tail, answer));
 }
 
 mirror_results<std::int64_t> find_partings(mirror_source& source, mirror_site& site,
                                            const wire::mirror_topic& row,
                                            const std::vector<log_id>& logs) {
-  mirror_results<std::int64_t> partings(logs.size(), std::int64_t{-1});
-  const auto extents = site.extents(logs);
+  const copied_topic topic{&row, logs};
+  return std::move(find_partings(source, site, std::span{&topic, 1}).front());
+}
+
+std::vector<mirror_results<std::int64_t>> find_partings(mirror_source& source, mirror_site& site,
+                                                        std::span<const copied_topic> topics) {
+  struct checked_log {
+    std::size_t topic = 0;
+    site_extent extent{};
+    copied_tail tail{};
+  };
+  std::vector<mirror_results<std::int64_t>> partings;
+  partings.reserve(topics.size());
   std::vector<source_epoch> asked;
-  std::vector<copied_tail> tails;
-  for (std::uint32_t at = 0; at < logs.size(); ++at) {
-    if (!extents[at]) {
-      partings[at] = tl::unexpected{wire::mirror_trouble{
-          wire::mirror_cause::local_failure,
-          "partition " + std::to_string(at) + " of this cluster does not tell its end"}};
-      continue;
-    }
-    const auto tail = find_copied_tail(site, logs[at], *extents[at], returned_end(row, at));
-    if (!tail) {
-      partings[at] = tl::unexpected{tail.error()};
-    } else if (tail->epoch >= 0) {
-      asked.push_back({{row.name, at}, tail->epoch});
-      tails.push_back(*tail);
+  std::vector<checked_log> checked;
+  for (const auto& [row, logs] : topics) {
+    auto& found = partings.emplace_back(logs.size(), std::int64_t{-1});
+    const auto extents = site.extents(logs);
+    for (std::uint32_t at = 0; at < logs.size(); ++at) {
+      if (!extents[at]) {
+        found[at] = tl::unexpected{wire::mirror_trouble{
+            wire::mirror_cause::local_failure,
+            "partition " + std::to_string(at) + " of this cluster does not tell its end"}};
+        continue;
+      }
+      auto extent = *extents[at];
+      if (row->is_forked())
+        extent.end =
+            at < row->partitions.size() ? std::min(extent.end, row->partitions[at].fork) : 0;
+      const auto tail = find_checked_tail(site, logs[at], extent, *row, at);
+      if (!tail) {
+        found[at] = tl::unexpected{tail.error()};
+      } else if (tail->epoch >= 0 && (!row->is_forked() || tail->end <= extent.end)) {
+        // After a compaction here, the batch that has the last offset may lie behind the fork.
+        asked.push_back({{row->name, at}, tail->epoch});
+        checked.push_back({partings.size() - 1, extent, *tail});
+      }
     }
   }
   if (asked.empty())
@@ -86,15 +122,16 @@ mirror_results<std::int64_t> find_partings(mirror_source& source, mirror_site& s
   for (std::size_t i = 0; i < asked.size(); ++i) {
     const auto at = asked[i].at.partition;
     const auto& answer = answers[i];
-    if (!answer) {
-      partings[at] = tl::unexpected{answer.error()};
-    } else if (answer->epoch >= 0 && answer->epoch < tails[i].epoch) {
-      partings[at] =
-          history_end_of(site, logs[at], *extents[at], returned_end(row, at), answer->epoch)
-              .map([&](std::int64_t end) { return std::min(end, answer->end); });
-    } else if (is_truncated(tails[i], *answer)) {
-      partings[at] = answer->end;
-    }
+    const auto& topic = topics[checked[i].topic];
+    auto& parting = partings[checked[i].topic][at];
+    if (!answer)
+      parting = tl::unexpected{answer.error()};
+    else if (history_lacks_epoch(checked[i].tail, *answer))
+      parting = history_end_of(site, topic.logs[at], checked[i].extent,
+                               returned_end(*topic.row, at), answer->epoch)
+                    .map([&](std::int64_t end) { return std::min(end, answer->end); });
+    else if (is_truncated(checked[i].tail, *answer))
+      parting = answer->end;
   }
   return partings;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -17,20 +18,36 @@ struct copied_tail {
   std::int64_t end = 0;
   std::int64_t appended_ms = 0;
   bool is_new = false; ///< The log never had a record.
+  /// A return has left the source at `end`. The last batch there may be older than `epoch`.
+  bool is_returned = false;
 };
 
 /// Reads backwards from `extent.end`. Batches below `returned` count as not from the source.
 [[nodiscard]] mirror_result<copied_tail>
 find_copied_tail(mirror_site& site, log_id log, site_extent extent, std::int64_t returned);
 
+/// Does the same with the row's `returned`, which is the tail until a later batch has an epoch.
+[[nodiscard]] mirror_result<copied_tail> find_checked_tail(mirror_site& site, log_id log,
+                                                           site_extent extent,
+                                                           const wire::mirror_topic& row,
+                                                           std::uint32_t partition);
+
 /// Returns true if the source's answer for the tail's epoch shows that it has lost the tail.
 [[nodiscard]] bool is_truncated(const copied_tail& tail, const source_epoch_end& answer) noexcept;
 
 /// Returns for each partition the offset at which the logs part, or -1 where they do not. The
-/// source needs a catalog of the topic.
+/// source needs a catalog of the topic. A forked log is compared up to its fork.
 [[nodiscard]] mirror_results<std::int64_t> find_partings(mirror_source& source, mirror_site& site,
                                                          const wire::mirror_topic& row,
                                                          const std::vector<log_id>& logs);
+
+struct copied_topic {
+  const wire::mirror_topic* row = nullptr;
+  std::span<const log_id> logs{};
+};
+/// Does the same for several topics, with one call to the source.
+[[nodiscard]] std::vector<mirror_results<std::int64_t>>
+find_partings(mirror_source& source, mirror_site& site, std::span<const copied_topic> topics);
 
 /// Returns mirror_fork::returned of a partition, or -1.
 [[nodiscard]] std::int64_t returned_end(const wire::mirror_topic& row,

@@ -186,9 +186,9 @@ void open_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
 }
 
 void read_fetched_tail(fetch_context& with, fetch_partition& part) {
-  const auto tail = find_copied_tail(
-      with.site, part.shown.log, {.start = part.cursor->start, .end = part.cursor->next},
-      returned_end(with.row_of(part), part.shown.progress.partition));
+  const auto tail = find_checked_tail(with.site, part.shown.log,
+                                      {.start = part.cursor->start, .end = part.cursor->next},
+                                      with.row_of(part), part.shown.progress.partition);
   if (tail) {
     part.cursor->tail = *tail;
     return;

@@ -245,15 +245,13 @@ void group_course::state::release_without_source(const mirror_tables& tables) {
   if (!has_own_topic)
     return;
   auto candidates = wanted;
-  for (const auto& topic : open_topics) {
-    const auto offsets = site.group_offsets(topic);
-    if (!offsets)
-      return note("groups", offsets.error());
-    for (const auto& each : *offsets)
-      candidates.erase(each.group);
-    if (candidates.empty())
-      return;
-  }
+  const auto offsets = site.group_offsets_in(open_topics);
+  if (!offsets)
+    return note("groups", offsets.error());
+  for (const auto& each : *offsets)
+    candidates.erase(each.group);
+  if (candidates.empty())
+    return;
   std::vector<wire::mirror_group_change> changes;
   changes.reserve(candidates.size());
   for (const auto& [name, since_ns] : candidates)

@@ -64,14 +64,14 @@ mirror_result<> release_groups(const std::string& link, std::span<const std::str
     return tables->table.link_of_group(group) == settings;
   };
   std::set<std::string> readers;
-  for (const auto& topic : topics) {
-    const auto offsets = site.group_offsets(topic);
-    if (!offsets)
-      return tl::unexpected{offsets.error()};
-    for (const auto& each : *offsets)
-      if (is_of_link(each.group))
-        readers.insert(each.group);
-  }
+  std::vector<std::string> ascending{topics.begin(), topics.end()};
+  std::ranges::sort(ascending);
+  const auto offsets = site.group_offsets_in(ascending);
+  if (!offsets)
+    return tl::unexpected{offsets.error()};
+  for (const auto& each : *offsets)
+    if (is_of_link(each.group))
+      readers.insert(each.group);
   if (source != nullptr) {
     auto listed = source->groups();
     if (!listed)

@@ -98,6 +98,18 @@ class mirror_site {
   /// Returns the offsets of all groups in this topic.
   [[nodiscard]] virtual mirror_result<std::vector<wire::mirror_offset>>
   group_offsets(const std::string& topic) = 0;
+  /// Does the same for several topics, which ascend. A real site reads each group only once.
+  [[nodiscard]] virtual mirror_result<std::vector<wire::mirror_offset>>
+  group_offsets_in(std::span<const std::string> topics) {
+    std::vector<wire::mirror_offset> all;
+    for (const auto& topic : topics) {
+      auto some = group_offsets(topic);
+      if (!some)
+        return some;
+      all.insert(all.end(), some->begin(), some->end());
+    }
+    return all;
+  }
   /// Shortens long ids, and returns when all are stored.
   [[nodiscard]] virtual mirror_result<>
   import_transactions(std::span<const wire::imported_transaction> transactions) = 0;

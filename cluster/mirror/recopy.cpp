@@ -82,6 +82,22 @@ mirror_result<> store_next_row(mirror_site& site, wire::mirror_topic row,
                             " was not stored: " + answer->refused.front().trouble.detail);
 }
 
+mirror_result<> lift_fence(const wire::mirror_topic& row, mirror_source& source,
+                           mirror_site& site) {
+  if (!row.fenced)
+    return {};
+  const auto answer = site.update({.link = row.link, .asked = {row.name}});
+  if (!answer)
+    return tl::unexpected{answer.error()};
+  if (answer->standings.empty() || answer->standings.front().revision != row.revision)
+    return return_trouble(wire::mirror_cause::local_failure,
+                          "the row of " + row.name + " has changed");
+  const auto fence = fence_of(row.name);
+  auto lifted = source.delete_acls({&fence, 1});
+  return lifted || lifted.error().cause == wire::mirror_cause::no_fence ? mirror_result<>{}
+                                                                        : lifted;
+}
+
 mirror_result<std::vector<wire::mirror_offset>>
 offsets_of_own_groups(mirror_site& site, const wire::mirror_topic& row) {
   auto offsets = site.group_offsets(row.name);
@@ -156,12 +172,9 @@ mirror_result<> recopy_replace(const wire::mirror_topic& row, mirror_source& sou
   const auto base = recopy_next_base(row, *there);
   if (!base)
     return tl::unexpected{base.error()};
-  if (row.fenced) {
-    const auto fence = fence_of(row.name);
-    if (auto lifted = source.delete_acls({&fence, 1});
-        !lifted && lifted.error().cause != wire::mirror_cause::no_fence)
+  if (row.order.fence)
+    if (auto lifted = lift_fence(row, source, site); !lifted)
       return lifted;
-  }
   const auto deleted = site.update({.link = row.link, .replaced = {row.name}});
   if (!deleted)
     return tl::unexpected{deleted.error()};

@@ -12,6 +12,10 @@ namespace lance::cluster {
 /// Stores the row as its next revision, after the saved offsets. Errors: local_failure.
 [[nodiscard]] mirror_result<> store_next_row(mirror_site& site, wire::mirror_topic row,
                                              std::vector<wire::mirror_offset> saved = {});
+/// Lifts the link's fence, if it has one. The row is confirmed first, so a replaced leader of
+/// `__meta` fails with local_failure.
+[[nodiscard]] mirror_result<> lift_fence(const wire::mirror_topic& row, mirror_source& source,
+                                         mirror_site& site);
 /// Returns the offsets in the topic of the groups that no copy of the link keeps up to date.
 [[nodiscard]] mirror_result<std::vector<wire::mirror_offset>>
 offsets_of_own_groups(mirror_site& site, const wire::mirror_topic& row);

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "cluster/mirror/fetch_history.hpp"
 #include "cluster/mirror/recopy.hpp"
 #include "runtime/log.hpp"
 
@@ -110,10 +111,8 @@ mirror_result<std::uint64_t> return_job::send(const wire::mirror_standing& stand
       return tl::unexpected{target.error()};
     if (const auto resumed = sender_->resume(*std::move(target)); !resumed)
       return tl::unexpected{resumed.error()};
-    if (const auto fence = fence_of(row_.name); row_.fenced)
-      if (const auto lifted = source_.delete_acls({&fence, 1});
-          !lifted && lifted.error().cause != wire::mirror_cause::no_fence)
-        return tl::unexpected{lifted.error()};
+    if (const auto lifted = lift_fence(row_, source_, site_); !lifted)
+      return tl::unexpected{lifted.error()};
     needs_resume_ = false;
   }
   if (row_.step == wire::mirror_step::holding && !standing.replicas_know) {
@@ -216,8 +215,19 @@ mirror_result<> return_job::finish() {
   const auto target = find_return_target(source_, row_, logs_.size());
   if (!target)
     return tl::unexpected{target.error()};
+  // Equal ends do not prove equal records: the source may have been truncated and written again.
+  // The fetcher finds a later truncation by the epochs of `target`.
+  const auto partings = find_partings(source_, site_, row_, logs_);
   auto next = row_;
   for (std::uint32_t at = 0; at < logs_.size(); ++at) {
+    if (!partings[at])
+      return tl::unexpected{partings[at].error()};
+    const auto parted = *partings[at];
+    if (parted >= 0 && !row_.order.renumber)
+      return return_trouble(wire::mirror_cause::needs_renumber,
+                            partition_text({row_.name, at}) +
+                                " has other records at the source from offset " +
+                                std::to_string(parted) + " on, below its fork");
     const auto end = sender_->source_end(at);
     if (target->ends[at] != end)
       return return_trouble(
@@ -226,9 +236,12 @@ mirror_result<> return_job::finish() {
           partition_text({row_.name, at}) + " ends at offset " + std::to_string(target->ends[at]) +
               " at the source, but the returned records at " + std::to_string(end));
     auto& place = next.partitions[at];
-    place = row_.order.renumber
-                ? wire::mirror_fork{.parted = std::min(place.fork, place.return_base)}
-                : wire::mirror_fork{.parted = place.parted, .returned = end};
+    if (row_.order.renumber)
+      place = {.parted = std::min(parted < 0 ? place.fork : parted, place.return_base)};
+    else
+      place = {.parted = place.parted,
+               .returned = end,
+               .returned_epoch = target->topic.partitions[at].epoch};
   }
   auto offsets = offsets_of_own_groups(site_, row_);
   if (!offsets)

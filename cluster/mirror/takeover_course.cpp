@@ -45,7 +45,7 @@ struct takeover_course::state {
   void note_fences(std::vector<takeover_topic> topics);
   void lift_stray_fences(const mirror_tables& tables);
   void watch(const mirror_tables& tables);
-  void fence_after_failover(std::vector<takeover_topic> topics);
+  void fence_own(std::vector<takeover_topic> topics);
 };
 
 // Keeps the topics whose rows are the newest ones, so that old tables cause no call to the source.
@@ -96,9 +96,9 @@ void takeover_course::state::note_fences(std::vector<takeover_topic> topics) {
 // Besides doubtful fences, this lifts those of topics that a fetcher has stopped in a cut-over.
 void takeover_course::state::lift_stray_fences(const mirror_tables& tables) {
   auto topics = rows_with(tables, [this](const wire::mirror_topic& row) {
-    return row.fenced
-               ? row.state == wire::mirror_state::stopped && row.step == wire::mirror_step::none
-               : doubtful.contains(row.name);
+    return row.fenced ? row.order.fence && row.state == wire::mirror_state::stopped &&
+                            row.step == wire::mirror_step::none
+                      : doubtful.contains(row.name);
   });
   confirm(topics);
   if (topics.empty())
@@ -133,32 +133,41 @@ void takeover_course::state::watch(const mirror_tables& tables) {
   if (topics.empty())
     return;
   const auto catalog = source.catalog(names);
-  std::vector<takeover_topic> unfenced;
+  std::vector<takeover_topic> listed;
+  std::vector<const source_topic*> asked;
   for (auto& topic : topics) {
-    const auto& row = topic.row;
-    const auto there = find_source_topic(catalog, row);
-    if (!there) {
-      if (there.error().cause == wire::mirror_cause::not_listed ||
-          there.error().cause == wire::mirror_cause::recreated)
-        excess[row.name] = 0;
-      continue;
+    const auto there = find_source_topic(catalog, topic.row);
+    if (there) {
+      asked.push_back(*there);
+      listed.push_back(std::move(topic));
+    } else if (there.error().cause == wire::mirror_cause::not_listed ||
+               there.error().cause == wire::mirror_cause::recreated) {
+      excess[topic.row.name] = 0;
     }
-    if (const auto ends = source_offsets_of(source, **there, source_position::watermark)) {
-      std::uint64_t beyond = 0;
-      for (std::size_t at = 0; at < ends->size(); ++at) {
-        const auto fork =
-            std::max<std::int64_t>(at < row.partitions.size() ? row.partitions[at].fork : 0, 0);
-        beyond += static_cast<std::uint64_t>(std::max((*ends)[at], fork) - fork);
-      }
-      excess[row.name] = beyond;
-    }
-    if (row.order.failover && row.order.fence)
-      unfenced.push_back(std::move(topic));
   }
-  fence_after_failover(std::move(unfenced));
+  const auto ends = source_offsets_of(source, asked, source_position::watermark);
+  for (std::size_t i = 0; i < listed.size(); ++i) {
+    if (!ends[i])
+      continue;
+    const auto& row = listed[i].row;
+    std::uint64_t beyond = 0;
+    for (std::size_t at = 0; at < ends[i]->size(); ++at) {
+      const auto fork =
+          std::max<std::int64_t>(at < row.partitions.size() ? row.partitions[at].fork : 0, 0);
+      beyond += static_cast<std::uint64_t>(std::max((*ends[i])[at], fork) - fork);
+    }
+    excess[row.name] = beyond;
+  }
+  std::erase_if(listed, [](const takeover_topic& topic) {
+    return !topic.row.order.fence || (!topic.row.order.failover && !topic.row.fenced);
+  });
+  fence_own(std::move(listed));
 }
 
-void takeover_course::state::fence_after_failover(std::vector<takeover_topic> topics) {
+// A source that returns after a fail-over gets its fence here. So does one whose fence is gone: a
+// replaced leader of `__meta` may have lifted it after the next cut-over, since no source can
+// refuse that request.
+void takeover_course::state::fence_own(std::vector<takeover_topic> topics) {
   takeover_fences fences{source};
   std::erase_if(topics, [&](const takeover_topic& topic) {
     return fences.exists(topic.row.name).value_or(true);

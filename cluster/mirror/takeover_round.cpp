@@ -39,11 +39,59 @@ bool takeover_checks_fence(const wire::mirror_topic& row) noexcept {
   return row.order.fence && !runtime::planted(runtime::plant::mirror_end_before_fence);
 }
 
+// Returns the row with its forks, in the state `own`.
+mirror_result<wire::mirror_topic>
+takeover_own_row(wire::mirror_topic own, std::span<const result<wire::mirror_log_state>> sealed) {
+  own.state = wire::mirror_state::own;
+  own.trouble = {};
+  own.partitions.resize(sealed.size());
+  own.aborted.clear();
+  own.aborted_count = 0;
+  for (std::uint32_t at = 0; at < sealed.size(); ++at) {
+    if (!sealed[at])
+      return takeover_log_failed(at, sealed[at].error().code);
+    own.partitions[at].fork = sealed[at]->end;
+    own.partitions[at].stable = sealed[at]->stable;
+    own.partitions[at].source_end = -1;
+    own.partitions[at].complete_ms = 0;
+    own.aborted_count += sealed[at]->open_count;
+    for (const auto& open : sealed[at]->open)
+      if (own.aborted.size() < wire::mirror_transactions_max)
+        own.aborted.push_back({at, open.producer, open.first_offset});
+  }
+  return own;
+}
+
+template <class Test>
+std::vector<takeover_topic*> takeover_listed(std::vector<takeover_topic>& topics, Test test) {
+  std::vector<takeover_topic*> found;
+  for (auto& topic : topics)
+    if (topic.there && test(topic))
+      found.push_back(&topic);
+  return found;
+}
+
+void takeover_read_ends(mirror_source& source, const std::vector<takeover_topic*>& topics,
+                        offsets_by_topic (*ends_of)(mirror_source&, source_topics)) {
+  std::vector<const source_topic*> asked;
+  asked.reserve(topics.size());
+  for (const auto* topic : topics)
+    asked.push_back(*topic->there);
+  auto ends = ends_of(source, asked);
+  for (std::size_t at = 0; at < topics.size(); ++at)
+    topics[at]->ends = std::move(ends[at]);
+}
+
 } // namespace
 
 void takeover_round::fail_over(std::vector<takeover_topic>& topics) {
-  for (const auto& topic : topics) {
-    auto row = seal(topic.row);
+  std::vector<takeover_topic*> all;
+  all.reserve(topics.size());
+  for (auto& topic : topics)
+    all.push_back(&topic);
+  seal(all);
+  for (auto& topic : topics) {
+    auto& row = topic.sealed;
     if (!row)
       continue;
     const auto progress = site_.progress(row->name);
@@ -71,20 +119,22 @@ void takeover_round::cut_over(std::vector<takeover_topic>& topics) {
   for (const auto& topic : topics)
     names.push_back(topic.row.name);
   const auto catalog = source_.catalog(names);
+  for (auto& topic : topics)
+    topic.there = find_source_topic(catalog, topic.row);
+  look(topics);
   for (auto& topic : topics) {
-    const auto done =
-        find_source_topic(catalog, topic.row).and_then([&](const source_topic* there) {
-          switch (topic.row.step) {
-          case mirror_step::quieting:
-            return quiet(topic, *there);
-          case mirror_step::fencing:
-            return fence(topic, *there);
-          case mirror_step::draining:
-            return drain(topic, *there);
-          default:
-            return stop(topic, *there);
-          }
-        });
+    const auto done = topic.there.and_then([&](const source_topic* there) {
+      switch (topic.row.step) {
+      case mirror_step::quieting:
+        return quiet(topic, *there);
+      case mirror_step::fencing:
+        return fence(topic, *there);
+      case mirror_step::draining:
+        return drain(topic, *there);
+      default:
+        return stop(topic, *there);
+      }
+    });
     if (!done)
       wait_or_fail(topic.row, done.error());
   }
@@ -99,6 +149,44 @@ void takeover_round::cut_over(std::vector<takeover_topic>& topics) {
   finish(&source_);
 }
 
+// Each question goes to the source once for all topics. The order matters: the ends are final only
+// if they are read after the fences were seen, and the epochs are checked after the ends.
+void takeover_round::look(std::vector<takeover_topic>& topics) {
+  using wire::mirror_step;
+  seal(takeover_listed(
+      topics, [](const takeover_topic& topic) { return topic.row.step == mirror_step::stopping; }));
+  const auto settling = takeover_listed(topics, [](const takeover_topic& topic) {
+    return topic.row.step == mirror_step::draining ||
+           (topic.row.step == mirror_step::stopping && topic.sealed);
+  });
+  // `fences_` keeps the answers of the brokers, by which drain() and stop() then judge.
+  for (const auto* topic : settling)
+    if (takeover_checks_fence(topic->row))
+      (void)fences_.holds(**topic->there);
+  looked_ns_ = site_.steady_ns();
+  looked_ms_ = site_.wall_ms();
+  takeover_read_ends(source_,
+                     takeover_listed(topics,
+                                     [](const takeover_topic& topic) {
+                                       return topic.row.step == mirror_step::quieting &&
+                                              topic.nodes_know;
+                                     }),
+                     source_ends_of);
+  takeover_read_ends(source_, settling, settled_ends_of);
+
+  const auto stopping = takeover_listed(topics, [](const takeover_topic& topic) {
+    return topic.row.step == mirror_step::stopping && topic.sealed &&
+           !runtime::planted(runtime::plant::mirror_epoch_unchecked);
+  });
+  std::vector<copied_topic> copied;
+  copied.reserve(stopping.size());
+  for (const auto* topic : stopping)
+    copied.push_back({&topic->row, *logs_of(topic->row)});
+  auto partings = find_partings(source_, site_, copied);
+  for (std::size_t at = 0; at < stopping.size(); ++at)
+    stopping[at]->partings = std::move(partings[at]);
+}
+
 mirror_result<> takeover_round::quiet(takeover_topic& topic, const source_topic& there) {
   auto& memory = *topic.memory;
   // A cut-over that cannot fence fails before it has made producers wait for long.
@@ -107,16 +195,15 @@ mirror_result<> takeover_round::quiet(takeover_topic& topic, const source_topic&
       return tl::unexpected{exists.error()};
   if (!topic.nodes_know)
     return takeover_waits("a node of this cluster has not confirmed that it forwards no more");
-  auto ends = source_ends_of(source_, there);
+  auto& ends = topic.ends;
   if (!ends)
     return tl::unexpected{ends.error()};
-  const auto now = site_.steady_ns();
   if (*ends != memory.ends) {
     if (!memory.ends.empty() && !memory.sequences)
       memory.sequences = source_sequences_of(source_, there);
     memory.ends = std::move(*ends);
     memory.ends_ns = site_.steady_ns();
-  } else if (now - memory.ends_ns >= takeover_quiet_ns) {
+  } else if (looked_ns_ - memory.ends_ns >= takeover_quiet_ns) {
     go_to(topic.row, wire::mirror_step::fencing);
     return {};
   }
@@ -170,7 +257,7 @@ mirror_result<> takeover_round::drain(takeover_topic& topic, const source_topic&
   if (takeover_checks_fence(row))
     if (auto holds = fences_.holds(there); !holds)
       return holds;
-  const auto ends = settled_ends_of(source_, there);
+  const auto& ends = topic.ends;
   if (!ends && ends.error().cause == wire::mirror_cause::open_transactions) {
     if (auto aborted = abort_named(row); !aborted)
       return aborted;
@@ -193,15 +280,14 @@ mirror_result<> takeover_round::drain(takeover_topic& topic, const source_topic&
 }
 
 mirror_result<> takeover_round::stop(takeover_topic& topic, const source_topic& there) {
-  auto row = seal(topic.row);
+  auto& row = topic.sealed;
   if (!row)
     return tl::unexpected{row.error()};
-  const auto now_ms = site_.wall_ms();
   if (!runtime::planted(runtime::plant::mirror_end_before_fence)) {
     if (row->order.fence)
       if (auto holds = fences_.holds(there); !holds)
         return holds;
-    const auto ends = settled_ends_of(source_, there);
+    const auto& ends = topic.ends;
     if (!ends)
       return tl::unexpected{ends.error()};
     if (!std::ranges::equal(*ends, row->partitions, {}, {}, &wire::mirror_fork::fork))
@@ -210,18 +296,17 @@ mirror_result<> takeover_round::stop(takeover_topic& topic, const source_topic& 
                                "the source has taken records while the logs were being sealed"}};
   }
   // Equal ends do not prove equal records: the source may have been truncated and written again.
-  if (!runtime::planted(runtime::plant::mirror_epoch_unchecked))
-    for (const auto& parted : find_partings(source_, site_, topic.row, *logs_of(topic.row))) {
-      if (!parted)
-        return tl::unexpected{parted.error()};
-      if (*parted >= 0)
-        return tl::unexpected{wire::mirror_trouble{
-            wire::mirror_cause::truncated,
-            "the source has lost copied records from offset " + std::to_string(*parted) + " on"}};
-    }
+  for (const auto& parted : topic.partings) {
+    if (!parted)
+      return tl::unexpected{parted.error()};
+    if (*parted >= 0)
+      return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::truncated,
+                                                 "the source has lost copied records from offset " +
+                                                     std::to_string(*parted) + " on"}};
+  }
   for (auto& each : row->partitions) {
     each.source_end = each.fork;
-    each.complete_ms = now_ms;
+    each.complete_ms = looked_ms_;
   }
   owned_.push_back(std::move(*row));
   return {};
@@ -260,34 +345,24 @@ void takeover_round::import_for_drained() {
       wait_or_fail(row, imported.error());
 }
 
-mirror_result<wire::mirror_topic> takeover_round::seal(const wire::mirror_topic& row) {
-  const auto* logs = logs_of(row);
-  if (logs == nullptr)
-    return takeover_waits("the topic has not been created in this cluster");
+void takeover_round::seal(const std::vector<takeover_topic*>& topics) {
   std::vector<wire::mirror_log_request> requests;
-  requests.reserve(logs->size());
-  for (const auto log : *logs)
-    requests.push_back({.log = log, .verb = wire::mirror_log_verb::seal, .revision = row.revision});
-  const auto sealed = site_.ask_logs(requests);
-  auto own = row;
-  own.state = wire::mirror_state::own;
-  own.trouble = {};
-  own.partitions.resize(logs->size());
-  own.aborted.clear();
-  own.aborted_count = 0;
-  for (std::uint32_t at = 0; at < sealed.size(); ++at) {
-    if (!sealed[at])
-      return takeover_log_failed(at, sealed[at].error().code);
-    own.partitions[at].fork = sealed[at]->end;
-    own.partitions[at].stable = sealed[at]->stable;
-    own.partitions[at].source_end = -1;
-    own.partitions[at].complete_ms = 0;
-    own.aborted_count += sealed[at]->open_count;
-    for (const auto& open : sealed[at]->open)
-      if (own.aborted.size() < wire::mirror_transactions_max)
-        own.aborted.push_back({at, open.producer, open.first_offset});
+  for (const auto* topic : topics)
+    if (const auto* logs = logs_of(topic->row))
+      for (const auto log : *logs)
+        requests.push_back(
+            {.log = log, .verb = wire::mirror_log_verb::seal, .revision = topic->row.revision});
+  const auto answers = site_.ask_logs(requests);
+  std::span left{answers};
+  for (auto* topic : topics) {
+    const auto* logs = logs_of(topic->row);
+    if (logs == nullptr) {
+      topic->sealed = takeover_waits("the topic has not been created in this cluster");
+      continue;
+    }
+    topic->sealed = takeover_own_row(topic->row, left.first(logs->size()));
+    left = left.subspan(logs->size());
   }
-  return own;
 }
 
 const mirror_result<std::vector<source_transaction>>& takeover_round::transactions() {

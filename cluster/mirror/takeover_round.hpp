@@ -28,6 +28,12 @@ struct takeover_topic {
   wire::mirror_topic row{}; ///< The leader of `__meta` has just confirmed this revision.
   bool nodes_know = false;
   takeover_memory* memory = nullptr;
+
+  // A round fills the remaining members for all topics together, as far as the step needs them.
+  mirror_result<const source_topic*> there{};
+  mirror_result<wire::mirror_topic> sealed{}; ///< The row has its forks, and the state `own`.
+  mirror_result<std::vector<std::int64_t>> ends{};
+  mirror_results<std::int64_t> partings{};
 };
 
 class takeover_round {
@@ -46,14 +52,14 @@ class takeover_round {
   [[nodiscard]] const std::vector<std::string>& fenced() const noexcept { return fenced_; }
 
  private:
+  void look(std::vector<takeover_topic>& topics);
   [[nodiscard]] mirror_result<> quiet(takeover_topic& topic, const source_topic& there);
   [[nodiscard]] mirror_result<> fence(takeover_topic& topic, const source_topic& there);
   [[nodiscard]] mirror_result<> drain(takeover_topic& topic, const source_topic& there);
   [[nodiscard]] mirror_result<> stop(takeover_topic& topic, const source_topic& there);
   [[nodiscard]] mirror_result<> abort_named(const wire::mirror_topic& row);
   void import_for_drained();
-  /// Returns the row with its forks, in the state `own`.
-  [[nodiscard]] mirror_result<wire::mirror_topic> seal(const wire::mirror_topic& row);
+  void seal(const std::vector<takeover_topic*>& topics);
   [[nodiscard]] const mirror_result<std::vector<source_transaction>>& transactions();
   [[nodiscard]] const std::vector<log_id>* logs_of(const wire::mirror_topic& row) const;
   [[nodiscard]] bool is_overdue(const wire::mirror_topic& row) const noexcept;
@@ -74,6 +80,8 @@ class takeover_round {
   std::vector<wire::mirror_topic> drained_;
   std::vector<wire::mirror_topic> owned_;
   std::vector<std::string> fenced_;
+  std::uint64_t looked_ns_ = 0; ///< The source's ends were asked for after these times.
+  std::int64_t looked_ms_ = 0;
   bool has_advanced_ = false;
 };
 

@@ -22,6 +22,36 @@ std::vector<source_partition> takeover_partitions_of(const source_topic& topic) 
   return all;
 }
 
+// Divides the answers for all partitions by their topics. A topic gets its first failure.
+offsets_by_topic takeover_by_topic(source_topics topics,
+                                   const mirror_results<std::int64_t>& answers) {
+  offsets_by_topic all(topics.size());
+  std::size_t next = 0;
+  for (std::size_t at = 0; at < topics.size(); ++at)
+    for (const auto end = next + topics[at]->partitions.size(); next < end; ++next) {
+      if (all[at] && answers[next])
+        all[at]->push_back(*answers[next]);
+      else if (all[at])
+        all[at] = tl::unexpected{answers[next].error()};
+    }
+  return all;
+}
+
+mirror_result<> takeover_is_settled(const std::string& topic, const std::vector<std::int64_t>& ends,
+                                    const std::vector<std::int64_t>& watermarks,
+                                    const std::vector<std::int64_t>& stable) {
+  for (std::size_t at = 0; at < ends.size(); ++at) {
+    if (watermarks[at] != ends[at])
+      return takeover_refusal(wire::mirror_cause::timed_out,
+                              "partition " + std::to_string(at) + " of the source ends at " +
+                                  std::to_string(ends[at]) + ", but its high watermark is " +
+                                  std::to_string(watermarks[at]));
+    if (stable[at] < ends[at] && !runtime::planted(runtime::plant::mirror_local_abort))
+      return tl::unexpected{open_in({}, topic)};
+  }
+  return {};
+}
+
 // The list leaves room in a trouble for the sentence around it.
 std::string takeover_list(const std::vector<std::string>& names) {
   constexpr std::size_t bytes_max = 600;
@@ -56,57 +86,53 @@ mirror_result<const source_topic*> find_source_topic(const mirror_result<source_
   return &*topic;
 }
 
-mirror_result<std::vector<std::int64_t>>
-source_offsets_of(mirror_source& source, const source_topic& topic, source_position which) {
-  std::vector<std::int64_t> offsets;
-  for (const auto& each : source.offsets(takeover_partitions_of(topic), which, 0)) {
-    if (!each)
-      return tl::unexpected{each.error()};
-    offsets.push_back(*each);
-  }
-  return offsets;
+offsets_by_topic source_offsets_of(mirror_source& source, source_topics topics,
+                                   source_position which) {
+  if (topics.empty())
+    return {};
+  std::vector<source_partition> partitions;
+  for (const auto* topic : topics)
+    for (auto& each : takeover_partitions_of(*topic))
+      partitions.push_back(std::move(each));
+  return takeover_by_topic(topics, source.offsets(partitions, which, 0));
 }
 
-mirror_result<std::vector<std::int64_t>> source_ends_of(mirror_source& source,
-                                                        const source_topic& topic) {
-  if (runtime::planted(runtime::plant::mirror_watermark_as_end))
-    return source_offsets_of(source, topic, source_position::watermark);
+offsets_by_topic source_ends_of(mirror_source& source, source_topics topics) {
+  if (topics.empty() || runtime::planted(runtime::plant::mirror_watermark_as_end))
+    return source_offsets_of(source, topics, source_position::watermark);
   std::vector<source_epoch> epochs;
-  epochs.reserve(topic.partitions.size());
-  for (std::uint32_t at = 0; at < topic.partitions.size(); ++at)
-    epochs.push_back({{topic.name, at}, topic.partitions[at].epoch});
-  std::vector<std::int64_t> ends;
+  for (const auto* topic : topics)
+    for (std::uint32_t at = 0; at < topic->partitions.size(); ++at)
+      epochs.push_back({{topic->name, at}, topic->partitions[at].epoch});
+  mirror_results<std::int64_t> ends;
   for (const auto& each : source.epoch_ends(epochs)) {
     if (!each)
-      return tl::unexpected{each.error()};
-    if (each->end < 0)
-      return takeover_refusal(wire::mirror_cause::refused_by_source,
-                              "the source does not tell the end of partition " +
-                                  std::to_string(ends.size()));
-    ends.push_back(each->end);
+      ends.emplace_back(tl::unexpected{each.error()});
+    else if (each->end >= 0)
+      ends.emplace_back(each->end);
+    else
+      ends.emplace_back(takeover_refusal(wire::mirror_cause::refused_by_source,
+                                         "the source does not tell the end of partition " +
+                                             std::to_string(epochs[ends.size()].at.partition)));
   }
-  return ends;
+  return takeover_by_topic(topics, ends);
 }
 
-mirror_result<std::vector<std::int64_t>> settled_ends_of(mirror_source& source,
-                                                         const source_topic& topic) {
-  auto ends = source_ends_of(source, topic);
-  if (!ends)
+offsets_by_topic settled_ends_of(mirror_source& source, source_topics topics) {
+  auto ends = source_ends_of(source, topics);
+  if (std::ranges::none_of(ends, [](const auto& each) { return each.has_value(); }))
     return ends;
-  auto watermarks = source_offsets_of(source, topic, source_position::watermark);
-  if (!watermarks)
-    return watermarks;
-  auto stable = source_offsets_of(source, topic, source_position::stable);
-  if (!stable)
-    return stable;
-  for (std::size_t at = 0; at < ends->size(); ++at) {
-    if ((*watermarks)[at] != (*ends)[at])
-      return takeover_refusal(wire::mirror_cause::timed_out,
-                              "partition " + std::to_string(at) + " of the source ends at " +
-                                  std::to_string((*ends)[at]) + ", but its high watermark is " +
-                                  std::to_string((*watermarks)[at]));
-    if ((*stable)[at] < (*ends)[at] && !runtime::planted(runtime::plant::mirror_local_abort))
-      return tl::unexpected{open_in({}, topic.name)};
+  const auto watermarks = source_offsets_of(source, topics, source_position::watermark);
+  const auto stable = source_offsets_of(source, topics, source_position::stable);
+  for (std::size_t at = 0; at < ends.size(); ++at) {
+    if (!ends[at])
+      continue;
+    if (!watermarks[at] || !stable[at])
+      ends[at] = watermarks[at] ? stable[at] : watermarks[at];
+    else if (const auto settled =
+                 takeover_is_settled(topics[at]->name, *ends[at], *watermarks[at], *stable[at]);
+             !settled)
+      ends[at] = tl::unexpected{settled.error()};
   }
   return ends;
 }

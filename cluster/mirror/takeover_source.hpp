@@ -1,9 +1,10 @@
-// A take-over asks the source these questions about a topic. The source needs a catalog of the
-// topic first, and the calls block as its own do.
+// A take-over asks the source these questions. The source needs a catalog of the topics
+// first, and the calls block as its own do.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,15 +19,18 @@ namespace lance::cluster {
 [[nodiscard]] mirror_result<const source_topic*>
 find_source_topic(const mirror_result<source_catalog>& catalog, const wire::mirror_topic& row);
 
-[[nodiscard]] mirror_result<std::vector<std::int64_t>>
-source_offsets_of(mirror_source& source, const source_topic& topic, source_position which);
+/// The next three functions ask about all topics together. They return one result for each topic,
+/// with the offsets of its partitions.
+using source_topics = std::span<const source_topic* const>;
+using offsets_by_topic = mirror_results<std::vector<std::int64_t>>;
+
+[[nodiscard]] offsets_by_topic source_offsets_of(mirror_source& source, source_topics topics,
+                                                 source_position which);
 /// Returns the ends of the leaders' logs, which may lie beyond their high watermarks.
-[[nodiscard]] mirror_result<std::vector<std::int64_t>> source_ends_of(mirror_source& source,
-                                                                      const source_topic& topic);
+[[nodiscard]] offsets_by_topic source_ends_of(mirror_source& source, source_topics topics);
 /// Returns the ends if all records are replicated and no transaction is open. Errors:
 /// open_transactions, timed_out (a watermark lags).
-[[nodiscard]] mirror_result<std::vector<std::int64_t>> settled_ends_of(mirror_source& source,
-                                                                       const source_topic& topic);
+[[nodiscard]] offsets_by_topic settled_ends_of(mirror_source& source, source_topics topics);
 
 /// The key is a producer id and a partition, and the value the last sequence.
 using source_sequences = std::map<std::pair<std::int64_t, std::uint32_t>, std::int32_t>;

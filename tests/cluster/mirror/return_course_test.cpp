@@ -53,7 +53,7 @@ TEST_CASE_METHOD(returning_sides, "return: each record gets its offset once") {
   lead(20);
   CHECK(far.log.from(0) == near.log.from(0));
   CHECK(near.row().state == wire::mirror_state::forwarding);
-  CHECK(near.row().partitions.at(0) == wire::mirror_fork{.returned = 7});
+  CHECK(near.row().partitions.at(0) == wire::mirror_fork{.returned = 7, .returned_epoch = 4});
   CHECK_FALSE(far.is_fenced);
   CHECK(far.its_groups["billing"].offsets.at(0).offset == 6);
   CHECK_FALSE(far.its_groups.contains("copy"));

@@ -63,6 +63,44 @@ TEST_CASE("takeover_course: a cut-over fences, imports the outcomes, and stores 
   CHECK(the.course.excess().at(0).beyond_fork == 4);
 }
 
+TEST_CASE("takeover_course: a fence that is lifted after the cut-over is created again") {
+  story the;
+  the.order({});
+  the.run(5);
+  REQUIRE(the.here.row().state == mirror_state::own);
+  const bool fences = GENERATE(true, false); // `lance new-cluster` clears the option.
+  auto row = the.here.row();
+  ++row.revision;
+  row.order.fence = fences;
+  the.here.store(row);
+  std::erase(the.there.rules, fence_of("orders"));
+  the.run(6);
+  CHECK(the.there.is_fenced() == fences);
+}
+
+TEST_CASE("takeover_course: a truncation right behind a return stops the topic") {
+  copy_scene::source there;
+  copy_scene::site here;
+  there.logs[0].write(3);
+  here.logs[0].end = 3;
+  auto row = here.row();
+  ++row.revision;
+  row.partitions = {{.returned = 3, .returned_epoch = 1}, {.returned = 0, .returned_epoch = 1}};
+  here.store(row);
+  const bool truncates = GENERATE(false, true);
+  if (truncates)
+    there.logs[0] = {};
+  there.logs[0].epoch = 2;
+  there.logs[0].write(5);
+  fetch_course fetcher{"old", there, here, {}};
+  for (int steps = 0; steps < 50; ++steps) {
+    fetcher.step(0);
+    here.now_ns += 100 * ms_in_ns;
+  }
+  CHECK(here.row().trouble.cause == (truncates ? mirror_cause::truncated : mirror_cause::none));
+  CHECK(here.logs[0].end == (truncates ? 3 : 8));
+}
+
 TEST_CASE("takeover_course: names the producer that still writes, and creates no fence") {
   story the;
   the.order({.timeout_ms = 3000});

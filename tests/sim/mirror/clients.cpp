@@ -239,7 +239,8 @@ void clients::check_epochs() {
 
 // -- the operator ----------------------------------------------------------------------------
 
-// A replaced leader of `__meta` may lift a fence late, which the status then shows.
+// A replaced leader of `__meta` may lift a fence late. The status shows what the source takes
+// before the watch has created the fence again.
 void clients::check_fence() {
   const auto* row = home_.row();
   if (row == nullptr || row->state != wire::mirror_state::own)

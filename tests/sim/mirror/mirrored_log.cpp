@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "cluster/mirror/fetch_history.hpp"
 #include "runtime/check.hpp"
 
 namespace lance::sim::mirror {
@@ -89,7 +88,7 @@ result<> mirrored_log::copy(const cluster::mirror_frame& frame, const wire::mirr
   world_.require(!row.is_forked(), "a batch was copied behind the fork", head.base_offset);
   check_absent(frame.from, head.is_blank() ? end() : head.base_offset, row);
   if (!head.is_blank()) {
-    check_copied(bytes, row);
+    check_copied(bytes);
     last_copied_ = batches_.size();
   }
   keep(*sealed, bytes);
@@ -113,7 +112,7 @@ void mirrored_log::check_absent(std::int64_t from, std::int64_t to,
   }
 }
 
-void mirrored_log::check_copied(const batch_bytes& bytes, const wire::mirror_topic& row) const {
+void mirrored_log::check_copied(const batch_bytes& bytes) const {
   const auto head = head_of(bytes);
   const auto is_version = [](const source_batch& of, const batch_bytes& copied) {
     return copied == of.original || copied == thinned(of.original);
@@ -126,9 +125,8 @@ void mirrored_log::check_copied(const batch_bytes& bytes, const wire::mirror_top
                      std::ranges::any_of(original_.lost,
                                          [&](const auto& each) { return is_version(each, bytes); }),
                  "a batch is not the source's", head.base_offset);
-  // No epoch tells whether the source still has the batches below the end of a return.
-  if (head.base_offset > cluster::returned_end(row, partition_) && last_copied_ &&
-      *last_copied_ + 1 == batches_.size() && is_there(bytes))
+  // No epoch tells whether the source still has the batches that a return has sent.
+  if (last_copied_ && *last_copied_ + 1 == batches_.size() && is_there(bytes))
     world_.require(is_there(batches_.back().bytes), "the copy continues behind a truncation",
                    head.base_offset);
   if (head.producer >= 0 && !head.transactional) {

@@ -57,7 +57,7 @@ class mirrored_log {
   void keep(const storage::sealed_batch& sealed, batch_bytes bytes);
   void append_own(storage::append_request request, const batch_bytes& batch);
   void check_absent(std::int64_t from, std::int64_t to, const wire::mirror_topic& row) const;
-  void check_copied(const batch_bytes& bytes, const wire::mirror_topic& row) const;
+  void check_copied(const batch_bytes& bytes) const;
 
   environment& world_;
   std::uint32_t partition_;
