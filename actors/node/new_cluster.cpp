@@ -15,6 +15,7 @@
 #include "cluster/groups/group_table.hpp"
 #include "cluster/metadata/cluster_notes.hpp"
 #include "cluster/metadata/own_cluster.hpp"
+#include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/transactions/transaction.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/formats.hpp"
@@ -241,6 +242,7 @@ result<new_cluster_report> left_node::look() {
   report.tokens = tables_.rights.tokens().rows().size();
   report.rules = tables_.rights.rules().rules().size();
   report.tees = tables_.tees.rows().size();
+  report.mirrors = tables_.mirrors.links().size();
   report.tables_ns = tables_ns_;
   return report;
 }
@@ -327,6 +329,8 @@ result<> left_node::rewrite_tables(storage::data_dir& home) {
       if (const auto done = begin_empty(home, placed); !done)
         return done;
   std::vector<std::vector<std::byte>> entries;
+  for (const auto& each : cluster::plan_reading_only(tables_.mirrors))
+    entries.push_back(cluster::encode(each));
   for (const auto& each : cluster::without_others(tables_.places, identity_.id))
     entries.push_back(cluster::encode(each));
   return append_to_journal(door_, home, runtime::real_clock{}, entries, problem_);

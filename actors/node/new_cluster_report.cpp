@@ -109,6 +109,11 @@ std::string text_of(const new_cluster_report& report) {
   if (!report.topics.empty())
     text += table(report.topics);
   text += "\nWhat may be missing:\n" + missing_text(report);
+  if (report.mirrors > 0)
+    text += "\nMirrors (" + counted(report.mirrors, "link") +
+            ") only read their sources in the new cluster: forwarding, cut-overs and returns\n"
+            "  end, and fences stay as they are. See lnc mirror status, and repeat what you "
+            "need.\n";
   text += "\nWhat must never happen again: " + others +
           " started with the old data. They would serve the old cluster beside this one.\n"
           "  To use a machine again, delete its data directory, start it, and add it with\n"
@@ -139,7 +144,7 @@ std::string json_of(const new_cluster_report& report) {
       {"topics", std::move(topics)}, {"consumer_groups", report.consumer_groups},
       {"tokens", report.tokens},     {"rules", report.rules},
       {"tees", report.tees},         {"tables_ms", report.tables_ns / ms_in_ns},
-      {"done", report.done}};
+      {"mirrors", report.mirrors},   {"done", report.done}};
   return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 

@@ -186,6 +186,35 @@ bool may_follow(const wire::mirror_topic& before, const wire::mirror_topic& afte
   return false;
 }
 
+std::vector<mirror_entry> plan_reading_only(const mirrors& table) {
+  using state = wire::mirror_state;
+  std::vector<mirror_entry> entries;
+  for (const auto& [name, row] : table.topics()) {
+    if (row->link.empty() || row->deleted)
+      continue;
+    auto next = *row;
+    next.order.fence = false;
+    next.order.renumber = false; // The recopy of a return would end in `forwarding`.
+    const bool cuts_over = row->state == state::sealing && !row->order.failover;
+    if (cuts_over || row->state == state::returning) {
+      next.step = wire::mirror_step::none;
+      next.trouble = {wire::mirror_cause::local_failure,
+                      std::string{"lance new-cluster has ended the "} +
+                          (cuts_over ? "cut-over" : "return") +
+                          ", and has left the fence at the source as it was"};
+    }
+    if (cuts_over || row->state == state::forwarding)
+      next.state = state::following;
+    else if (row->state == state::returning)
+      next.state = state::own;
+    if (next == *row)
+      continue;
+    ++next.revision;
+    entries.emplace_back(mirror_topic_kept{std::move(next)});
+  }
+  return entries;
+}
+
 mirror_claim claim_on(const mirrors& table, std::string_view topic) {
   // The name of a topic that the operator has deleted is free, because no link copies it again.
   if (const auto found = table.topics().find(topic); found != table.topics().end())

@@ -30,6 +30,10 @@ row_after_verb(const wire::mirror_topic& row, const wire::change_mirror_request&
 [[nodiscard]] bool may_follow(const wire::mirror_topic& before,
                               const wire::mirror_topic& after) noexcept;
 
+/// Returns the rows that `lance new-cluster` writes. Its tables may be old, and a second node may
+/// begin a cluster too. So the links change nothing at their sources before the next verb.
+[[nodiscard]] std::vector<mirror_entry> plan_reading_only(const mirrors& table);
+
 enum class mirror_creation : std::uint8_t {
   free,
   ask_source, ///< The topic may be created if the source does not have it.

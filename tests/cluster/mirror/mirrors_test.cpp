@@ -245,4 +245,29 @@ TEST_CASE_METHOD(linked_tables, "mirror reports: a silent node counts only after
   CHECK(reports.standing_of(row(), nodes, nodes, 0).replicas_know);
 }
 
+TEST_CASE_METHOD(linked_tables, "mirrors: a new cluster ends all that would change the source") {
+  auto expected = state::following;
+  SECTION("forwarding") {
+    REQUIRE(order(verb::forward) == "");
+  }
+  SECTION("a cut-over") {
+    REQUIRE(order(verb::forward) == "");
+    REQUIRE(order(verb::cutover) == "");
+  }
+  SECTION("the fence after a fail-over") {
+    take_over();
+    expected = state::own;
+  }
+  SECTION("a return") {
+    take_over();
+    REQUIRE(order(verb::give_back) == "");
+    expected = state::own;
+  }
+  apply_all(plan_reading_only(table));
+  CHECK(row().state == expected);
+  CHECK(row().step == step::none);
+  CHECK_FALSE(row().order.fence);
+  CHECK(plan_reading_only(table).empty());
+}
+
 } // namespace lance::cluster::table_story
