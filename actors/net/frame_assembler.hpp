@@ -36,6 +36,8 @@ class frame_assembler {
   [[nodiscard]] assembly next(byte_view& bytes);
   /// From the next frame on.
   void set_payload_limit(std::uint32_t bytes) noexcept { limit_ = bytes; }
+  /// The limit may exceed the pool. A payload that does so has one piece, and no buffers.
+  void allow_beyond_pool() noexcept { gatherer_.allow_beyond_pool(); }
   /// The frame has been handed on: what it reserved is free for others, who may wait for it while
   /// this connection is silent. header() and pieces() hold no longer.
   void handed_on() noexcept {

@@ -13,6 +13,7 @@
 #include "actors/net/partitions_body.hpp"
 #include "runtime/check.hpp"
 #include "runtime/formats.hpp"
+#include "storage/disk/options.hpp"
 #include "wire/error_reply.hpp"
 
 namespace lance::actors {
@@ -29,6 +30,13 @@ std::optional<std::string_view> error_in(byte_view frame, wire::checksum_kind ki
       wire::command_of(judged.header) != wire::command::error_response)
     return std::nullopt;
   return as_text(frame.subspan(frame_header_bytes));
+}
+
+// The payload of a mirror was larger than the lane's pool, and lies in the connection's memory.
+void add_mirrored_copy(frames& to, const incoming_batch& batch, byte_view payload) {
+  std::vector<std::byte> memory(payload.begin(), payload.end());
+  const byte_view copy{memory};
+  to.add(batch, copy, std::move(memory));
 }
 
 /// A client whose login has ended may keep its connection, and log in again.
@@ -78,6 +86,10 @@ bool lwp_protocol::read(received_bytes& from) {
     if (replies.awaits_body() || !line_.has_credit() || from.empty())
       break;
     assembler_.set_payload_limit(line_.client.payload_limit);
+    if (is_own_node()) { // A mirror copies each batch that a log takes, whatever clients may send.
+      assembler_.set_payload_limit(std::uint32_t{storage::max_payload_bytes});
+      assembler_.allow_beyond_pool();
+    }
     auto rest = from.front();
     const auto step = assembler_.next(rest);
     from.read_up_to(rest.size());
@@ -141,7 +153,9 @@ bool lwp_protocol::dispatch(received_bytes& from) {
     line_.close();
     return true;
   }
-  if (assembler_.passed_over())
+  if (assembler_.passed_over() ||
+      (is_own_node() && assembler_.header().payload_length > line_.client.payload_limit &&
+       !is_mirrored(assembler_.header())))
     return refuse_too_large();
   switch (const auto kind = wire::classify(assembler_.header())) {
   case frame_kind::ingest:
@@ -320,9 +334,12 @@ bool lwp_protocol::dispatch_ingest(received_bytes& from) {
   return taken;
 }
 
+bool lwp_protocol::is_own_node() const noexcept {
+  return line_.client.inner && line_.client.who != nullptr && line_.client.who->node;
+}
+
 bool lwp_protocol::is_mirrored(const wire::frame_header& header) const noexcept {
-  return header.format == wire::payload_format::mirrored_batch && line_.client.inner &&
-         line_.client.who != nullptr && line_.client.who->node &&
+  return header.format == wire::payload_format::mirrored_batch && is_own_node() &&
          (header.flags & wire::flag::compressed) == 0;
 }
 
@@ -391,10 +408,12 @@ bool lwp_protocol::ingest(const incoming_batch& batch, received_bytes& from) {
     return false;
   if (stays)
     to->add(batch, pieces.front(), received);
-  else if (copied)
+  else if (!copied)
+    to->add(batch, pieces, assembler_.buffers());
+  else if (pieces.front().size() <= small_frame_bytes)
     to->add_copy(batch, pieces.front());
   else
-    to->add(batch, pieces, assembler_.buffers());
+    add_mirrored_copy(*to, batch, pieces.front());
   return true;
 }
 

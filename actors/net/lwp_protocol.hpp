@@ -48,6 +48,8 @@ class lwp_protocol final : public client_protocol {
   [[nodiscard]] client_frame frame() const noexcept {
     return {assembler_.header(), assembler_.kind(), assembler_.pieces(), line_.client.producer};
   }
+  /// Returns true if the node itself is the client, and acts for no other one.
+  [[nodiscard]] bool is_own_node() const noexcept;
   /// Returns true if the frame has a batch that the node's own mirror has copied.
   [[nodiscard]] bool is_mirrored(const wire::frame_header& header) const noexcept;
   /// Returns the row of a log that stores no client's batch now, or null.

@@ -12,6 +12,8 @@ void payload_gatherer::drop() noexcept {
   buffers_.clear();
   if (reserved_ > 0)
     budget_.release(std::exchange(reserved_, 0));
+  if (small_.size() > small_frame_bytes)
+    small_ = std::vector<std::byte>{};
   total_ = have_ = 0;
 }
 
@@ -24,6 +26,10 @@ bool payload_gatherer::make_room(std::size_t more) {
   }
   const auto each = budget_.pool().buffer_bytes();
   const auto wanted = static_cast<std::uint32_t>((total_ + each - 1) / each);
+  if (exceeds_pool_ && wanted > budget_.pool().count()) {
+    small_.resize(total_);
+    return true;
+  }
   if (!budget_.reserve(wanted))
     return false;
   auto first = budget_.pool().take();

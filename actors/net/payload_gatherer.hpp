@@ -46,6 +46,8 @@ class payload_gatherer {
     drop();
     total_ = bytes;
   }
+  /// From now on a payload that exceeds the whole pool is gathered in the gatherer's own memory.
+  void allow_beyond_pool() noexcept { exceeds_pool_ = true; }
   [[nodiscard]] std::size_t missing() const noexcept { return total_ - have_; }
   /// Copies bytes off the front of `bytes`, which has some, and returns the copy. Empty: buffers
   /// are missing; call again with the same bytes when some have returned.
@@ -66,6 +68,7 @@ class payload_gatherer {
   std::size_t total_ = 0;
   std::size_t have_ = 0;
   std::uint32_t reserved_ = 0;
+  bool exceeds_pool_ = false;
   std::vector<std::byte> small_;
   std::vector<runtime::buffer_ref> buffers_;
 };

@@ -177,6 +177,23 @@ TEST_CASE("a header that claims much holds nothing before its bytes come", "[fra
   CHECK(it.holds_nothing());
 }
 
+TEST_CASE("a frame that exceeds the pool is gathered only where that is allowed",
+          "[frame_assembler]") {
+  const bool is_allowed = GENERATE(false, true);
+  bench it(1, 1 * MiB, 8192);
+  if (is_allowed)
+    it.assembler->allow_beyond_pool();
+  const auto payload = random_source{"assembler beyond the pool"}.bytes(30'000);
+  const auto frame = frame_of(checksum_kind::iso_hdlc, 1, payload);
+  byte_view rest = byte_view{frame}.first(1'000);
+  REQUIRE(it.assembler->next(rest) == assembly::need_more);
+  rest = byte_view{frame}.subspan(1'000);
+  REQUIRE(it.assembler->next(rest) == (is_allowed ? assembly::frame : assembly::no_memory));
+  if (is_allowed)
+    CHECK(std::ranges::equal(it.assembler->pieces().front(), payload));
+  CHECK(it.holds_nothing());
+}
+
 TEST_CASE("torn frames wait for room and go on", "[frame_assembler]") {
   bench it(4, 1 * MiB, 8192);
   frame_assembler second{1 * MiB, it.budget};
