@@ -424,10 +424,10 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
 
 bool ingestion_actor::judge(log_slot& slot, const incoming_batch& batch, const storage::moment& now,
                             std::uint64_t& jump) {
-  const auto judged =
+  auto judged =
       slot.appender.judge(batch.producer, now.elapsed_ns, runtime::level_of(options_.formats));
   if (judged.verdict == storage::producer_verdict::gap)
-    jump = find_jump(slot, batch).value_or(0);
+    jump = judge_mirrored_gap(slot, batch, judged);
   if (judged.verdict != storage::producer_verdict::fresh && jump == 0) {
     answer_judged(slot, batch, judged);
     return true;

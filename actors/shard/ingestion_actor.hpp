@@ -154,8 +154,10 @@ class ingestion_actor final : public runtime::resident_actor<>, private runtime:
   void follow_mirror_row(log_slot& slot);
   [[nodiscard]] bool is_open_for_mirror(const log_slot& slot) const;
   void forget_mirrored(const log_slot& slot, errc why);
-  [[nodiscard]] std::optional<std::uint64_t> find_jump(const log_slot& slot,
-                                                       const incoming_batch& batch) const;
+  /// Corrects the verdict if the batch repeats a copied one. Returns the sequences that it may
+  /// skip.
+  [[nodiscard]] std::uint64_t judge_mirrored_gap(const log_slot& slot, const incoming_batch& batch,
+                                                 storage::producer_judgement& judged) const;
   void report_jump(const incoming_batch& batch, std::uint64_t sequences);
   void take_mirror_request(const control_request& request);
   result<> carry_out(log_slot& slot, const wire::mirror_log_request& asked, std::uint64_t cookie);

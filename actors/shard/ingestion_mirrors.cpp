@@ -67,11 +67,15 @@ void ingestion_actor::forget_mirrored(const log_slot& slot, errc why) {
     found->second.permit.seal(slot.led_in, 0);
 }
 
-std::optional<std::uint64_t> ingestion_actor::find_jump(const log_slot& slot,
-                                                        const incoming_batch& batch) const {
-  const auto mirrored = find_mirrored(mirrors_.seen.view.get(), batch.log);
-  return cluster::sequence_jump(mirrored.row, mirrored.partition, slot.appender.producers(),
-                                batch.producer);
+std::uint64_t ingestion_actor::judge_mirrored_gap(const log_slot& slot, const incoming_batch& batch,
+                                                  storage::producer_judgement& judged) const {
+  const auto [row, partition] = find_mirrored(mirrors_.seen.view.get(), batch.log);
+  const auto& producers = slot.appender.producers();
+  if (const auto repeated = cluster::repeated_copy(row, partition, producers, batch.producer)) {
+    judged = *repeated;
+    return 0;
+  }
+  return cluster::sequence_jump(row, partition, producers, batch.producer).value_or(0);
 }
 
 void ingestion_actor::report_jump(const incoming_batch& batch, std::uint64_t sequences) {

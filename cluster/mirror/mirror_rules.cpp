@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <limits>
+#include <span>
+#include <utility>
 
 #include "runtime/plant.hpp"
 
@@ -55,6 +57,27 @@ std::optional<std::uint64_t> sequence_jump(const wire::mirror_topic* row, std::u
   if (skipped == 0 || skipped >= storage::record_sequences / 2)
     return std::nullopt;
   return skipped;
+}
+
+std::optional<storage::producer_judgement> repeated_copy(const wire::mirror_topic* row,
+                                                         std::uint32_t partition,
+                                                         const storage::producer_table& producers,
+                                                         const storage::producer_stamp& stamp) {
+  if (row == nullptr || partition >= row->partitions.size() || stamp.records == 0)
+    return std::nullopt;
+  const auto known = producers.find(stamp.producer);
+  if (!known || known->epoch != stamp.epoch)
+    return std::nullopt;
+  for (const auto& each : std::span{known->batches}.first(known->count)) {
+    const auto offsets = each.last_sequence - each.first_sequence + 1;
+    if (each.first_record && offsets > stamp.records &&
+        std::cmp_less(each.first_record->value, row->partitions[partition].fork) &&
+        (each.last_sequence + 1 - stamp.records) % storage::record_sequences == stamp.sequence)
+      return storage::producer_judgement{
+          storage::producer_verdict::duplicate, known->newest().number,
+          record_number{each.first_record->value + offsets - stamp.records}};
+  }
+  return std::nullopt;
 }
 
 bool end_is_the_sources(const wire::mirror_topic* row) noexcept {

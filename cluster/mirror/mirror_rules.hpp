@@ -43,6 +43,12 @@ enum class mirror_write : std::uint8_t { store, forward, wait };
                                                          std::uint32_t partition,
                                                          const storage::producer_table& producers,
                                                          const storage::producer_stamp& stamp);
+/// Returns the verdict `duplicate` if the table has judged a gap, but the batch repeats a copied
+/// one. The table counts the gap before a copied batch as its records, and so does not find it.
+[[nodiscard]] std::optional<storage::producer_judgement>
+repeated_copy(const wire::mirror_topic* row, std::uint32_t partition,
+              const storage::producer_table& producers, const storage::producer_stamp& stamp);
+
 /// Returns whether ListOffsets waits for the source's end, and a Fetch beyond the end gets 78.
 [[nodiscard]] bool end_is_the_sources(const wire::mirror_topic* row) noexcept;
 

@@ -16,6 +16,23 @@ TEST_CASE("mirror rules: a permit holds for one term, and a seal outdates earlie
   CHECK(permit.open(term{3}, term{3}, 6));
 }
 
+TEST_CASE("mirror rules: a repeated batch meets its copy behind a gap") {
+  storage::producer_table producers;
+  // The batch has the sequences 1 and 2 and the offsets 15 and 16, behind a gap of five.
+  producers.appended({7, 0, storage::record_sequences - 4, 7}, batch_number{3}, 0,
+                     record_number{10});
+  wire::mirror_topic row{.state = wire::mirror_state::own, .partitions = {{.fork = 17}}};
+  const auto repeated = repeated_copy(&row, 0, producers, {7, 0, 1, 2});
+  REQUIRE(repeated);
+  CHECK(repeated->verdict == storage::producer_verdict::duplicate);
+  CHECK(repeated->first_record == record_number{15});
+  CHECK_FALSE(repeated_copy(&row, 0, producers, {7, 0, 1, 1}));
+  CHECK_FALSE(repeated_copy(&row, 0, producers, {7, 1, 1, 2}));
+  CHECK_FALSE(repeated_copy(nullptr, 0, producers, {7, 0, 1, 2}));
+  row.partitions[0].fork = 10;
+  CHECK_FALSE(repeated_copy(&row, 0, producers, {7, 0, 1, 2}));
+}
+
 TEST_CASE("mirror rules: a write waits, is forwarded or is stored by the topic's state") {
   wire::mirror_topic row;
   CHECK(judge_write(nullptr, true) == mirror_write::store);
