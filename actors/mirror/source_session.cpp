@@ -197,6 +197,8 @@ mirror_result<cluster::source_catalog> session::catalog(std::span<const std::str
   for (const auto& name : topics)
     routes_.erase(name);
   cluster::source_catalog found{.cluster = pool_.cluster()};
+  for (const auto& each : brokers_)
+    found.brokers.push_back(each.first);
   std::set<std::string_view> seen;
   for (const auto& each : told->topics) {
     const auto code = static_cast<protocol::error_code>(each.error_code);

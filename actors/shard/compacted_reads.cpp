@@ -70,6 +70,14 @@ result<fetcher::plan> fetcher::plan_below_border(byte_offset from) {
   return next < visible_.end ? plan_segments(next) : plan_final_gap(from);
 }
 
+// The newest entry of the reply needs no marker: compaction has removed it here, or in the log from
+// which the batch was restored. A mirror of this log learns that from the flag, and must not wait.
+void fetcher::note_no_marker() noexcept {
+  if (entries_.back().record_batch && fetch().record && reads_gaps() &&
+      request_->isolation == wire::isolation::uncommitted)
+    entries_.back().sparse = true;
+}
+
 // A compacted file has neither control batches nor aborted ones.
 result<fetcher::plan> fetcher::plan_compacted_file(const storage::located_batch& first) {
   auto file = log_->compacted_file_of(first);
@@ -92,10 +100,7 @@ result<fetcher::plan> fetcher::plan_compacted_file(const storage::located_batch&
         !has_room(planned.bytes(), entry))
       break;
     entries_.push_back(entry_for(entry));
-    // The marker of this batch is removed, and a mirror of this log must not wait for it.
-    if (entry.transactional && fetch().record &&
-        request_->isolation == wire::isolation::uncommitted)
-      entries_.back().sparse = true;
+    note_no_marker();
     planned.end = byte_offset{planned.end.value + entry.payload_length};
     planned.entry_bytes += wire::batch_entry_bytes;
     reply_->next = entry.original_end();

@@ -355,6 +355,8 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
     }
     bytes += wire::batch_entry_bytes + entry.payload_length;
     entries_.push_back(entry_for(entry));
+    if (log_->compacted() != nullptr && !entry.transactional)
+      note_no_marker();
     end = byte_offset{entry.offset.value + entry.payload_length};
     if (end >= visible)
       break;

@@ -134,6 +134,7 @@ class fetcher final : public storage::read_operation {
   [[nodiscard]] bool reads_gaps() const { return fetch().gaps && fetch().formats; }
   tl::unexpected<error> refuse_gaps();
   void look_up_compacted_start();
+  void note_no_marker() noexcept;
   result<plan> plan_compacted_log(byte_offset from);
   result<plan> plan_below_border(byte_offset from);
   result<plan> plan_compacted_file(const storage::located_batch& first);

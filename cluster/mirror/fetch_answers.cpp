@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "cluster/mirror/fetch_markers.hpp"
 #include "wire/kafka/error_code.hpp"
 #include "wire/kafka/record_batch.hpp"
 
@@ -37,11 +38,15 @@ bool fetch_store_row(fetch_context& with, fetch_partition& part, wire::mirror_to
 
 // Returns the time up to which any leader has reported the copy as complete, or 0.
 mirror_result<std::int64_t> fetch_complete_ms(fetch_context& with, const fetch_partition& part) {
-  const auto reported = with.site.progress(part.shown.topic);
-  if (!reported)
-    return tl::unexpected{reported.error()};
+  auto known = with.reported.find(part.shown.topic);
+  if (known == with.reported.end()) {
+    auto reported = with.site.progress(part.shown.topic);
+    if (!reported)
+      return tl::unexpected{reported.error()};
+    known = with.reported.emplace(part.shown.topic, *std::move(reported)).first;
+  }
   auto complete_ms = part.shown.progress.complete_ms;
-  for (const auto& each : *reported)
+  for (const auto& each : known->second)
     if (each.partition == part.shown.progress.partition)
       complete_ms = std::max(complete_ms, each.complete_ms);
   return complete_ms;
@@ -70,14 +75,22 @@ bool fetch_store_gap(fetch_context& with, fetch_partition& part, std::int64_t to
 
 // Prepares the log to go on at `to`, above its end. The deletion precedes the blank batches,
 // because a successor that finds them no longer sees that the copy was overtaken.
-bool fetch_prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t to) {
+bool fetch_prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t to,
+                        std::int64_t source_start) {
   if (!part.appends.empty()) {
     part.pause.fail(with.site.steady_ns());
     return false;
   }
   auto& cursor = *part.cursor;
-  if (cursor.tail->is_new && part.shown.progress.complete_ms == 0)
-    return true;
+  // A log without records has missed some only if a leader has found it complete before.
+  if (cursor.tail->is_new) {
+    const auto complete_ms = source_start <= cursor.next ? mirror_result<std::int64_t>{0}
+                                                         : fetch_complete_ms(with, part);
+    if (!complete_ms)
+      with.retry(part, complete_ms.error());
+    if (!complete_ms || *complete_ms == 0)
+      return complete_ms.has_value();
+  }
   if (!fetch_cursor_holds(with, part) || !fetch_store_gap(with, part, to))
     return false;
   if (cursor.next > 0) {
@@ -95,9 +108,32 @@ bool fetch_prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t
   return true;
 }
 
+// Returns the latest time at which, as the log shows, the source had not yet compacted a record of
+// the log by a tombstone or marker that the log lacks. The source still had each record when it was
+// fetched, and has written all that the log lacks after the log's last batch.
+mirror_result<std::int64_t> fetch_proved_ms(fetch_context& with, const fetch_partition& part) {
+  constexpr std::int64_t append_delay_ms = 60'000; // A fetched batch is appended within this time.
+  const auto start = part.cursor->start;
+  const auto end = part.shown.progress.end;
+  auto proved_ms = with.link_row().created_ms;
+  if (end <= start)
+    return proved_ms;
+  const auto first = with.site.read(part.shown.log, start, 1, false);
+  const auto last = first ? with.site.read(part.shown.log, end - 1, 1, false) : first;
+  if (!last)
+    return tl::unexpected{last.error()};
+  if (!first->empty())
+    proved_ms = std::max(proved_ms, first->front().appended_ms - append_delay_ms);
+  if (last->empty() || last->front().bytes.size() < wire::kafka::batch_head_bytes)
+    return proved_ms;
+  // A producer may set any time. One that lies behind the append proves nothing.
+  const auto written_ms = wire::kafka::read_batch_head(last->front().bytes.data()).max_timestamp;
+  return written_ms <= last->front().appended_ms ? std::max(proved_ms, written_ms) : proved_ms;
+}
+
 // Returns true if the log may take batches with gaps. Compaction at the source keeps a tombstone or
-// a marker for delete.retention.ms after it has removed the records that these stand for. A log
-// with such records must therefore have been complete, or empty, within that time.
+// a marker for delete.retention.ms after it has removed the records that these stand for. Within
+// that time the log must therefore have been complete or empty, or its last batch was written.
 bool fetch_gap_is_harmless(fetch_context& with, fetch_partition& part) {
   constexpr std::int64_t default_retention_ms = 86'400'000;
   const auto& settings = with.topic_of(part).settings;
@@ -111,13 +147,12 @@ bool fetch_gap_is_harmless(fetch_context& with, fetch_partition& part) {
   if (now_ms - since_ms <= retention_ms)
     return true;
   const auto reported = fetch_complete_ms(with, part);
-  if (!reported) {
-    with.retry(part, reported.error());
+  const auto proved = reported ? fetch_proved_ms(with, part) : reported;
+  if (!proved) {
+    with.retry(part, proved.error());
     return false;
   }
-  since_ms = std::max(since_ms, *reported);
-  if (since_ms == 0)
-    since_ms = std::max(cursor.tail->appended_ms, with.link_row().created_ms);
+  since_ms = std::max({since_ms, *reported, *proved});
   if (now_ms - since_ms <= retention_ms) {
     part.began_ms = since_ms;
     return true;
@@ -172,6 +207,25 @@ std::int64_t fetch_first_offset(const fetch_cursor& cursor, const source_records
   return answer.watermark <= answer.asked.offset ? answer.asked.offset : cursor.next;
 }
 
+// Returns the moment up to which the copy is complete with the appends under way, if it is new. A
+// copy that always lags is complete up to the moment of the last watermark that it has passed.
+std::optional<fetch_moment> fetch_completed(fetch_cursor& cursor, std::int64_t watermark,
+                                            fetch_moment sent) {
+  if (watermark < 0)
+    return std::nullopt;
+  // A new leader of the source may tell a watermark below records that its predecessor has
+  // acknowledged.
+  const fetch_goal told{std::max(watermark, cursor.inherited_end), sent};
+  if (cursor.next >= told.end) {
+    cursor.goal.reset();
+    return sent;
+  }
+  if (cursor.goal && cursor.next < cursor.goal->end)
+    return std::nullopt;
+  const auto passed = std::exchange(cursor.goal, told);
+  return passed ? std::optional{passed->sent} : std::nullopt;
+}
+
 } // namespace
 
 std::vector<mirror_frame> take_fetch_answer(fetch_context& with, fetch_partition& part,
@@ -184,6 +238,11 @@ std::vector<mirror_frame> take_fetch_answer(fetch_context& with, fetch_partition
   part.shown.progress.source_end = answer.watermark;
   cursor.floor = std::max(cursor.floor, std::min(answer.start, answer.watermark));
 
+  if (cursor.review && answer.asked.offset < cursor.next) {
+    if (const auto read = review_transactions(cursor, answer); !read)
+      count_bad_answer(with, part, trouble_of(part, read.error().cause, read.error().detail));
+    return {};
+  }
   std::vector<mirror_frame> frames;
   const auto first = fetch_first_offset(cursor, answer);
   if (first > cursor.next) {
@@ -192,14 +251,20 @@ std::vector<mirror_frame> take_fetch_answer(fetch_context& with, fetch_partition
       count_bad_answer(with, part, trouble_of(part, blanks.error().cause, blanks.error().detail));
       return {};
     }
-    if (!fetch_prepare_jump(with, part, first))
+    if (!fetch_prepare_jump(with, part, first, answer.start))
       return {};
     frames = std::move(*blanks);
+    cursor.review.reset();
+    cursor.may_have_open = false;
   }
   auto framed = frame_batches(answer.batches, first);
   if (framed.has_gap && !fetch_gap_is_harmless(with, part))
     return {};
 
+  const bool had_frames = !framed.frames.empty();
+  restore_markers(with, part, framed);
+  if (had_frames && framed.frames.empty()) // The log may even be closed now.
+    return {};
   if (!framed.frames.empty()) {
     if (cursor.tail->is_new || cursor.start >= cursor.next)
       part.began_ms = sent.wall_ms;
@@ -226,20 +291,31 @@ std::vector<mirror_frame> take_fetch_answer(fetch_context& with, fetch_partition
       part.verdict = {std::move(trouble)};
     return frames;
   }
-  // A new leader of the source may tell a watermark below records that its predecessor has
-  // acknowledged.
-  const bool reached =
-      answer.watermark >= 0 && cursor.next >= std::max(answer.watermark, cursor.inherited_end);
+  const auto completed = fetch_completed(cursor, answer.watermark, sent);
   part.bad_answers = 0;
   if (part.appends.empty()) {
     part.pause = {};
     part.shown.progress.trouble = {};
-    if (reached)
-      part.complete(sent);
-  } else if (reached) {
-    part.appends.back().completes = sent;
+    if (completed)
+      part.complete(*completed);
+  } else if (completed) {
+    part.appends.back().completes = *completed;
   }
   return frames;
+}
+
+void find_oversized_batches(const fetch_partitions& asked, const source_fetched& fetched) {
+  for (const auto& each : fetched.partitions) {
+    const auto front =
+        each.batches.first(std::min(each.batches.size(), wire::kafka::batch_head_bytes - 1));
+    const auto trouble = frame_batches(front, each.asked.offset).trouble;
+    if (each.error != 0 || trouble.cause != wire::mirror_cause::batch_too_large)
+      continue;
+    for (auto* part : asked)
+      if (part->is_checked && part->shown.topic == each.asked.at.topic &&
+          part->shown.progress.partition == each.asked.at.partition)
+        part->verdict = {trouble_of(*part, trouble.cause, trouble.detail)};
+  }
 }
 
 void count_bad_answer(fetch_context& with, fetch_partition& part,

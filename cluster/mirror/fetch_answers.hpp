@@ -1,5 +1,5 @@
 // These functions decide what the source's answer for one partition means, and store the gaps and
-// the stops that follow from it. They block only in these two rare cases.
+// the stops that follow from it. They block only in rare cases, all of which follow a gap.
 #pragma once
 
 #include <vector>
@@ -14,6 +14,10 @@ namespace lance::cluster {
                                                           fetch_partition& part,
                                                           const source_records& answer,
                                                           fetch_moment sent);
+
+/// Gives a verdict to each checked partition whose next batch is too large. Such an answer ends its
+/// connection, so it is always the first one of a connection, which the course drops.
+void find_oversized_batches(const fetch_partitions& asked, const source_fetched& fetched);
 
 /// Counts a corrupted or malformed answer. The third one in a row gives the partition a verdict.
 void count_bad_answer(fetch_context& with, fetch_partition& part,

@@ -84,6 +84,7 @@ void fetch_course::state::follow_tables() {
     return;
   with.tables = std::move(tables);
   led = std::move(now_led);
+  with.reported.clear();
   for (auto& [log, part] : partitions)
     part.is_wanted = false;
   const auto* link = with.tables != nullptr ? with.tables->table.find_link(with.link) : nullptr;
@@ -253,7 +254,7 @@ void fetch_course::state::start_fetch(std::int32_t id, fetch_partitions parts, b
   from.reserve(parts.size());
   broker.asked.clear();
   for (auto* part : parts) {
-    from.push_back({part->at(), std::max(part->cursor->next, part->cursor->floor)});
+    from.push_back({part->at(), part->cursor->fetch_offset()});
     broker.asked.push_back(part->shown.log);
     part->asked_broker = id;
   }
@@ -308,6 +309,7 @@ void fetch_course::state::take(const source_fetched& fetched,
   const auto now = with.site.steady_ns();
   broker.pause = {.until_ns = now + std::min(fetched.throttle_ms, throttle_ms_max) * ms_in_ns};
   if (!std::exchange(broker.answers, true) || fetched.reconnected) {
+    find_oversized_batches(asked, fetched);
     // The address may have another cluster now, or a broker that has lost records.
     for (auto* part : wanted)
       if (part->leader && part->leader->broker == fetched.broker) {

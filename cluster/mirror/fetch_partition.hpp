@@ -2,6 +2,7 @@
 // course. The course's thread owns them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -34,6 +35,26 @@ struct fetch_append {
   fetch_moment completes{}; ///< The copy is complete up to this time once the append is committed.
 };
 
+/// The copy is complete up to `sent` once it has reached `end`, which the source has told then.
+struct fetch_goal {
+  std::int64_t end = 0;
+  fetch_moment sent{};
+};
+
+/// A review fetches the open transactions of the log again, to learn their outcomes
+/// (fetch_markers.hpp). It ends when `next` has reached the cursor.
+struct fetch_review {
+  enum class finding : std::uint8_t { nothing, committed, unchanged };
+  struct transaction {
+    std::int64_t producer = -1;
+    std::int64_t first_offset = -1;
+    finding found = finding::nothing;
+  };
+
+  std::int64_t next = 0;
+  std::vector<transaction> open{};
+};
+
 /// The cursor is valid for one term of the log. A closed log has none.
 struct fetch_cursor {
   term in_term{};
@@ -44,6 +65,14 @@ struct fetch_cursor {
   std::int64_t inherited_end = 0;  ///< Earlier leaders of the source may have acknowledged so much.
   bool knows_floor = false;
   bool out_of_range = false;
+  bool may_have_open = true; ///< The log may have an open transaction.
+  std::optional<fetch_review> review;
+  std::optional<fetch_goal> goal;
+
+  [[nodiscard]] std::int64_t fetch_offset() const noexcept {
+    const bool reviews = review && std::max(review->next, floor) < next;
+    return std::max(reviews ? review->next : next, floor);
+  }
 };
 
 /// A verdict ends the copy of the topic once the partition's appends have ended.
@@ -62,7 +91,7 @@ struct fetch_partition {
   std::optional<std::int32_t> asked_broker; ///< This broker has a Fetch of the partition.
   std::deque<fetch_append> appends;
   std::uint64_t append_bytes = 0;
-  std::int64_t began_ms = 0; ///< This node appended the first records of the log at this time.
+  std::int64_t began_ms = 0; ///< No tombstone or marker was due to the log before this time.
   unsigned bad_answers = 0;  ///< So many answers in a row were corrupted or malformed.
   fetch_backoff pause;
   std::optional<fetch_verdict> verdict;
@@ -84,6 +113,8 @@ struct fetch_context {
   std::shared_ptr<const mirror_tables> tables{};
   fetch_totals totals{};
   std::vector<fetch_event> events{};
+  /// The map has what the leaders of topics had reported. New tables or leaderships clear it.
+  std::map<std::string, std::vector<wire::mirror_progress>> reported{};
 
   /// A wanted partition always has its row, its topic and its link in `tables`.
   [[nodiscard]] const wire::mirror_topic& row_of(const fetch_partition& part) const;

@@ -105,8 +105,15 @@ mirror_result<> frame_one_batch(byte_view batch, const wire::kafka::batch_head& 
     to.frames.push_back(
         {.from = from, .count = static_cast<std::uint32_t>(to.end - from), .copied = batch});
   to.has_gap = to.has_gap || has_gap || head.has_gaps();
-  if (head.leader_epoch >= 0)
+  // A LANCE source makes up a marker without a producer for the last offset of a gap. Its epoch is
+  // not that of the offset, and the next check of the epochs would take it for a truncation.
+  if (head.control && head.producer < 0 && !remade) {
+    auto& made = to.frames.back().made;
+    made.assign(batch.begin(), batch.end());
+    wire::kafka::store_be(made.data() + frame_length_end, std::int32_t{-1});
+  } else if (head.leader_epoch >= 0) {
     to.last_epoch = head.leader_epoch;
+  }
   return {};
 }
 

@@ -9,10 +9,12 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
+#include "runtime/uuid.hpp"
 #include "wire/acl.hpp"
 #include "wire/mirror_rows.hpp"
 #include "wire/topic_settings.hpp"
@@ -38,6 +40,7 @@ struct source_topic {
 struct source_catalog {
   std::string cluster{};
   std::vector<source_topic> topics{}; ///< The list lacks unknown and internal topics.
+  std::vector<std::int32_t> brokers{};
 };
 
 /// The source routes a request for a partition by its last catalog of the topic.
@@ -173,6 +176,11 @@ class mirror_source {
   /// All offsets belong to one group, which has to be empty.
   [[nodiscard]] virtual mirror_result<> commit(std::span<const wire::mirror_offset> offsets) = 0;
 };
+
+/// Returns true if a cluster's id has the form of LANCE's. Kafka's ids have 22 characters.
+[[nodiscard]] inline bool is_lance_cluster(std::string_view id) noexcept {
+  return lance::uuid_of(id).has_value();
+}
 
 /// The fence of a topic denies `Write` to `User:*` from every host.
 [[nodiscard]] inline wire::acl fence_of(const std::string& topic) {

@@ -174,6 +174,7 @@ struct site_log {
   std::int64_t end = 0;
   bool is_open = false;
   bool was_overtaken = false;
+  std::vector<wire::mirror_open_transaction> unended{};
 };
 
 class site final : public mirror_site {
@@ -191,7 +192,8 @@ class site final : public mirror_site {
     link.name = "old";
     link.revision = 1;
     link.topics = {"orders"};
-    link.source_cluster = "old";
+    if (link.source_cluster.empty())
+      link.source_cluster = "old";
     REQUIRE(table_.apply(mirror_link_kept{link}));
     store({.name = "orders", .link = "old", .revision = 1});
   }
@@ -243,7 +245,9 @@ class site final : public mirror_site {
         log.start = each.offset;
         log.was_overtaken = log.was_overtaken || each.overtaken;
       }
-      all.emplace_back(wire::mirror_log_state{term{1}, log.end, log.end});
+      const auto stable = log.unended.empty() ? log.end : log.unended.front().first_offset;
+      all.emplace_back(
+          wire::mirror_log_state{term{1}, log.end, stable, log.unended.size(), log.unended});
     }
     return all;
   }
@@ -258,7 +262,11 @@ class site final : public mirror_site {
       log.end += frame.count;
       log.batches.push_back({.from = frame.from,
                              .end = log.end,
-                             .bytes = {frame.payload().begin(), frame.payload().end()}});
+                             .bytes = {frame.payload().begin(), frame.payload().end()},
+                             .appended_ms = wall_ms()});
+      if (const auto head = wire::kafka::read_batch_head(frame.payload().data()); head.control)
+        std::erase_if(log.unended,
+                      [&](const auto& each) { return each.producer == head.producer; });
     }
     ended_.push_back({id, log.end});
   }

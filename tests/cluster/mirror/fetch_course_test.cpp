@@ -5,6 +5,7 @@
 #include <catch2/catch.hpp>
 
 #include "tests/cluster/mirror/copy_scene.hpp"
+#include "wire/kafka/marker_batch.hpp"
 
 namespace lance::cluster::fetch_stories {
 
@@ -146,6 +147,70 @@ TEST_CASE("fetch_course: a gap of compaction stops only a copy that was too long
   CHECK(the.here.row().trouble.cause ==
         (is_late ? mirror_cause::compaction_overtook : mirror_cause::none));
   CHECK(the.here.logs[0].end == (is_late ? 1 : 7));
+}
+
+void change_head(std::vector<std::byte>& batch, auto change) {
+  auto head = wire::kafka::read_batch_head(batch.data());
+  change(head);
+  wire::kafka::seal_batch(batch, head);
+}
+
+TEST_CASE("fetch_course: a new leader knows by the last batch that a gap of compaction is young") {
+  const bool is_young = GENERATE(false, true);
+  story the;
+  the.here.settings = {{"cleanup.policy", "compact"}, {"delete.retention.ms", "60000"}};
+  auto& log = the.there.logs[0];
+  log.write(1);
+  the.run(200);
+  log.write(1);
+  if (is_young)
+    change_head(log.batches.back(), [&](auto& head) { head.max_timestamp = the.here.wall_ms(); });
+  the.run();
+  the.restart();
+  log.end += 5;
+  log.write(1);
+  the.run();
+  CHECK(the.here.row().trouble.cause ==
+        (is_young ? mirror_cause::none : mirror_cause::compaction_overtook));
+}
+
+TEST_CASE("fetch_course: replaces a marker that a LANCE source has compacted away") {
+  const bool has_committed = GENERATE(false, true);
+  story the{{.source_cluster = "0b9f3c52-7a41-4e8d-9c16-52d7a0e4b3f8"}};
+  auto& log = the.there.logs[0];
+  log.write(2);
+  change_head(log.batches.back(), [](auto& head) {
+    head.transactional = true;
+    head.producer = 7;
+    head.producer_epoch = 0;
+    head.first_sequence = 0;
+  });
+  the.run();
+  the.here.logs[0].unended = {{0, 7, 0}};
+  if (has_committed)
+    change_head(log.batches.back(), [](auto& head) { head.leader_epoch = -1; });
+  else
+    log.batches.clear();
+  log.end += 1;
+  log.write(1);
+  the.run();
+  const auto& copied = the.here.logs[0].batches;
+  REQUIRE(copied.size() == 3);
+  CHECK(copied[1].from == 2);
+  CHECK(wire::kafka::marker_commits(copied[1].bytes) == has_committed);
+  CHECK(the.here.logs[0].unended.empty());
+  CHECK(copied[2].bytes == log.batches.back());
+}
+
+TEST_CASE("fetch_course: stores the gap of an empty partition that a former leader has reported") {
+  story the;
+  the.here.reported = {{.partition = 0, .end = 0, .complete_ms = 1}};
+  auto& log = the.there.logs[0];
+  log.start = log.end = 10;
+  log.write(1);
+  the.run();
+  CHECK(the.here.row().gap_offsets == 10);
+  CHECK(the.here.logs[0].end == 11);
 }
 
 TEST_CASE("fetch_course: a partition that fails does not hold up another one") {

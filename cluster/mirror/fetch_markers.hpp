@@ -1,0 +1,21 @@
+// Replaces the markers that a LANCE source has removed. Its compaction keeps no marker, so it may
+// take that of a transaction which is open in the copy. It keeps only committed records, and sends
+// their batches without a leader epoch. The transaction is thus committed if the source still has
+// such a batch of it. Otherwise an abort hides only records that compaction has removed.
+//
+// The course's thread calls the functions, which block as the calls of the site do.
+#pragma once
+
+#include "cluster/mirror/fetch_partition.hpp"
+
+namespace lance::cluster {
+
+/// Takes the frames for the cursor's end, and leaves those that the log may append. Before a gap
+/// the function cuts them, begins a review, or puts markers in their place.
+void restore_markers(fetch_context& with, fetch_partition& part, framed_batches& framed);
+
+/// Takes the answer to a Fetch of the cursor's review. Errors: those of frame_batches().
+[[nodiscard]] mirror_result<> review_transactions(fetch_cursor& cursor,
+                                                  const source_records& answer);
+
+} // namespace lance::cluster
