@@ -165,8 +165,10 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
            "consume first; then " +
            copy_or_keep;
   case mirror_cause::recreated:
-  case mirror_cause::compaction_overtook:
     return copy_or_keep;
+  case mirror_cause::compaction_overtook:
+    return "raise delete.retention.ms at the source above the time that a whole copy takes; then " +
+           copy_or_keep;
   case mirror_cause::corrupt_batch:
   case mirror_cause::bad_answer:
     return "check the partition at the source; then " + copy_or_keep;

@@ -264,6 +264,9 @@ struct mirror_topic {
   std::vector<mirror_open_transaction> aborted{}; ///< A fail-over found these transactions open.
   std::uint64_t aborted_count = 0;
   std::vector<std::string> left_out{}; ///< Each text is `name=value: reason` of a setting.
+  /// The source's epochs have come near the base or passed it, and were last seen at this value.
+  /// The fork then raises the base. Otherwise the value is 0.
+  std::int32_t source_epoch = 0;
   static void layout(auto& self, auto& io) {
     io("name", self.name, {.required = true, .bytes_max = 255});
     io("link", self.link, {.bytes_max = mirror_name_bytes_max});
@@ -285,6 +288,7 @@ struct mirror_topic {
     io("aborted", self.aborted, {.count_max = mirror_transactions_max});
     io("aborted_count", self.aborted_count);
     io("left_out", self.left_out, {.bytes_max = 255, .count_max = mirror_notes_max});
+    io("source_epoch", self.source_epoch);
   }
   /// Returns true while the fork is stored, so that the log's end is not the source's.
   [[nodiscard]] bool is_forked() const noexcept {

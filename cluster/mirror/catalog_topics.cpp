@@ -81,6 +81,11 @@ class catalog_planner {
         std::max(had, std::min(topic->partitions.size(), wire::mirror_partitions_max));
     auto row = stored != nullptr ? *stored : new_row(*topic);
     row.left_out = judged.left_out;
+    // A recopy in a LANCE source raises its epochs by a whole margin, and keeps the topic's id.
+    if (const auto epoch = catalog_greatest_epoch(*topic);
+        epoch > std::max(row.epoch_base - wire::mirror_epoch_margin / 2, row.source_epoch) &&
+        std::max(epoch, row.epoch_base) <= catalog_epoch_max)
+      row.source_epoch = epoch;
     if (!row.partitions.empty())
       row.partitions.resize(std::max(partitions, row.partitions.size()));
     if (stored == nullptr || row != *stored) {

@@ -270,7 +270,7 @@ std::vector<mirror_frame> take_fetch_answer(fetch_context& with, fetch_partition
       part.began_ms = sent.wall_ms;
     cursor.tail->is_new = false;
     if (framed.last_epoch >= 0)
-      cursor.tail = copied_tail{framed.last_epoch, framed.end, sent.wall_ms};
+      cursor.tail = copied_tail{framed.last_epoch, framed.end};
     part.bad_answers = 0;
   }
   cursor.next = framed.frames.empty() ? first : framed.end;

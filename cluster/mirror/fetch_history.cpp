@@ -50,7 +50,7 @@ mirror_result<copied_tail> find_copied_tail(mirror_site& site, log_id log, site_
     if (batch.record_batch && batch.bytes.size() >= wire::kafka::batch_head_bytes) {
       const auto head = wire::kafka::read_batch_head(batch.bytes.data());
       if (!head.is_blank())
-        return copied_tail{head.leader_epoch, batch.end, batch.appended_ms};
+        return copied_tail{head.leader_epoch, batch.end};
     }
     end = batch.from;
   }

@@ -16,7 +16,6 @@ namespace lance::cluster {
 struct copied_tail {
   std::int32_t epoch = -1; ///< The epoch is negative if the log has no such batch.
   std::int64_t end = 0;
-  std::int64_t appended_ms = 0;
   bool is_new = false; ///< The log never had a record.
   /// A return has left the source at `end`. The last batch there may be older than `epoch`.
   bool is_returned = false;

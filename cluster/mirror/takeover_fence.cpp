@@ -43,7 +43,7 @@ mirror_result<bool> takeover_fences::exists(const std::string& topic) {
 }
 
 mirror_result<> takeover_fences::holds(const source_topic& topic) {
-  std::set<std::int32_t> brokers;
+  std::set<std::int32_t> brokers{forwarders_.begin(), forwarders_.end()};
   for (const auto& leader : topic.partitions)
     brokers.insert(leader.broker);
   for (const auto broker : brokers) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/mirror/mirror_source.hpp"
@@ -18,7 +19,9 @@ class takeover_fences {
   /// Returns whether the fence exists. Errors: no_fence, if the source has no authorizer, or if a
   /// new fence would lock out the readers.
   [[nodiscard]] mirror_result<bool> exists(const std::string& topic);
-  /// Succeeds if each broker that leads a partition of the topic shows the fence.
+  /// These brokers check the rights of a batch and pass it to its leader, as LANCE's nodes do.
+  void set_forwarders(std::vector<std::int32_t> brokers) { forwarders_ = std::move(brokers); }
+  /// Succeeds if each forwarder and each leader of a partition of the topic shows the fence.
   [[nodiscard]] mirror_result<> holds(const source_topic& topic);
   [[nodiscard]] mirror_result<> create(const std::vector<std::string>& topics);
   [[nodiscard]] mirror_result<> lift(const std::vector<std::string>& topics);
@@ -27,6 +30,7 @@ class takeover_fences {
   [[nodiscard]] const mirror_result<std::vector<wire::acl>>& acls_at(std::int32_t broker);
 
   mirror_source& source_;
+  std::vector<std::int32_t> forwarders_;
   std::map<std::int32_t, mirror_result<std::vector<wire::acl>>> acls_;
 };
 

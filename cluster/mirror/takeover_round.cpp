@@ -47,6 +47,14 @@ takeover_own_row(wire::mirror_topic own, std::span<const result<wire::mirror_log
   own.partitions.resize(sealed.size());
   own.aborted.clear();
   own.aborted_count = 0;
+  // The base rises only with the fork, at which all earlier epochs end. Before it, a consumer of
+  // the copy could not tell its own epoch from one of the source, and would wait.
+  if (const auto passed = std::exchange(own.source_epoch, 0); passed > 0) {
+    const bool is_first_copy = own.first_epoch_base == own.epoch_base;
+    own.epoch_base = std::max(own.epoch_base, passed) + wire::mirror_epoch_margin;
+    if (is_first_copy)
+      own.first_epoch_base = own.epoch_base;
+  }
   for (std::uint32_t at = 0; at < sealed.size(); ++at) {
     if (!sealed[at])
       return takeover_log_failed(at, sealed[at].error().code);
@@ -119,6 +127,8 @@ void takeover_round::cut_over(std::vector<takeover_topic>& topics) {
   for (const auto& topic : topics)
     names.push_back(topic.row.name);
   const auto catalog = source_.catalog(names);
+  if (catalog && is_lance_cluster(catalog->cluster))
+    fences_.set_forwarders(catalog->brokers);
   for (auto& topic : topics)
     topic.there = find_source_topic(catalog, topic.row);
   look(topics);
@@ -303,6 +313,16 @@ mirror_result<> takeover_round::stop(takeover_topic& topic, const source_topic& 
       return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::truncated,
                                                  "the source has lost copied records from offset " +
                                                      std::to_string(*parted) + " on"}};
+  }
+  // The source has no open transaction, so the marker of one that is open here will never come.
+  if (row->aborted_count > 0 && !runtime::planted(runtime::plant::mirror_local_abort)) {
+    auto stopped = topic.row;
+    stopped.state = wire::mirror_state::stopped;
+    stopped.trouble = {wire::mirror_cause::compaction_overtook,
+                       "the source has removed the markers of transactions that are open in the "
+                       "copy, and a cut-over would abort their records"};
+    go_to(std::move(stopped), wire::mirror_step::none);
+    return {};
   }
   for (auto& each : row->partitions) {
     each.source_end = each.fork;

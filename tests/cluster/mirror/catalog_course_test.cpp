@@ -187,6 +187,17 @@ TEST_CASE("catalog_course: a matching topic gets its row and its shape in one up
   CHECK(the.site.updates.size() == 1);
 }
 
+TEST_CASE("catalog_course: the row notes epochs of the source that have passed its base") {
+  catalog_story the;
+  the.round();
+  CHECK(the.row().source_epoch == 0);
+  const auto base = the.row().epoch_base;
+  the.source.listed->topics[0].partitions[0].epoch = base + 1;
+  the.round();
+  CHECK(the.row().source_epoch == base + 1);
+  CHECK(the.row().epoch_base == base);
+}
+
 TEST_CASE("catalog_course: partitions and settings follow until the fork") {
   catalog_story the;
   the.round();

@@ -195,7 +195,11 @@ class site final : public mirror_site {
     if (link.source_cluster.empty())
       link.source_cluster = "old";
     REQUIRE(table_.apply(mirror_link_kept{link}));
-    store({.name = "orders", .link = "old", .revision = 1});
+    store({.name = "orders",
+           .link = "old",
+           .revision = 1,
+           .epoch_base = wire::mirror_epoch_margin,
+           .first_epoch_base = wire::mirror_epoch_margin});
   }
   [[nodiscard]] wire::mirror_topic row() const { return *table_.find_topic("orders"); }
   void store(const wire::mirror_topic& next) {

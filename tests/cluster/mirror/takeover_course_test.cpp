@@ -63,6 +63,28 @@ TEST_CASE("takeover_course: a cut-over fences, imports the outcomes, and stores 
   CHECK(the.course.excess().at(0).beyond_fork == 4);
 }
 
+TEST_CASE("takeover_course: the fork raises a base that the source's epochs have passed") {
+  story the;
+  auto row = the.here.row();
+  ++row.revision;
+  row.source_epoch = row.epoch_base + 5;
+  the.here.store(row);
+  the.order({.failover = GENERATE(false, true)});
+  the.run(5);
+  REQUIRE(the.here.row().state == mirror_state::own);
+  CHECK(the.here.row().epoch_base == row.source_epoch + wire::mirror_epoch_margin);
+  CHECK(the.here.row().first_epoch_base == the.here.row().epoch_base);
+}
+
+TEST_CASE("takeover_course: a cut-over aborts no transaction whose marker the source has removed") {
+  story the;
+  the.here.logs[0].unended = {{0, 7, 1}};
+  the.order({});
+  the.run(5);
+  CHECK(the.here.row().state == mirror_state::stopped);
+  CHECK(the.here.row().trouble.cause == mirror_cause::compaction_overtook);
+}
+
 TEST_CASE("takeover_course: a fence that is lifted after the cut-over is created again") {
   story the;
   the.order({});

@@ -135,9 +135,8 @@ void clients::settle(producer& from, error_code answer) {
     from.stamp.first_sequence += head_of(from.batch).records;
     from.batch.clear();
   } else if (answer == error_code::out_of_order_sequence_number) {
-    // A log recognises no repetition of a batch that it has lost, or that has a gap in front.
-    world_.require(may_lose_ || world_.at_source == hazard::retention ||
-                       world_.at_source == hazard::compaction,
+    // A log recognises no repetition of a batch that it has lost.
+    world_.require(may_lose_ || world_.at_source == hazard::retention,
                    "a producer's sequence was refused", from.stamp.producer);
     ++from.stamp.producer_epoch;
     from.stamp.first_sequence = 0;

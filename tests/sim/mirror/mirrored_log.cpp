@@ -175,7 +175,9 @@ bool mirrored_log::store(const batch_bytes& batch, const wire::mirror_topic* row
       storage::stored_id_of(head.producer), static_cast<std::uint32_t>(head.producer_epoch),
       static_cast<std::uint64_t>(head.first_sequence), static_cast<std::uint32_t>(head.records)};
   const auto verdict = appender_.judge(stamp, world_.now_ns()).verdict;
-  if (verdict == storage::producer_verdict::duplicate)
+  if (verdict == storage::producer_verdict::duplicate ||
+      (verdict == storage::producer_verdict::gap &&
+       cluster::repeated_copy(row, partition_, appender_.producers(), stamp)))
     return true;
   if (verdict != storage::producer_verdict::fresh &&
       !(verdict == storage::producer_verdict::gap &&
