@@ -90,6 +90,17 @@ class Login(WithSignOn):
         self.passes("login")
         self.passes("topic", "list")
 
+    def test_a_redirect_is_not_followed_and_ends_no_login(self):
+        self.start()
+        self.passes("login")
+        self.issuer.routes["POST", "/token"] = lambda _: (
+            307, b"", {"Location": self.issuer.url + "/elsewhere"})
+        self.let_pass("refresh_at_ms")
+        self.passes("topic", "list")
+        self.let_pass("refresh_at_ms", "end_ms")
+        self.fails(UNAVAILABLE, "307", "topic", "list")
+        self.assertNotIn("/elsewhere", self.issuer.requests)
+
     def test_the_tokens_go_to_no_other_servers_and_end_with_their_context(self):
         self.start()
         self.passes("login")
@@ -110,6 +121,10 @@ class Login(WithSignOn):
         self.fails(REFUSED, "access_denied", *login)
         other.error, other.claims = None, {"aud": "account"}
         self.fails(REFUSED, "audience is 'account'", *login)
+        other.error = "denied\x1b[2J\nlnc: forged"
+        self.fails(REFUSED, r"denied\x1b[2J\x0alnc: forged", *login)
+        other.discovery["device_authorization_endpoint"] = self.saved.as_uri()
+        self.fails(1, "must begin with https://", *login)
         del other.discovery["device_authorization_endpoint"]
         self.fails(1, "does not offer the device flow", *login)
         self.assertFalse(self.saved.exists())

@@ -8,9 +8,11 @@
 
 #include <nlohmann/json.hpp>
 
+#include "client/cli/input/units.hpp"
 #include "client/net/deadline.hpp"
 #include "client/records/text.hpp"
 #include "runtime/http_client.hpp"
+#include "runtime/http_url.hpp"
 #include "runtime/secret.hpp"
 
 namespace lance::client::cli {
@@ -48,7 +50,7 @@ struct issuer_answer {
     if (cause.empty())
       cause = "HTTP status " + std::to_string(status);
     return refuse(errc::not_authenticated,
-                  what + " (" + cause.substr(0, issuer_cause_bytes_max) + ")");
+                  what + " (" + printable_in_line(cause.substr(0, issuer_cause_bytes_max)) + ")");
   }
 };
 
@@ -78,6 +80,12 @@ std::string form_text(const oauth_form& form) {
 /// Without a form the request is a GET.
 outcome<issuer_answer> ask_issuer(const issuer_client& client, const std::string& url,
                                   oauth_form form = {}) {
+  // A server or an issuer has named the address, and libcurl would also speak other protocols.
+  if (!runtime::is_base_url(std::string_view{url}.substr(0, url.find('?'))))
+    return refuse(errc::bad_config,
+                  "the issuer's address must begin with https:// or http://, and have no user or "
+                  "blank: " +
+                      printable_in_line(url.substr(0, issuer_cause_bytes_max)));
   // The promise outlives the HTTP client, whose thread may still be inside set_value().
   std::promise<tl::expected<runtime::http_result, runtime::http_failure>> promised;
   auto awaited = promised.get_future();
@@ -172,7 +180,8 @@ outcome<> issuer_client::discover(const std::string& url) {
                                          "way, and use --token-file");
   for (const auto& each : {addresses.device_authorization, addresses.token, addresses.revocation})
     if (url.starts_with("https://") && !each.empty() && !each.starts_with("https://"))
-      return refuse(errc::bad_config, "the issuer names an address without TLS: " + each);
+      return refuse(errc::bad_config,
+                    "the issuer names an address without TLS: " + printable_in_line(each));
   return {};
 }
 
@@ -196,7 +205,7 @@ outcome<issued_tokens> issuer_client::log_in(const wire::sign_on_issuer& issuer,
       page = device->text(name);
   if (device->status != 200 || page.empty() || device->text("device_code").empty())
     return device->refusal("the issuer refused the device flow for the client '" + client_id + "'");
-  prompt(page, device->text("user_code"));
+  prompt(printable_in_line(page), printable_in_line(device->text("user_code")));
   return await_approval(*this, *device, *verifier);
 }
 
@@ -205,6 +214,11 @@ outcome<issued_tokens> issuer_client::refresh(const std::string& refresh_token) 
       *this, addresses.token, {{"grant_type", "refresh_token"}, {"refresh_token", refresh_token}});
   if (!answer)
     return tl::unexpected{answer.error()};
+  // A proxy's page or a redirect is no verdict on the login, whose token may still be valid.
+  if (answer->status != 200 && answer->text("error").empty())
+    return refuse(errc::io_failed, "the issuer at " + addresses.token +
+                                       " answers with the HTTP status " +
+                                       std::to_string(answer->status));
   if (answer->status != 200)
     return answer->refusal("the issuer has ended the login");
   auto tokens = tokens_in(*answer);
