@@ -195,6 +195,35 @@ class Chart(harness.Test):
                                    "--check"], capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, 0, done)
 
+    def test_the_zone_becomes_the_rack_of_the_node(self):
+        """The test starts the container as Kubernetes would. rack_reads_test.py reads by rack."""
+        folder = Path(harness.temp_dir())
+        plain = "tls.enabled=false,auth.enabled=false,zones.label=example.com/zone"
+        for from_node, labels in (("false", {"metadata.labels['example.com/zone']": "north"}),
+                                  ("true", {})):
+            objects = chart("--set", f"{plain},zones.fromNode={from_node}")
+            pod = rendered.pod(objects)
+            (node,) = pod["containers"]
+            for writer in pod.get("initContainers", []):
+                self.assertIn({"name": "ZONE_LABEL", "value": "example.com/zone"}, writer["env"])
+                written = Path(*writer["args"])
+                (volume,) = (each["name"] for each in writer["volumeMounts"]
+                             if each["mountPath"] == str(written.parent))
+                (mount,) = (each["mountPath"] for each in node["volumeMounts"]
+                            if each["name"] == volume)
+                (place := folder / mount.removeprefix("/etc/")).mkdir()
+                (place / written.name).write_text("north")
+            (folder / "lance").mkdir(exist_ok=True)
+            (folder / "lance/lance.toml").write_text(node_file(objects, "config"))
+            words = [word.replace("/etc/", f"{folder}/")
+                     for word in node.get("command", ["lance"]) + node["args"]]
+            fields = {each["name"]: labels.get(each["valueFrom"]["fieldRef"]["fieldPath"], "")
+                      for each in node["env"] if "valueFrom" in each}
+            done = subprocess.run([*words, "--print-config"], capture_output=True, text=True,
+                                  env=fields | {"PATH": f"{harness.bindir()}:/usr/bin:/bin"},
+                                  check=False)
+            self.assertRegex(done.stdout, r'(?m)^rack = "north"', done.stderr)
+
     def test_lnc_accepts_the_resources(self):
         file = Path(harness.temp_dir(), "resources.toml")
         file.write_text(one(chart(*ALL_VALUES), "ConfigMap")["data"][file.name])

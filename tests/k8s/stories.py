@@ -1,6 +1,7 @@
 """A story is a row of steps in one namespace of the real cluster. Each step builds on those before."""
 
 import re
+import shlex
 import subprocess
 import time
 
@@ -41,6 +42,15 @@ producer.produce("orders", "from-a-pod", on_delivery=lambda error, _: outcomes.a
 while not outcomes:
     producer.poll(1)
 print(outcomes[0])
+"""
+# The program reads the first record of the topic near once from each zone.
+ZONE_READER = """
+from confluent_kafka import Consumer, TopicPartition
+for zone in ("zone-1", "zone-2", "zone-3"):
+    consumer = Consumer(SETTINGS | {"client.rack": zone, "group.id": "unused", "enable.auto.commit": False})
+    consumer.assign([TopicPartition("near", 0, 0)])
+    assert consumer.poll(60).value() == b"hello"
+    consumer.close()
 """
 
 
@@ -111,6 +121,21 @@ class Chart(Story):
 
     def credentials(self):
         return [each["data"] for each in self.get("secrets -l lance/generated-for=lance")["items"]]
+
+    def read_from_own_zone(self, lnc):
+        """A follower of the release eu must serve the consumer whose client.rack is its zone."""
+        settings = {"bootstrap.servers": f"eu-lance-client.{self.name}.svc:1992",
+                    "security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512",
+                    "ssl.ca.pem": self.secret("eu-lance-tls", "ca.crt"), "sasl.username": "admin",
+                    "sasl.password": self.secret("eu-lance-admin", "password").strip()}
+        reader = shlex.quote(f"SETTINGS = {settings!r}\n{ZONE_READER}")
+        self.run(f"""kubectl apply -f -; kubectl wait --for condition=Ready pod/writer --timeout 5m
+            {lnc} topic create near --partitions 1 --replicas 3
+            {lnc} produce --topic near --data hello""", ACCOUNT_POD)
+        self.until(f"""kubectl exec writer -- python3 -c {reader}
+            for node in 0 1 2; do kubectl exec eu-lance-$node -- curl -s 127.0.0.1:9090/metrics; done |
+              grep '^lance_follower_read_bytes_total.* [1-9]'""")
+        self.run(f"kubectl delete pod writer --now; {lnc} topic delete near --yes")
 
     def step_install(self):
         self.manual("install")
@@ -259,6 +284,7 @@ class Chart(Story):
                  "--set podSecurityContext.runAsUser=4711,podSecurityContext.fsGroup=4711")
         self.run(f"helm test eu; {lnc} produce --topic own --create --data kept; {scale} nodes=3")
         assert self.run(f"{lnc} cluster nodes").count("zone-") == 3
+        self.read_from_own_zone(lnc)
         self.run(f"{scale} nodes=1,update.allowFewerReplicas=true; {scale} nodes=3")
         self.until(f"{lnc} cluster health")
         assert self.run(f"{lnc} cluster health") == "healthy: 3 nodes\n"
