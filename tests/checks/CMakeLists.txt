@@ -5,6 +5,9 @@ foreach(check includes record_steps config_keys remedies)
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/${check}.py" "${CMAKE_SOURCE_DIR}")
   set_tests_properties("check: ${check}" PROPERTIES LABELS check)
 endforeach()
+add_test(NAME "check: the patches of planted bugs apply" COMMAND Python3::Interpreter -B
+  "${CMAKE_CURRENT_SOURCE_DIR}/login_plants.py")
+set_tests_properties("check: the patches of planted bugs apply" PROPERTIES LABELS check)
 foreach(test bounds checks partitions ratios remedies runs)
   add_test(NAME "check: the ${test}" COMMAND Python3::Interpreter -B
     "${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py")

@@ -48,6 +48,7 @@ PARTS = {
     "failover": ["failover"],
     "flink": ["flink"],
     "keycloak": ["keycloak"],
+    "plants": ["plants"],
     "calm": ["calm"],
     "soak": ["soak", "soak --cores 16"],
     # This part is the last, because it changes tests/checks/checked_commit.txt.
