@@ -244,6 +244,10 @@ tl::expected<std::string, std::string> principal_rules::user_of(std::string_view
     return rule_fault{"the name of the user is too long: shorten it with tls.principal_rules"};
   if (!wire::is_readable_name(*name) || name == "*" || name == "ANONYMOUS")
     return rule_fault{"tls.principal_rules maps the subject to no name, to * or to ANONYMOUS"};
+  // Other nodes take a name with a colon before its first equals sign for the user of an issuer.
+  if (name->find(':') < name->find('='))
+    return rule_fault{"tls.principal_rules maps the subject to a name with a colon, which only the "
+                      "users of an issuer have: change the rule's replacement"};
   return *std::move(name);
 }
 

@@ -3,13 +3,16 @@
 #include <set>
 #include <string>
 
+#include "cluster/security/acl_flaws.hpp"
+
 namespace lance::actors {
 
 namespace {
 
 bool is_subject_or_group(std::string_view identity) {
   return wire::is_group_identity(identity) ||
-         (wire::is_user_identity(identity) && identity.find('=') != std::string_view::npos);
+         (wire::is_user_identity(identity) &&
+          cluster::needs_kafka_principals("User:" + std::string{identity}));
 }
 
 std::string some_principals(const std::set<std::string>& identities) {

@@ -131,7 +131,9 @@ std::string_view session::refusal() {
                           is(sasl_authenticate_request::api.key);
   // A client with only a certificate has no login that could fail, and after a closed connection it
   // reports that all brokers are down. So the guard answers its first requests with their errors.
+  // Under the old meaning of principals the connection keeps its subject, and is a stranger's.
   const bool learns_why = !connection_.client.subject_refusal.empty() &&
+                          connection_.client.subject.empty() &&
                           (is(metadata_request::api.key) || is(find_coordinator_request::api.key) ||
                            is(init_producer_id_request::api.key));
   if (!introduces && !learns_why && !host_.knows(connection_)) {

@@ -174,10 +174,11 @@ void client_logins::log_in_subject(connection& which, caller who) {
   if (!client.subject.empty() && book_->age != cluster_age::unknown) {
     auto login = book_->login_of_subject(client.subject);
     client.subject_refusal = login ? std::string{} : login.error();
-    if (login) {
+    if (login)
       who = book_->with_login(std::move(who), *std::move(login));
+    // Under the old meaning the subject stays, because a later book may still accept it.
+    if (book_->kafka_principals)
       client.subject.clear();
-    }
   }
   if (who.identities == client.current_caller().identities)
     return;

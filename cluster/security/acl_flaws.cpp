@@ -127,8 +127,12 @@ std::string why_never_matches(const wire::acl& entry) {
 }
 
 bool needs_kafka_principals(std::string_view principal) noexcept {
-  return principal.starts_with("Group:") ||
-         (!principal.starts_with("User:cert:") && principal.find('=') != std::string_view::npos);
+  if (principal.starts_with("Group:"))
+    return true;
+  auto name = principal.substr(principal.find(':') + 1);
+  if (name.starts_with("token:"))
+    name.remove_prefix(name.find(':') + 1);
+  return name.find('=') < name.find(':'); // The prefix of an issuer, and `cert:`, end with a colon.
 }
 
 std::string why_suspicious(const wire::acl& entry) {

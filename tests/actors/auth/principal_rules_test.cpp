@@ -39,6 +39,11 @@ TEST_CASE("principal rules: no subject becomes everybody, nobody or a name witho
   CHECK_THAT(mapped_user("DEFAULT", "CN=" + std::string(1'100, 'a')), Catch::Contains("too long"));
 }
 
+TEST_CASE("principal rules: no subject becomes the user of an issuer") {
+  CHECK_THAT(mapped_user("RULE:^CN=(.*)$/$1/", "CN=sso:ann"), Catch::Contains("with a colon"));
+  CHECK(mapped_user("DEFAULT", "CN=sso:ann") == "CN=sso:ann");
+}
+
 TEST_CASE("principal rules: a mistake is refused with the number of its rule") {
   for (const std::string wrong :
        {"default", "RULE:a/b", "RULE:(/b/", "RULE:(?=a)a/b/", "RULE:a/$x/", "RULE:a/${x}/",

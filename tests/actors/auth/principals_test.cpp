@@ -2,6 +2,7 @@
 
 #include "actors/auth/authorizer.hpp"
 #include "actors/health/principal_warnings.hpp"
+#include "cluster/security/acl_flaws.hpp"
 
 namespace lance::actors {
 
@@ -71,6 +72,13 @@ TEST_CASE("principals: health lists the ACLs and the certificates that would beg
   CHECK_THAT(warnings[0].cause,
              Catch::Contains("'Group:Data Team', 'Group:interns', 'User:CN=Jane Doe'"));
   CHECK(warnings[1].subject == "CN=shop");
+}
+
+TEST_CASE("principals: the user of an issuer is no subject, even with an equals sign") {
+  for (const auto* each : {"User:CN=shop", "User:token:CN=shop", "User:CN=a:b", "Group:sso:ops"})
+    CHECK(cluster::needs_kafka_principals(each));
+  for (const auto* each : {"User:sso:YQ==", "User:token:sso:YQ==", "User:cert:a=b", "User:shop"})
+    CHECK_FALSE(cluster::needs_kafka_principals(each));
 }
 
 TEST_CASE("principals: the DENY of a group comes before the ALLOW of its user") {
