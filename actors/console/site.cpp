@@ -230,6 +230,9 @@ void site::serve_route(const route& to, const http_message& asked, const visitor
   made.configured = node_settings_of(values);
   made.registry = registry_.get();
   made.lnc_options = lnc_options(asked, client.from);
+  if (const auto* user = client.session ? client.book->tokens.find(client.session->name) : nullptr;
+      user != nullptr && !user->passwords.empty())
+    made.lnc_options += " --user " + runtime::shell_word(user->name);
 
   std::function<void(http_answer)> done = std::bind_front(send_answer, reply);
   if (to.shared_for.count() > 0 && asked.method != "POST") {

@@ -15,6 +15,7 @@
 #include "actors/auth/certificate_watch.hpp"
 #include "actors/auth/issuer_watch.hpp"
 #include "actors/auth/quota_book.hpp"
+#include "actors/clients/report_service.hpp"
 #include "actors/console/site.hpp"
 #include "actors/net/listener.hpp"
 #include "actors/node/build_commit.hpp"
@@ -324,6 +325,16 @@ result<> server::parts::start_actors(const config::loaded& from, std::string& ex
   for (const auto* pool : memory->pools())
     if (pool->misplaced())
       own_metrics->add(runtime::counter::numa_misaligned);
+  // The client port may be public where the HTTP port is not, so this report always needs a login.
+  actors->reports().provide("configuration",
+                            [this](const report_call& call) -> result<std::string> {
+                              if (!access->source().current()->enabled || call.who.node ||
+                                  call.who.name() == cluster::anonymous_identity)
+                                return fail(errc::not_authenticated);
+                              if (!call.rights.has(cluster::rights::describe_cluster_configs))
+                                return fail(errc::not_authorized);
+                              return settings->text();
+                            });
   return actors->start(values, listeners,
                        certificates != nullptr ? &certificates->source() : nullptr,
                        std::move(*tables), explanation);

@@ -79,14 +79,11 @@ class Subjects(Secured):
             with self.assertRaises(OSError):  # The connection is a stranger's, so it is closed.
                 harness.wait_until(lambda: subjects.describe(line, "orders") == 0, 60, 0.1)
 
-    def assert_learns_why(self, reason):
+    def allow_all_users(self):
         self.as_root("topic", "create", "orders")
         self.as_root("acl", "add", "User:*", "read", "topic", "orders")
-        with self.line() as line:
-            self.assertEqual(subjects.describe(line, "orders"), subjects.TOPIC_REFUSED)
-            self.assertEqual(line.ask(10, 0, raw.text("g")).take("h"), (subjects.GROUP_REFUSED,))
-            with self.assertRaises(OSError):
-                subjects.read(line, "orders")
+
+    def assert_learns_why(self, reason):
         self.assertTrue(harness.wait_until(
             lambda: "certificate_without_user" in self.as_root("client", "refused", "--json").text,
             60, 0.2))
@@ -98,10 +95,19 @@ class Subjects(Secured):
     def test_a_client_whose_subject_no_rule_maps_learns_why(self):
         self.start("principal_rules = 'RULE:^CN=(root)$/$1/'\n")
         self.assertEqual(self.with_certificate("root", "user", "list").code, 0)
+        self.allow_all_users()
+        with self.line() as line:
+            self.assertEqual(subjects.describe(line, "orders"), subjects.TOPIC_REFUSED)
+            self.assertEqual(line.ask(10, 0, raw.text("g")).take("h"), (subjects.GROUP_REFUSED,))
+            with self.assertRaises(OSError):
+                subjects.read(line, "orders")
         self.assert_learns_why("tls.principal_rules")
 
-    def test_a_client_under_the_old_meaning_learns_why(self):
+    def test_a_client_under_the_old_meaning_gets_no_metadata(self):
         self.start(auth='principals = "legacy"\n')
+        self.allow_all_users()
+        with self.line() as line, self.assertRaises(OSError):
+            subjects.describe(line, "orders")
         self.assert_learns_why("auth.principals")
 
     def test_a_wrong_rule_stops_the_start(self):
@@ -111,7 +117,7 @@ class Subjects(Secured):
 
 
 class Passwords(Secured):
-    def console_identity(self, user, password):
+    def ask_console(self, user, password, path):
         """Logs in, and asks with the cookie."""
         url = "http://%s:%d/api/" % self.broker.address("http")
         browser = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -119,9 +125,9 @@ class Passwords(Secured):
                                        data=json.dumps(dict(user=user, password=password)).encode())
         with browser.open(login, timeout=60) as answer:
             cookie = answer.headers["Set-Cookie"].partition(";")[0]
-        with browser.open(urllib.request.Request(url + "session", headers={"Cookie": cookie}),
+        with browser.open(urllib.request.Request(url + path, headers={"Cookie": cookie}),
                           timeout=60) as answer:
-            return json.load(answer)["identity"]
+            return json.load(answer)
 
     def test_a_user_with_kafkas_name_logs_in_everywhere(self):
         self.start()
@@ -141,9 +147,24 @@ class Passwords(Secured):
                 done = self.lnc("--user", user, *produce, env={"LANCE_PASSWORD": password})
                 self.assertEqual((done.code, "wrong user or password" in done.errors),
                                  (0, False) if good else (REFUSED, True), done)
-            self.assertEqual(self.console_identity(user, "open sesame"), identity)
+            self.assertEqual(self.ask_console(user, "open sesame", "session")["identity"], identity)
         self.assertEqual(self.lnc("--user", "ann@example.com", *produce).code, USAGE)
         self.assertNotIn("open sesame", self.broker.log())
+
+    def test_support_and_the_commands_of_the_console_work_with_a_password(self):
+        def support():
+            return self.lnc("--user", "Ann Lee", "support", "-o", "-", "--log", self.files.path("no"),
+                            env={"LANCE_PASSWORD": "open sesame"}).text
+
+        self.start()
+        self.as_root("topic", "create", "orders")
+        self.as_root("user", "set", "Ann Lee", "--from", "-", stdin=b"open sesame\n")
+        self.as_root("acl", "add", "User:Ann Lee", "all", "topic", "orders")
+        self.assertNotIn("Of the running node", support())
+        self.as_root("acl", "allow", "User:Ann Lee", "all", "*", "--cluster")
+        self.assertTrue(harness.wait_until(lambda: "Of the running node" in support(), 60, 0.5))
+        self.assertIn("--user 'Ann Lee'",
+                      json.dumps(self.ask_console("Ann Lee", "open sesame", "topic?name=orders")))
 
     def test_no_user_has_the_name_of_a_subject_or_of_an_outside_user(self):
         self.start()

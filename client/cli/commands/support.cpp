@@ -12,6 +12,7 @@
 #include <sys/utsname.h>
 
 #include "client/admin/admin.hpp"
+#include "client/admin/node_reports.hpp"
 #include "client/cli/commands/child_process.hpp"
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/commands/support_filter.hpp"
@@ -128,8 +129,10 @@ class support_file {
 
   std::string server_line() {
     const auto server = admin{servers_}.hello();
-    if (server)
+    if (server) {
       http_ = here(server->http);
+      node_ = server->node;
+    }
     if (server)
       return "server   " + server->server + " " + server->version + ", node " +
              std::to_string(server->node.value) +
@@ -211,11 +214,31 @@ class support_file {
     return object["config"].get<std::string>();
   }
 
+  // HTTP takes only tokens. The client port also knows a user by its password or certificate.
+  runtime::text_or_cause reported_settings() const {
+    admin servers{servers_};
+    const auto reports = ask_nodes(servers, {.kind = "configuration", .nodes = {*node_}});
+    if (!reports)
+      return tl::unexpected{to_text(reports.error())};
+    if (reports->empty())
+      return tl::unexpected{std::string{"the node has sent no report"}};
+    if (reports->front().status != wire::report_status::ok)
+      return tl::unexpected{reports->front().body};
+    return reports->front().body;
+  }
+
   void add_configuration() {
-    const auto of_node = settings_of_node();
+    auto of_node = settings_of_node();
     if (of_node)
       return add("configuration", "Of the running node, from http://" + to_text(*http_) +
                                       "/admin/config\n\n" + harmless_settings(*of_node));
+    if (node_ && !servers_.token_source) {
+      const auto reported = reported_settings();
+      if (reported)
+        return add("configuration",
+                   "Of the running node, from its client port\n\n" + harmless_settings(*reported));
+      of_node.error() += "; on the client port: " + reported.error();
+    }
     const auto printed =
         output_of(lance_with({"--print-config"}), deadline::after(program_wait), answer_bytes_max);
     if (!printed)
@@ -326,6 +349,7 @@ class support_file {
   std::vector<section> sections_;
   std::string unreachable_;      ///< why no server answers, or is asked
   std::optional<endpoint> http_; ///< of the node that answered
+  std::optional<node_id> node_;  ///< This node has answered.
   std::string metrics_bind_;
   mutable std::error_code ignored_;
 };

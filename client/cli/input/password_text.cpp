@@ -33,7 +33,10 @@ runtime::text_or_cause password_in_file(const std::string& path) {
 }
 
 runtime::text_or_cause ask_for_password(const std::string& prompt, const std::string& otherwise) {
-  const char* typed = ::isatty(STDIN_FILENO) == 1 ? ::getpass(prompt.c_str()) : nullptr;
+  // getpass() reads the controlling terminal, so records may come through a pipe meanwhile.
+  const bool has_terminal =
+      ::isatty(STDIN_FILENO) == 1 || ::tcgetpgrp(STDERR_FILENO) == ::getpgrp();
+  const char* typed = has_terminal ? ::getpass(prompt.c_str()) : nullptr;
   if (typed == nullptr)
     return tl::unexpected{otherwise};
   return password_in(typed, "the password");
