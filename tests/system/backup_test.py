@@ -966,7 +966,9 @@ class Protected(Test):
         self.asked(old, "backup", self.directory)
         told = self.asked(new, "--json", "restore", self.directory)
         self.assertEqual(told.json_lines()[-1]["commands_left"], ["lnc user set 'Ann Lee'"])
-        self.assertIn("auth.principals", told.errors)
+        self.assertIn("matches no client in this cluster", told.errors)
+        self.assertIn("such as 'User:CN=Jane Doe', count in this cluster",
+                      self.asked(self.broker(), "restore", self.directory).errors)
 
     def test_rules_come_back_and_secrets_do_not(self):
         old, new = self.broker(), self.broker()

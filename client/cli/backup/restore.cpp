@@ -792,15 +792,19 @@ class restore_command {
       if (std::ranges::find(known.tokens, token.name, &wire::token_facts::name) ==
           known.tokens.end())
         tokens_.push_back(token);
-    warn_of_idle_principals();
+    tell_of_principals();
     return add_quotas(known);
   }
 
   // The first ACL for a subject or group stands for all of them, because the cause is the same.
-  void warn_of_idle_principals() {
+  // A backup does not record whether such ACLs counted in its cluster.
+  void tell_of_principals() {
     for (const auto& each : state_.access.acls)
-      if (const auto warning = warning_of_principal(admin_, each); !warning.empty()) {
-        shared_.complain(printable_in_line("warning: " + warning));
+      if (const auto notice = notice_of_restored_principal(each); !notice.empty()) {
+        if (const auto warning = warning_of_principal(admin_, each); !warning.empty())
+          shared_.complain(printable_in_line("warning: " + warning));
+        else
+          shared_.notice(printable_in_line(notice));
         return;
       }
   }

@@ -29,4 +29,12 @@ std::string warning_of_principal(admin& server, const wire::acl& entry) {
          "version 0.5.0, and auth.principals = \"kafka\"";
 }
 
+std::string notice_of_restored_principal(const wire::acl& entry) {
+  if (!cluster::needs_kafka_principals(entry.principal))
+    return {};
+  return "ACLs for subjects and groups, such as '" + entry.principal +
+         "', count in this cluster. Up to version 0.4.0, and with auth.principals = \"legacy\", "
+         "they matched no client: check them with lnc acl list --cluster";
+}
+
 } // namespace lance::client::cli

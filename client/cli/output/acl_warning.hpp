@@ -18,4 +18,8 @@ namespace lance::client::cli {
 /// or an empty text. The function may connect to the server.
 [[nodiscard]] std::string warning_of_principal(admin& server, const wire::acl& entry);
 
+/// Returns the notice that a restored ACL for a subject or group counts, which it may not have done
+/// in the saved cluster. The text is empty for other principals.
+[[nodiscard]] std::string notice_of_restored_principal(const wire::acl& entry);
+
 } // namespace lance::client::cli
