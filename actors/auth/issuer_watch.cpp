@@ -178,7 +178,10 @@ class issuer_watch::fetcher {
       return keys.error();
     to.keys = std::make_shared<const signing_keys>(std::move(*keys));
     jwks_ = text;
-    return {};
+    // A set without keys replaces the previous one too, because the issuer has withdrawn its keys.
+    return to.keys->size() > 0 ? ""
+                               : "the key set has no key for signatures: RSA with 2048 to 8192 "
+                                 "bits, P-256, P-384 or P-521";
   }
 
   // The request has no header Accept: the API server of Kubernetes refuses application/json.

@@ -173,9 +173,6 @@ tl::expected<signing_keys, std::string> signing_keys::parse(std::string_view jwk
       made.keys_.push_back(std::move(next));
   }
   ERR_clear_error();
-  if (made.keys_.empty())
-    return tl::unexpected{std::string{"the key set has no key for signatures: RSA with 2048 to "
-                                      "8192 bits, P-256, P-384 or P-521"}};
   return made;
 }
 

@@ -26,8 +26,8 @@ enum class signature_verdict : std::uint8_t { valid, invalid, unknown_key };
 
 class signing_keys {
  public:
-  /// Skips keys for encryption, of unknown kinds, and RSA keys below 2048 bits. The error is a
-  /// sentence: the text is no key set, or none of its keys is left.
+  /// Skips keys for encryption, of unknown kinds, and RSA keys below 2048 bits. The result may
+  /// have no key. The error is a sentence that says why the text is no key set.
   [[nodiscard]] static tl::expected<signing_keys, std::string> parse(std::string_view jwks);
 
   [[nodiscard]] signature_verdict verify(const jwt& token) const;

@@ -8,6 +8,7 @@
 #include "actors/messages/requests.hpp"
 #include "actors/net/network_actor.hpp"
 #include "runtime/log.hpp"
+#include "wire/access_commands.hpp"
 #include "wire/cluster_commands.hpp"
 #include "wire/compress.hpp"
 
@@ -16,6 +17,25 @@ namespace lance::actors {
 using runtime::counter;
 
 namespace {
+
+/// Tells whether a ChangeAccess denies the administration to a group of its own author. The leader
+/// cannot see this, because it gets only those groups of a caller that an ACL names already.
+bool denies_own_group(const caller& who, byte_view payload) {
+  if (!who.login || who.login->groups.empty())
+    return false;
+  const auto change = wire::decode_change_access(payload);
+  const auto* added = change ? std::get_if<wire::added_acls>(&*change) : nullptr;
+  cluster::acl_table acls;
+  if (added == nullptr || !acls.add(added->acls))
+    return false;
+  std::vector<std::string> groups;
+  groups.reserve(who.login->groups.size());
+  for (const auto& each : who.login->groups)
+    groups.push_back(wire::group_identity(each));
+  const auto& right = cluster::rights::alter_cluster;
+  return acls.judge({groups, who.address}, right.operation, right.resource,
+                    wire::acl_cluster_name) == cluster::acl_verdict::denied;
+}
 
 void note_author(change_authors& authors, wire::command code, byte_view payload,
                  const topic_names& names, const caller& who) {
@@ -298,6 +318,13 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
       judge_request(current, from.client.current_caller(), code, payload, names_, checked);
   const auto* right = checked.right ? &*checked.right : nullptr;
   if (guarded || judged == permission::allowed) {
+    if (code == wire::command::change_access &&
+        denies_own_group(from.client.current_caller(), payload)) {
+      from.refuse(errc::invalid_request,
+                  "this would remove your own admin rights, because the DENY applies to one of "
+                  "your groups: make the change as a user outside of that group");
+      return false;
+    }
     if (what != nullptr && what->asks.audited && current.enabled)
       audit_log::allowed({from.client.current_caller().name(), from.client.id,
                           from.client.stranger.address, wire::name_of(code), right, checked.name,

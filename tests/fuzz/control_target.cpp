@@ -13,6 +13,7 @@
 #include "wire/control.hpp"
 #include "wire/control_json.hpp"
 #include "wire/error_reply.hpp"
+#include "wire/issuer_list.hpp"
 #include "wire/move_throttles.hpp"
 #include "wire/tee_commands.hpp"
 
@@ -48,6 +49,15 @@ void plain(byte_view payload) {
   round_trip(
       payload, [](byte_view bytes) { return Decode(bytes); },
       [](const auto& value) { return wire::encode(value); });
+}
+
+void sign_on_issuers(byte_view payload) {
+  const auto first = wire::decode_issuer_list(payload);
+  if (!first)
+    return;
+  const auto text = wire::encode(*first);
+  const auto second = wire::decode_issuer_list(as_bytes(text));
+  LANCE_CHECK(second.has_value() && wire::encode(*second) == text, text.size());
 }
 
 void create_topic(byte_view payload) {
@@ -186,6 +196,7 @@ constexpr std::array decoders{
     plain<wire::decode_report_tee>,
     plain<wire::decode_tee_list>,
     plain<wire::decode_set_throttles>,
+    sign_on_issuers,
 };
 
 } // namespace

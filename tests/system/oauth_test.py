@@ -2,6 +2,7 @@
 
     oauth_test.py <bindir> [TestClass[.test_name] ...]"""
 
+import contextlib
 import glob
 import hmac
 import json
@@ -11,17 +12,20 @@ import socket
 import ssl
 import struct
 import sys
+import threading
 import time
 import unittest
 
 import auth_test
 import certificates
+import clusters
 import harness
 import lwp
 from mock_issuer import MockIssuer, encoded
 
 sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
 import raw  # noqa: E402
+import raw_line  # noqa: E402
 import tools  # noqa: E402
 
 SECONDS = 60.0
@@ -284,6 +288,22 @@ class Rights(WithIssuer):
         self.assertEqual(self.logged_in(self.issuer.token("ann", groups=groups)).produce(),
                          TOPIC_FORBIDDEN)
 
+    def test_an_administrator_cannot_deny_its_own_group(self):
+        def deny(group):
+            answer = line.ask(CREATE_ACLS, 1, raw.listed([
+                b"\4" + raw.text("kafka-cluster") + b"\3" + raw.text(f"Group:sso:{group}") +
+                raw.text("*") + bytes([2, DENY])]))
+            return answer.take("iih")[2], answer.text()
+
+        self.start()
+        self.lnc("acl", "allow", "User:sso:ann", "all", "*", "--cluster")
+        line = self.logged_in(self.issuer.token("ann", groups=["ops"]))
+        self.assert_produce_gives(line, 0)
+        error, message = deny("ops")
+        self.assertNotEqual(error, 0)
+        self.assertIn("your own admin rights", message)
+        self.assertEqual(deny("interns")[0], 0)
+
     def test_a_second_login_keeps_the_user_and_replaces_the_groups(self):
         self.start()
         self.add_acl("Group:sso:writers")
@@ -375,6 +395,33 @@ class Expiry(WithIssuer):
                 return
         self.fail("no login has succeeded")
 
+    def test_lnc_bench_outlives_its_token(self):
+        self.lnc("acl", "allow", "User:sso:shop", "all", "*", "--cluster")
+        path, ended = os.path.join(self.root, "shop.token"), threading.Event()
+
+        def write_token(lifetime_s):
+            with open(path + ".new", "w", encoding="ascii") as file:
+                file.write(self.issuer.token("shop", exp=time.time() + lifetime_s))
+            os.replace(path + ".new", path)
+
+        def renew(lifetime_s):
+            while not ended.wait(0.3):
+                write_token(lifetime_s)
+
+        for lifetime_s in (3, 12, 48):  # A slow machine may pass the end of a short token.
+            write_token(lifetime_s)
+            ended.clear()
+            (renewal := threading.Thread(target=renew, args=(lifetime_s,))).start()
+            try:
+                done = self.broker.lnc("--token-file", path, "bench", "e2e", "--rate", "100",
+                                       "--seconds", f"{lifetime_s + 1}s", timeout=2 * SECONDS)
+            finally:
+                ended.set()
+                renewal.join()
+            if done.code == 0:
+                return
+        self.fail(done)
+
     def test_librdkafka_writes_through_several_tokens_and_a_new_key(self):
         try:
             sys.path.insert(0, tools.python_packages())
@@ -414,6 +461,17 @@ class Keys(WithIssuer):
         self.issuer.withdraw("first")
         self.logged_in(self.issuer.token("shop"))
         self.assert_login_refused(self.issuer.token("shop", key="first"), "does not publish")
+
+    def test_an_empty_key_set_withdraws_all_keys(self):
+        self.start(self.issuer.config(refresh_s=1))
+        token = self.issuer.token("shop")
+        self.logged_in(token)
+        self.issuer.withdraw("first")
+        self.assert_problem("issuer_without_keys")
+        self.assert_login_refused(token, "does not publish")
+        self.issuer.away = True
+        self.broker.restart()
+        self.assertRaises(OSError, self.connect().log_in, token)
 
     def test_a_node_restarts_while_its_issuer_is_away(self):
         self.start(self.issuer.config(refresh_s=1))
@@ -460,6 +518,86 @@ class Keys(WithIssuer):
         self.assert_problem("issuer_without_keys")
         write("own", "second\n")
         self.logged_in(self.issuer.token("system:serviceaccount:shop:web", iss="api"))
+
+
+class ThreeNodes(clusters.Test):
+    """Each node has its own rack. The user `shop` may read `orders`, by token and by issuer."""
+
+    def setUp(self):
+        root = harness.temp_dir()
+        self.issuer = MockIssuer(root).start()
+        self.addCleanup(self.issuer.stop)
+        access = auth_test.Access(root)
+        self.secrets = {name: access.token(name) for name in ("root", "shop", "guest")}
+        access.allow("token:root", "all", "*")
+        for identity in ("token:shop", "token:sso:shop"):
+            access.allow(identity, "consume", "orders")
+        self.token_file = os.path.join(root, "root.token")
+        with open(self.token_file, "w", encoding="ascii") as file:
+            file.write(self.secrets["root"])
+        self.cluster = clusters.Cluster(
+            more=clusters.PATIENT + access.config(extra=self.issuer.config(), segments=""),
+            each=lambda number: {"env": {"LANCE_CLUSTER_RACK": f"rack-{number}"}})
+        self.addCleanup(self.cluster.kill)
+        self.cluster.start()
+        self.lnc("topic", "create", "orders", "--partitions", "1", "--replicas", "3")
+        self.log = self.wait_row("orders", lambda row: row["leader"] is not None)["log"]
+        self.lnc("produce", "--topic", "orders", "--data", "first")
+
+    def lnc(self, *words, **options):
+        return super().lnc("--token-file", self.token_file, *words, **options)
+
+    def follower(self):
+        leader = self.cluster.wait_leader(self.log, SECONDS)
+        return next(node for node in self.cluster if node is not leader)
+
+    def eventually(self, attempt):
+        """A node that has just started, or an election, may fail an attempt."""
+        def succeeds():
+            with contextlib.suppress(OSError, lwp.Refused):
+                return attempt()
+            return None
+
+        found = harness.wait_until(succeeds, 2 * SECONDS, 0.1)
+        self.assertTrue(found)
+        return found
+
+    def test_a_forwarded_fetch_ends_with_its_login(self):
+        def attempt():
+            address = self.follower().client_address
+            with lwp.Client(address) as root, lwp.Client(address) as reader:
+                if not auth_test.authenticate(root, self.secrets["root"])[0]:
+                    return None
+                end = lwp.Batches(root.command(
+                    lwp.FETCH_BATCHES, lwp.fetch_batches_payload(self.log, 0, 1 << 20)).payload).end
+                login_end = time.time() + 2
+                if not end or not auth_test.authenticate(
+                        reader, self.issuer.token("shop", exp=login_end))[0]:
+                    return None
+                reader.send(lwp.control(lwp.FETCH_BATCHES,
+                                        lwp.fetch_batches_payload(self.log, end, 1 << 20, 1, 20_000)))
+                select.select([reader.sock], [], [], max(0, login_end + 15 - time.time()))
+                self.lnc("produce", "--topic", "orders", "--data", "late")
+                reply = reader.receive()
+                return reply.code == lwp.BATCHES_REPLY and lwp.Batches(reply.payload)
+
+        self.assertEqual(self.eventually(attempt).payloads, [])
+
+    def test_a_follower_serves_its_rack_only_what_the_acls_allow(self):
+        def fetch(user):
+            """Returns the error, and whether the answer has records."""
+            node = self.follower()
+            with contextlib.closing(raw_line.Line(node.client_address)) as line:
+                self.assertTrue(line.log_in(user, self.secrets[user]))
+                error, _, batches = raw.read_rack_fetch(
+                    line.ask(FETCH, 11, raw.rack_fetch_body("orders", 0, f"rack-{node.number}")))
+                return error, bool(batches)
+
+        self.eventually(lambda: fetch("shop") == (0, True) and any(
+            node.metrics().value("lance_follower_read_bytes_total") for node in self.cluster))
+        self.assertEqual(self.eventually(lambda: fetch("guest")), (TOPIC_FORBIDDEN, False))
+        self.lnc("acl", "add", "User:shop", "read", "topic", "orders", "--deny")
+        self.eventually(lambda: fetch("shop") == (TOPIC_FORBIDDEN, False))
 
 
 if __name__ == "__main__":

@@ -12,8 +12,9 @@ namespace {
 
 class fetch_loop {
  public:
-  fetch_loop(channel& line, const bench_load& load, const connector& server)
-      : line_(line), load_(load), formats_(server.offers(record_batches_feature)),
+  fetch_loop(std::unique_ptr<channel> line, const bench_load& load, connector& server)
+      : line_(std::move(line)), server_(server), load_(load),
+        formats_(server.offers(record_batches_feature)),
         gaps_(server.offers(wire::compaction_feature)) {
     result_.first_ns = result_.last_ns = deadline::now_ns();
   }
@@ -23,17 +24,23 @@ class fetch_loop {
   template <class Each>
   std::optional<byte_offset> fetch(byte_offset at, std::uint32_t max_bytes, std::uint32_t wait_ms,
                                    Each each) {
+    if (line_->next_login().passed()) {
+      auto fresh = server_.connect(deadline::after(std::chrono::seconds{30}), load_.log);
+      if (!fresh)
+        return fail_with(fresh.error());
+      line_ = std::move(*fresh);
+    }
     const auto payload = wire::encode(
         wire::fetch_batches_request{load_.log, at, max_bytes, wait_ms, 1, formats_, false, gaps_});
-    const auto reply = line_.call(wire::control_header(wire::command::fetch_batches), payload,
-                                  deadline::after(std::chrono::seconds{30}));
+    const auto reply = line_->call(wire::control_header(wire::command::fetch_batches), payload,
+                                   deadline::after(std::chrono::seconds{30}));
     if (!reply)
       return fail_with(reply.error());
     if (reply->is(wire::command::error_response))
-      return fail_with(failure_of_reply(reply->payload, line_.node()));
+      return fail_with(failure_of_reply(reply->payload, line_->node()));
     auto batches = wire::batches_view::decode(reply->payload);
     if (!reply->is(wire::command::batches_reply) || !batches)
-      return fail_with(network_failure({errc::bad_frame, 0}, "fetching", line_.node()));
+      return fail_with(network_failure({errc::bad_frame, 0}, "fetching", line_->node()));
     const auto now = deadline::now_ns();
     while (const auto batch = batches->next()) {
       if (is_placeholder(*batch))
@@ -59,7 +66,8 @@ class fetch_loop {
   [[nodiscard]] bench_result& result() noexcept { return result_; }
 
  private:
-  channel& line_;
+  std::unique_ptr<channel> line_;
+  connector& server_;
   const bench_load& load_;
   const bool formats_; ///< the server tells which batches are Kafka's
   const bool gaps_;
@@ -75,7 +83,7 @@ bench_result with_line(const connection_options& servers, const bench_load& load
     failed.problem = line.error();
     return failed;
   }
-  fetch_loop fetcher{**line, load, way};
+  fetch_loop fetcher{std::move(*line), load, way};
   loop(fetcher);
   return std::move(fetcher.result());
 }

@@ -18,9 +18,10 @@ constexpr std::uint64_t pause_ns = 10 * ms_in_ns;
 
 class produce_loop {
  public:
-  produce_loop(channel& line, const bench_load& load)
-      : line_(line), load_(load), window_(std::max(1U, load.window_records / load.batch_records)),
-        due_ns_(window_), heads_(gather_max) {
+  produce_loop(std::unique_ptr<channel> line, const bench_load& load, connector& server)
+      : line_(std::move(line)), server_(server), load_(load),
+        window_(std::max(1U, load.window_records / load.batch_records)), due_ns_(window_),
+        heads_(gather_max) {
     build_payload();
     for (auto& head : heads_)
       build_head(head);
@@ -36,6 +37,9 @@ class produce_loop {
         end_ns_ = std::min(end_ns_, now_ns_);
       if (now_ns_ >= end_ns_ && answered_ == begun_)
         break;
+      login_due_ = line_->next_login().passed();
+      if (login_due_ && answered_ == begun_ && !reconnect())
+        break;
       begin_frames();
       if (!send() || !receive())
         break;
@@ -43,7 +47,7 @@ class produce_loop {
         silent_at = deadline::after(patience);
       else if (silent_at.passed())
         fail_with(
-            network_failure({errc::timed_out, 0}, "waiting for acknowledgements", line_.node()));
+            network_failure({errc::timed_out, 0}, "waiting for acknowledgements", line_->node()));
       wait();
     }
     return std::move(result_);
@@ -52,6 +56,15 @@ class produce_loop {
  private:
   using header_bytes = std::array<std::byte, wire::frame_header_bytes>;
   static constexpr std::chrono::seconds patience{30};
+
+  bool reconnect() {
+    auto fresh = server_.connect(deadline::after(patience), load_.log);
+    if (!fresh)
+      return fail_with(fresh.error());
+    line_ = std::move(*fresh);
+    login_due_ = false;
+    return true;
+  }
 
   void build_payload() {
     const std::vector<std::byte> value(load_.value_bytes, std::byte{'x'});
@@ -62,7 +75,7 @@ class produce_loop {
   void build_head(header_bytes& head) const {
     const auto header =
         wire::ingest_header(load_.log, 0, runtime::real_clock{}.wall_ns(), load_.batch_records);
-    wire::encode_header(wire::seal(header, line_.kind(), payload_), line_.kind(), head.data());
+    wire::encode_header(wire::seal(header, line_->kind(), payload_), line_->kind(), head.data());
   }
 
   // When the frame with this number is to be sent; now, without a rate.
@@ -75,7 +88,7 @@ class produce_loop {
 
   // Takes frames into the group being sent, if the last group is out.
   void begin_frames() {
-    if (group_ != 0 || now_ns_ < paused_until_ns_)
+    if (group_ != 0 || login_due_ || now_ns_ < paused_until_ns_)
       return;
     const std::size_t most = load_.stamped ? 1 : gather_max; // a stamp changes the one payload
     while (group_ < most && begun_ - answered_ < window_ && now_ns_ < end_ns_) {
@@ -106,9 +119,9 @@ class produce_loop {
           if (skipped < part.size())
             parts[count++] = part.subspan(skipped);
         }
-      const auto sent = line_.line().send(std::span{parts}.first(count));
+      const auto sent = line_->line().send(std::span{parts}.first(count));
       if (!sent)
-        return fail_with(network_failure(sent.error(), "sending", line_.node()));
+        return fail_with(network_failure(sent.error(), "sending", line_->node()));
       if (*sent == 0)
         return true;
       group_sent_ += *sent;
@@ -122,7 +135,7 @@ class produce_loop {
   bool receive() {
     progress_ = false;
     while (true) {
-      const auto reply = line_.try_receive();
+      const auto reply = line_->try_receive();
       if (!reply)
         return fail_with(reply.error());
       if (!*reply)
@@ -135,11 +148,11 @@ class produce_loop {
 
   bool count(const reply_frame& reply) {
     if (reply.is(wire::command::error_response))
-      return fail_with(failure_of_reply(reply.payload, line_.node()));
+      return fail_with(failure_of_reply(reply.payload, line_->node()));
     const bool acked = reply.kind() == wire::frame_kind::ack;
     if (answered_ == begun_ || (!acked && reply.kind() != wire::frame_kind::backpressure) ||
         (acked && reply.header.batch_id != answered_ + 1))
-      return fail_with(network_failure({errc::bad_frame, 0}, "receiving", line_.node()));
+      return fail_with(network_failure({errc::bad_frame, 0}, "receiving", line_->node()));
     const auto due = due_ns_[answered_ % window_];
     ++answered_;
     if (!acked) {
@@ -155,7 +168,9 @@ class produce_loop {
   }
 
   void wait() {
-    const bool room = begun_ - answered_ < window_;
+    if (login_due_ && answered_ == begun_)
+      return;
+    const bool room = !login_due_ && begun_ - answered_ < window_;
     if (group_ == 0 && room && load_.records_per_s <= 0 && now_ns_ < end_ns_ &&
         now_ns_ >= paused_until_ns_)
       return; // there is always a next frame
@@ -166,8 +181,8 @@ class produce_loop {
     else
       until = now_ns_ + s_in_ns;
     const auto in = group_ != 0 ? interest::both : interest::receive;
-    if (const auto ready = line_.line().wait(in, deadline::at_ns(until)); !ready)
-      fail_with(network_failure(ready.error(), "waiting", line_.node()));
+    if (const auto ready = line_->line().wait(in, deadline::at_ns(until)); !ready)
+      fail_with(network_failure(ready.error(), "waiting", line_->node()));
   }
 
   bool fail_with(failure what) {
@@ -175,7 +190,8 @@ class produce_loop {
     return false;
   }
 
-  channel& line_;
+  std::unique_ptr<channel> line_;
+  connector& server_;
   const bench_load& load_;
   std::uint64_t window_;              ///< frames
   std::vector<std::uint64_t> due_ns_; ///< of the frames in flight, by number modulo window
@@ -189,6 +205,7 @@ class produce_loop {
   std::uint64_t end_ns_ = 0;
   std::uint64_t paused_until_ns_ = 0;
   bool progress_ = false;
+  bool login_due_ = false; ///< No frame begins until a new connection has replaced this one.
   bench_result result_;
 };
 
@@ -206,9 +223,10 @@ void bench_result::add(const bench_result& other) {
 }
 
 bench_result bench_produce(const connection_options& servers, const bench_load& load) {
-  auto line = connector{servers}.connect(deadline::after(servers.connect_timeout), load.log);
+  connector server{servers};
+  auto line = server.connect(deadline::after(servers.connect_timeout), load.log);
   if (line)
-    return produce_loop{**line, load}.run();
+    return produce_loop{std::move(*line), load, server}.run();
   bench_result failed;
   failed.problem = line.error();
   return failed;
