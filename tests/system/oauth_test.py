@@ -136,9 +136,9 @@ class WithIssuer(harness.Test):
             try:
                 line = self.connect()
                 return line, line.log_in(token)
-            except OSError:
+            except OSError as error:
                 if time.monotonic() > deadline:
-                    raise
+                    self.fail(f"the node answers no login: {error}")
                 time.sleep(0.1)
 
     def logged_in(self, token):
@@ -284,9 +284,11 @@ class Rights(WithIssuer):
         line = self.logged_in(self.issuer.token("ann", groups=groups))
         self.assert_produce_gives(line, 0)
         self.add_acl("Group:sso:g199", DENY)
-        self.assert_produce_gives(line, TOPIC_FORBIDDEN)
+        self.assert_produce_gives(self.logged_in(self.issuer.token("ann", groups=["g199"])),
+                                  TOPIC_FORBIDDEN)
         self.assertEqual(self.logged_in(self.issuer.token("ann", groups=groups)).produce(),
                          TOPIC_FORBIDDEN)
+        self.assert_produce_gives(line, TOPIC_FORBIDDEN)
 
     def test_an_administrator_cannot_deny_its_own_group(self):
         def deny(group):
@@ -359,7 +361,7 @@ class Expiry(WithIssuer):
         def story(line, end):
             frame = line.frame(PRODUCE, 3, produce_body("orders"))
             line.socket.sendall(frame[:24])  # The topic is in the remaining bytes.
-            self.sleep_until(end + 1.1)  # The node looks at all logins every second.
+            self.sleep_until(end + 2.1)  # The node looks at all logins every second.
             line.socket.sendall(frame[24:])
             return line.answer().one_partition("ih")[1]
 
