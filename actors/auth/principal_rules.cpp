@@ -125,7 +125,7 @@ std::optional<std::string> in_case(std::string text, bool upper) {
       std::min(std::mbstowcs(letters.data(), text.c_str(), letters.size()), letters.size()));
   std::wstring changed;
   for (const wchar_t each : letters) {
-    const auto letter = static_cast<std::wint_t>(each);
+    const auto letter = std::char_traits<wchar_t>::to_int_type(each);
     if (upper && each == L'\u00df')
       changed += L"SS";
     else if (!upper && each == L'\u0130')

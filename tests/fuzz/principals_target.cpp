@@ -4,6 +4,7 @@
 #include "actors/auth/principal_rules.hpp"
 #include "cluster/security/access.hpp"
 #include "cluster/security/acl_table.hpp"
+#include "runtime/types.hpp"
 #include "tests/fuzz/target.hpp"
 
 namespace lance::fuzz {

@@ -41,4 +41,7 @@ def compare(jars: str) -> bool:
             if not ours[name][case] == theirs[name][case] == code:
                 print(f"{NAME}: {name}, {case}: {ours[name][case]} | {theirs[name][case]}, "
                       f"expected {code}")
-    return ours == theirs == expected
+    agree = ours == theirs == expected
+    if agree:
+        print(f"{NAME}: {sum(map(len, expected.values()))} answers are the same")
+    return agree
