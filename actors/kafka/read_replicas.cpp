@@ -19,6 +19,13 @@ bool is_own_rack(const node_view& view, std::string_view rack) {
   return !rack.empty() && own != view.nodes.list.end() && own->rack == rack;
 }
 
+std::int32_t wait_ms_in_rack(const node_view& view, std::string_view rack, std::int32_t wanted_ms) {
+  constexpr std::int32_t wait_ms_max = 500; // Java and librdkafka ask for this time by default.
+  const bool has_node =
+      !rack.empty() && std::ranges::count(view.nodes.list, rack, &nodes_seen::node::rack) > 0;
+  return has_node ? std::min(wanted_ms, wait_ms_max) : wanted_ms;
+}
+
 std::optional<node_id> find_read_replica(const node_view& view, log_id log, std::string_view rack) {
   const auto* report = view.leaders.report_of(log);
   if (rack.empty() || report == nullptr || report->leader != view.self ||

@@ -16,6 +16,12 @@ namespace lance::actors::kafka {
 /// Returns whether this node has a rack, and it is this one.
 [[nodiscard]] bool is_own_rack(const node_view& view, std::string_view rack);
 
+/// Returns the time for which a fetch from this rack may wait. The partitions of a consumer in a
+/// node's rack move between nodes, and a client adds a partition only to its next fetch. franz-go
+/// asks for 5 s, so an idle partition would hold back one that has just lost its follower.
+[[nodiscard]] std::int32_t wait_ms_in_rack(const node_view& view, std::string_view rack,
+                                           std::int32_t wanted_ms);
+
 /// Returns a follower in the rack that can serve a log which this node leads: the follower is in
 /// sync, stays a replica, and has an address for clients.
 [[nodiscard]] std::optional<node_id> find_read_replica(const node_view& view, log_id log,

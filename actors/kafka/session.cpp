@@ -500,6 +500,8 @@ task<> session::fetch() {
                             choose_replicas(request->rack_id);
     const bool at_once =
         fenced || redirected || request->min_bytes <= 0 || fetch_session_.must_not_wait();
+    if (!request->rack_id.empty() && reads_by_rack())
+      request->max_wait_ms = wait_ms_in_rack(node, request->rack_id, request->max_wait_ms);
     if (is_wide)
       co_await share_lane(clock_check_bytes);
     refuse_forbidden_partitions();
@@ -541,10 +543,14 @@ task<> session::write_wide_answer() {
   co_await next_turn();
 }
 
+bool session::reads_by_rack() const {
+  return !stands_alone() &&
+         runtime::level_of(tools_->chosen.formats) >= runtime::follower_reads_level;
+}
+
 bool session::choose_replicas(std::string_view rack) {
   const auto node = host_.view();
-  const bool applies = !rack.empty() && !stands_alone() &&
-                       runtime::level_of(tools_->chosen.formats) >= runtime::follower_reads_level;
+  const bool applies = !rack.empty() && reads_by_rack();
   const bool is_near = applies && is_own_rack(node, rack);
   if (auto& followers = connection_.client.followers; followers.has_value() != is_near) {
     followers = is_near ? std::optional{follower_ways{}} : std::nullopt;

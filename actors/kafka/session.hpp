@@ -179,6 +179,8 @@ class session final : public client_protocol, private request_context, private c
 
   // fetches
   task<> fetch();
+  /// Returns whether the rack in this client's fetches counts.
+  [[nodiscard]] bool reads_by_rack() const;
   /// Lets a consumer read from the followers here, or sends it to those in its rack. Returns true
   /// if a partition is redirected.
   [[nodiscard]] bool choose_replicas(std::string_view rack);

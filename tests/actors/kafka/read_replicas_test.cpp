@@ -35,6 +35,16 @@ struct three_racks {
 
 } // namespace
 
+TEST_CASE("read replicas: a consumer in the rack of a node waits half a second at most",
+          "[kafka]") {
+  three_racks node;
+  CHECK(wait_ms_in_rack(node.view(), "a", 5000) == 500);
+  CHECK(wait_ms_in_rack(node.view(), "b", 5000) == 500);
+  CHECK(wait_ms_in_rack(node.view(), "b", 100) == 100);
+  CHECK(wait_ms_in_rack(node.view(), "d", 5000) == 5000);
+  CHECK(wait_ms_in_rack(node.view(), "", 5000) == 5000);
+}
+
 TEST_CASE("read replicas: a leader names only a follower that can serve the rack", "[kafka]") {
   three_racks node;
   CHECK(is_own_rack(node.view(), "a"));
