@@ -127,9 +127,13 @@ void tell_of_compaction(const context& shared, const wire::topic_info& now,
       before.compact.value_or(false))
     return;
   const auto topic = admin{impatient(shared)}.describe_topic(now.name);
-  const auto bytes = topic ? stored_bytes(*topic) : std::nullopt;
-  if (bytes == 0U)
-    return;
+  std::string size;
+  if (topic)
+    if (const auto bytes = stored_bytes(*topic)) {
+      if (*bytes == 0)
+        return;
+      size = " (" + show_bytes(*bytes) + ")";
+    }
   std::string when = "after retention.grace_s";
   if (topic)
     for (const auto& each : topic->partitions)
@@ -138,9 +142,8 @@ void tell_of_compaction(const context& shared, const wire::topic_info& now,
   const auto undo = wire::is_compacted(before.settings)
                         ? set_topic_command(now.name, "--no-compact")
                         : command_to_undo(now.name, before, {.settings = {{"cleanup.policy", {}}}});
-  warn_of_loss(shared, "all values but the newest of each key in topic '" + now.name + "'" +
-                           (bytes ? " (" + show_bytes(*bytes) + ")" : "") + ", " + when +
-                           "; this keeps them: " + undo);
+  warn_of_loss(shared, "all values but the newest of each key in topic '" + now.name + "'" + size +
+                           ", " + when + "; this keeps them: " + undo);
 }
 
 } // namespace lance::client::cli
