@@ -99,7 +99,8 @@ END
   start etcd etcd --data-dir etcd --unsafe-no-fsync --logger zap --log-level error
   start api kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address $api --advertise-address $api \
     --tls-cert-file api.crt --tls-private-key-file api.key --token-auth-file api.csv --authorization-mode RBAC \
-    --service-account-key-file api.crt --service-account-signing-key-file api.key --service-account-issuer api \
+    --service-account-key-file api.crt --service-account-signing-key-file api.key \
+    --service-account-issuer https://kubernetes.default.svc.cluster.local \
     --service-cluster-ip-range 10.96.0.0/16 --kubelet-preferred-address-types InternalIP \
     --enable-priority-and-fairness=false
   until_ok 600 kubectl get --raw /readyz
