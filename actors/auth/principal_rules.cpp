@@ -125,7 +125,7 @@ std::optional<std::string> in_case(std::string text, bool upper) {
       std::min(std::mbstowcs(letters.data(), text.c_str(), letters.size()), letters.size()));
   std::wstring changed;
   for (const wchar_t each : letters) {
-    const auto letter = static_cast<std::wint_t>(each);
+    const auto letter = std::char_traits<wchar_t>::to_int_type(each);
     if (upper && each == L'\u00df')
       changed += L"SS";
     else if (!upper && each == L'\u0130')
@@ -244,6 +244,10 @@ tl::expected<std::string, std::string> principal_rules::user_of(std::string_view
     return rule_fault{"the name of the user is too long: shorten it with tls.principal_rules"};
   if (!wire::is_readable_name(*name) || name == "*" || name == "ANONYMOUS")
     return rule_fault{"tls.principal_rules maps the subject to no name, to * or to ANONYMOUS"};
+  // Other nodes take a name with a colon before its first equals sign for the user of an issuer.
+  if (name->find(':') < name->find('='))
+    return rule_fault{"tls.principal_rules maps the subject to a name with a colon, which only the "
+                      "users of an issuer have: change the rule's replacement"};
   return *std::move(name);
 }
 

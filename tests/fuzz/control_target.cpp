@@ -13,6 +13,7 @@
 #include "wire/control.hpp"
 #include "wire/control_json.hpp"
 #include "wire/error_reply.hpp"
+#include "wire/issuer_list.hpp"
 #include "wire/mirror_commands.hpp"
 #include "wire/move_throttles.hpp"
 #include "wire/tee_commands.hpp"
@@ -61,6 +62,15 @@ void by_bytes(byte_view payload) {
   const auto again = Decode(std::as_bytes(std::span{encoded}));
   LANCE_CHECK(again ? wire::encode(*again) == encoded : again.error().code == errc::too_large,
               payload.size());
+}
+
+void sign_on_issuers(byte_view payload) {
+  const auto first = wire::decode_issuer_list(payload);
+  if (!first)
+    return;
+  const auto text = wire::encode(*first);
+  const auto second = wire::decode_issuer_list(as_bytes(text));
+  LANCE_CHECK(second.has_value() && wire::encode(*second) == text, text.size());
 }
 
 void create_topic(byte_view payload) {
@@ -205,6 +215,7 @@ constexpr std::array decoders{
     by_bytes<wire::decode_mirror_list>,
     by_bytes<wire::decode_mirror_survey>,
     by_bytes<wire::decode_missing_page>,
+    sign_on_issuers,
 };
 
 } // namespace
