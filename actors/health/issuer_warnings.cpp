@@ -16,7 +16,8 @@ void add_issuer_warnings(const access_book& book, node_id node, bool names_users
     if (!each.failure.empty())
       to.push_back({.kind = has_keys ? "issuer_unreached" : "issuer_without_keys",
                     .subject = each.settings->url,
-                    .cause = "The last fetch of its keys has failed: " + each.failure + ". " +
+                    .cause = "Node " + std::to_string(node.value) +
+                             " has failed to fetch its keys: " + each.failure + ". " +
                              (has_keys ? "Tokens with the known keys are still accepted."
                                        : "The node has no keys, so its users cannot log in."),
                     .remedy =

@@ -40,7 +40,8 @@ constexpr std::array<refusal_wording, 14> refusal_wordings{{
      "Correct the user name of the client, or create the user."},
     {"unknown_token", "logs in with a wrong or revoked token", "Give the client a valid token."},
     {"expired_token", "logs in with an expired token",
-     "Revoke the token, create it again, and give it to the client."},
+     "Revoke a token of LANCE, create it again, and give it to the client. A client with the token "
+     "of an issuer has to fetch a new one in time."},
     {"no_login", "does not log in",
      "Give the client a token, or set its security.protocol to SASL_SSL or SASL_PLAINTEXT."},
     {"certificate_without_user", "has a certificate that names no user",

@@ -16,14 +16,19 @@ namespace lance::client::cli {
 namespace {
 
 // Texts that say where a node listens and stores, or that are one of a few words.
-constexpr std::array<std::string_view, 21> plain_settings{
+constexpr std::array<std::string_view, 22> plain_settings{
     "node.data_dir",     "node.ready_file",    "network.bind",
     "network.peer_bind", "network.advertised", "network.nic_pci_addr",
     "http.bind",         "metrics.bind",       "io.backend",
     "lanes.idle",        "lanes.cpus",         "replication.mode",
     "replication.peers", "durability.level",   "tls.min_version",
     "cluster.id",        "cluster.rack",       "log.level",
-    "log.format",        "kafka.bind",         "kafka.alone"};
+    "log.format",        "kafka.bind",         "kafka.alone",
+    "auth.principals"};
+
+// These keys of an issuer name claims or the node, and nothing of the company.
+constexpr std::array<std::string_view, 5> plain_issuer_keys{"audience", "audience_claim",
+                                                            "groups_claim", "prefix", "user_claim"};
 
 // Fields that the node fills itself: ids, names of topics and nodes, paths, words and sentences of
 // its own source.
@@ -122,10 +127,11 @@ constexpr std::array<std::string_view, 93> plain_fields{"address",
                                                         "what"};
 
 // Events whose reason is a sentence of the node or the system, without the text of a file.
-constexpr std::array<std::string_view, 16> plain_reasons{"certificate_out_of_date",
+constexpr std::array<std::string_view, 17> plain_reasons{"certificate_out_of_date",
                                                          "certificates_not_reloaded",
                                                          "data_directory_lost",
                                                          "io_uring_not_used",
+                                                         "issuer_keys_not_fetched",
                                                          "log_fenced",
                                                          "log_still_fenced",
                                                          "peer_certificate_not_read",
@@ -165,6 +171,20 @@ void each_line(std::string_view text, Visit visit) {
       line.remove_suffix(1);
     visit(line);
   }
+}
+
+constexpr std::string_view issuer_table = "[[auth.issuer]]";
+
+// An issuer's keys come only from the file, so their lines name no origin.
+std::string harmless_issuer_key(std::string_view line) {
+  const auto sign = line.find(" = ");
+  if (sign == std::string_view::npos || !is_word(line.substr(0, sign)))
+    return {};
+  const auto value = line.substr(sign + 3);
+  const bool plain = is_number(value) || value == "\"\"" || value == "{}" ||
+                     has(plain_issuer_keys, line.substr(0, sign));
+  return std::string{line.substr(0, sign + 3)} +
+         (plain ? without_secrets(value) : std::string{withheld}) + '\n';
 }
 
 // --- events --------------------------------------------------------------------------------------
@@ -304,6 +324,15 @@ std::string harmless_settings(std::string_view printed) {
     if (line.starts_with('[') && line.ends_with(']') && is_word(line.substr(1, line.size() - 2))) {
       section = line.substr(1, line.size() - 2);
       kept.append(line) += '\n';
+      return;
+    }
+    if (line == issuer_table) {
+      section = line;
+      kept.append(line) += '\n';
+      return;
+    }
+    if (section == issuer_table) {
+      kept += harmless_issuer_key(line);
       return;
     }
     const auto sign = line.find(" = ");

@@ -120,7 +120,7 @@ exit_code context::give_up(const failure& what) const {
       notice("did you mean topic '" + meant + "'?");
   const auto end = exit_code_of(what);
   if (what.code == errc::not_authenticated && !user.empty())
-    notice("lnc logged in as the user '" + user + "'");
+    notice("lnc tried to log in as the user '" + user + "'");
   if (what.code == errc::not_authenticated && !token_file.empty())
     notice("lnc used the token in " + token_file);
   if (end == exit_code::unavailable && !saved_as.empty())

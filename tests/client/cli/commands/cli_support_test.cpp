@@ -36,6 +36,22 @@ deadline in_time() {
 
 } // namespace
 
+TEST_CASE("support: an issuer shows its keys, but not its address or its parameters") {
+  CHECK(harmless_settings("[[auth.issuer]]\n"
+                          "url = \"https://sso.example.com\"\n"
+                          "prefix = \"sso:\"\n"
+                          "refresh_s = 3600\n"
+                          "parameters = {\"key\" = \"a  # b\"}\n"
+                          "[log]\n"
+                          "level = \"info\"  # default\n") == "[[auth.issuer]]\n"
+                                                              "url = (withheld)\n"
+                                                              "prefix = \"sso:\"\n"
+                                                              "refresh_s = 3600\n"
+                                                              "parameters = (withheld)\n"
+                                                              "[log]\n"
+                                                              "level = \"info\"  # default\n");
+}
+
 TEST_CASE("settings: numbers and addresses stay, other texts say only that they are set") {
   const auto kept = harmless_settings("[node]\n"
                                       "id = 3  # a.toml:2\n"
