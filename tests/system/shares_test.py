@@ -123,11 +123,11 @@ class Shares(harness.Test):
     def test_the_command_new_cluster_does_not_either(self):
         cluster = clusters.Cluster(2, grows=True)
         self.addCleanup(cluster.kill)
-        self.broker = cluster.start([1])[1]
-        self.lnc("topic", "create", "t")
-        self.broker.stop()
+        with harness.Broker(config="[node]\nid = 1\n", data_dir=cluster[1].data_dir) as self.broker:
+            self.lnc("topic", "create", "t")
+            self.broker.stop()
         os.unlink(os.path.join(self.broker.data_dir, "node.json"))  # The data now counts as old.
-        self.broker.start()
+        self.broker = cluster.start([1])[1]
         cluster.add(2)
         self.lnc("topic", "set", "t", "--replicas", "2", "--mode", "L2")
         cluster.wait_whole().stop()
