@@ -111,7 +111,7 @@ elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # it judges the code; clang only ha
   # What only newer compilers than Debian 12's warn of stops no build.
   if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
     target_compile_options(lance_strict INTERFACE -Werror)
-    if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(aarch64|arm64)$") # There g++ 12 doubts checked optionals.
+    if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(aarch64|arm64)$") # g++ 12 warns of checked optionals.
       target_compile_options(lance_strict INTERFACE -Wno-error=maybe-uninitialized)
     endif()
   endif()

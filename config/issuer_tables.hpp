@@ -1,4 +1,4 @@
-// Reads and checks the tables [[auth.issuer]]. They are a list, so the table of keys, the
+// Reads and checks the tables [[auth.issuer]]. The tables form a list, so the table of keys, the
 // environment and the flags do not have them.
 #pragma once
 

@@ -110,10 +110,10 @@ class scram_exchange {
   scram_password password_;
 };
 
-/// The client's side of one login.
+/// This class is the client's side of one login.
 class scram_client {
  public:
-  /// The nonce is as that of scram_exchange.
+  /// The nonce must never have been used, and has printable characters without commas.
   scram_client(std::string_view user, std::string nonce);
 
   [[nodiscard]] std::string first_message() const { return "n,," + first_; }

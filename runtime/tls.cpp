@@ -825,7 +825,7 @@ std::optional<std::string> adopt_bytes(unsigned char* bytes, int length) {
   return text;
 }
 
-// Java escapes `=` and `#` everywhere, unlike RFC 2253, and leaves other than ASCII as it is.
+// Java escapes `=` and `#` everywhere, unlike RFC 2253, and escapes no character beyond ASCII.
 std::string escaped_attribute(std::string_view value) {
   constexpr std::string_view special = ",=+<>#;\"\\";
   const auto first = value.find_first_not_of(" \r");

@@ -17,8 +17,8 @@ using uuid = std::array<std::byte, 16>;
 /// A random one from 16 bytes of chance.
 [[nodiscard]] uuid make_uuid(std::span<const std::byte, 16> chance, unsigned version = 4) noexcept;
 [[nodiscard]] unsigned version_of(const uuid& name) noexcept;
-/// One from all of these, whatever their order: the same for everybody who knows them. Builds up to
-/// format level 4 always give the result the version 8.
+/// Derives one uuid from all parts, whatever their order, so all nodes derive the same. Builds up
+/// to format level 4 always give the result the version 8.
 [[nodiscard]] uuid combine(std::span<const uuid> parts, unsigned version = 8);
 /// Returns whether combine() makes `whole` of these parts, with any version.
 [[nodiscard]] bool is_combined_from(const uuid& whole, std::span<const uuid> parts);

@@ -100,7 +100,7 @@ bool has_instruction() noexcept {
   return answer;
 }
 #elif defined(__aarch64__)
-// ARMv8 has instructions for both polynomials. They are optional before ARMv8.1.
+// ARMv8 has instructions for both polynomials. The instructions are optional before ARMv8.1.
 template <checksum_kind Kind>
 [[gnu::target("+crc")]] std::uint32_t instruction_raw(std::uint32_t crc, byte_view bytes) noexcept {
   constexpr bool castagnoli = Kind == checksum_kind::castagnoli;

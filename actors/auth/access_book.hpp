@@ -31,8 +31,8 @@ enum class cluster_age : std::uint8_t {
   new_cluster,
 };
 
-/// Other nodes take 64 identities of a caller. None of its groups may be lost: it might have a
-/// DENY.
+/// Other nodes accept 64 identities of a caller. No group may be dropped, because an ACL might deny
+/// that group something.
 inline constexpr std::size_t caller_groups_max = 60;
 [[nodiscard]] bool has_too_many_groups(const caller& who) noexcept;
 
@@ -51,7 +51,7 @@ struct access_book {
   /// The configuration asks for Kafka's principals, or for the old meaning, or leaves it open.
   std::optional<bool> wants_kafka_principals;
   cluster_age age = cluster_age::unknown;
-  /// Subjects of certificates are users, and groups count. joined() derives it from the two above.
+  /// Subjects of certificates are users, and groups count. joined() derives this flag.
   bool kafka_principals = false;
   principal_rules subject_rules;
   struct token_term {
@@ -74,8 +74,8 @@ struct access_book {
            (found->second.expires_s == 0 || now_s < found->second.expires_s);
   }
 
-  /// Returns the caller with the user and the groups of `login` in place of its previous ones. It
-  /// gets only the groups that an ACL or a rule of this edition names.
+  /// Returns the caller with the user and the groups of `login` in place of its previous ones. The
+  /// caller gets only the groups that an ACL or a rule of this edition names.
   [[nodiscard]] caller with_login(caller who, std::optional<client_login> login) const;
   /// Returns the login of a certificate's subject, or a sentence that says why it has none.
   [[nodiscard]] tl::expected<client_login, std::string>

@@ -20,8 +20,8 @@ std::span<const std::string> identities_of(const caller& who) noexcept {
   return who.known() ? std::span<const std::string>{who.identities} : anonymous;
 }
 
-/// The user of an issuer has no right without an ACL or rule. Other nodes than its own know it by
-/// the colon of its prefix, which no local name has; a subject has an equals sign.
+/// The user of an issuer has no right without an ACL or rule. Other nodes lack the login, and know
+/// such a user by a colon before any equals sign. No local name or subject has that.
 bool comes_from_issuer(const caller& who) noexcept {
   if (who.login)
     return who.login->origin == login_origin::issuer;

@@ -20,7 +20,7 @@
 
 namespace lance::actors {
 
-/// All of these outlive the watch.
+/// The referenced objects outlive the watch.
 struct issuer_surroundings {
   trusted_issuers& issuers;
   storage::disk& files;

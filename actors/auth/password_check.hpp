@@ -2,7 +2,7 @@
 // and deriving them from a password takes milliseconds on a network lane. So the check pauses
 // between derivations, and remembers the passwords that were right.
 //
-// One thread uses it. The time comes in.
+// One thread uses the check. The caller passes the time.
 #pragma once
 
 #include <cstdint>

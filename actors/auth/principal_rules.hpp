@@ -18,7 +18,7 @@ namespace lance::actors {
 class principal_rules {
  public:
   static constexpr std::size_t text_bytes_max = 16'384;
-  /// An ACL can name no longer user.
+  /// A longer name of a user does not fit into an ACL.
   static constexpr std::size_t name_bytes_max = 1'019;
 
   /// The error is a sentence. Without any rule, each subject is its own user.

@@ -1,7 +1,7 @@
-// A SASL mechanism reads the messages of one login, and decides what follows each of them. It knows
-// neither the connection nor its protocol: net/client_logins.hpp carries its decisions out.
+// A SASL mechanism reads the messages of one login, and decides what follows each. The mechanism
+// knows no connection and no protocol: net/client_logins.hpp carries its decisions out.
 //
-// One thread uses a mechanism, and no step blocks. The time comes in.
+// One thread uses a mechanism, and no step blocks. The caller passes the time.
 #pragma once
 
 #include <cstdint>
@@ -75,7 +75,7 @@ class sasl_mechanism {
 
 inline constexpr std::string_view plain_mechanism_name = "PLAIN";
 
-/// Returns the mechanisms that a connection is offered. Those that show a secret need TLS.
+/// Returns the mechanisms that a connection is offered. A mechanism that shows a secret needs TLS.
 [[nodiscard]] std::vector<std::string_view> sasl_mechanism_names(bool encrypted);
 /// Errors: unsupported (the connection is not offered the name), io_failed (no random numbers).
 [[nodiscard]] result<std::unique_ptr<sasl_mechanism>> make_sasl_mechanism(std::string_view name,

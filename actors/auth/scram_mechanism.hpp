@@ -1,4 +1,4 @@
-// SASL SCRAM (runtime/scram.hpp), against the tokens and users of the book.
+// SASL SCRAM (runtime/scram.hpp) verifies a client against the tokens and users of the book.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// The public keys of one issuer, from a JSON Web Key Set (RFC 7517). A set never changes, and any
+// A set holds the public keys of one issuer (RFC 7517). A set never changes, and any
 // thread may use it. A token cannot bring its own key: jku, jwk and x5c in its header are ignored.
 #pragma once
 

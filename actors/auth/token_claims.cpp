@@ -35,8 +35,8 @@ const nlohmann::json* find_claim(const nlohmann::json& claims, const std::string
   }
 }
 
-/// Returns the values of a claim as texts. A missing claim has none. The result is empty if a value
-/// is no text, number or truth value.
+/// Returns the values of a claim as texts. A missing claim gives an empty list. The result is
+/// nullopt if a value is no text, number or boolean.
 std::optional<std::vector<std::string>> values_of_claim(const nlohmann::json& claims,
                                                         const std::string& name) {
   std::vector<std::string> values;

@@ -13,7 +13,7 @@
 
 namespace lance::actors {
 
-/// A login lasts at most so long, so that a key which the issuer withdraws ends its logins.
+/// A login lasts an hour at most, so that a key which the issuer withdraws ends its logins.
 inline constexpr std::uint64_t issuer_login_max_ms = 3'600'000;
 
 struct claims_verdict {

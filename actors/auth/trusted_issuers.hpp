@@ -1,5 +1,5 @@
-// The issuers of a node with their current keys. Logins ask it about tokens, and issuer_watch tells
-// it what the issuers have answered. Any thread may call it, and no call blocks.
+// This class holds a node's issuers with their current keys. Logins ask it about tokens, and
+// issuer_watch gives it the issuers' answers. Any thread may call it, and no call blocks.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ class signing_keys;
 /// Tells the tokens of issuers from those that the cluster stores, without parsing them.
 [[nodiscard]] bool looks_like_jwt(std::string_view token) noexcept;
 
-/// Discovery names these addresses. Those that are not known are empty.
+/// Discovery names these addresses. An unknown address is empty.
 struct issuer_endpoints {
   std::string jwks{};
   std::string authorization{};
@@ -66,8 +66,8 @@ struct bearer_verdict {
 struct bearer_time {
   std::uint64_t wall_ms = 0;
   std::uint64_t now_ns = 0;
-  /// The login began at this time. HTTP requests have none: for them it is the time at which the
-  /// node first saw the token.
+  /// The login began at this time. An HTTP request gives no time, and its login counts from when
+  /// the node first saw the token.
   std::optional<std::uint64_t> began_ns{};
 };
 

@@ -224,7 +224,7 @@ std::optional<caller> caller_to_check(std::string_view text) {
     const bool is_principal = word.starts_with("User:") || word.starts_with("Group:");
     if (is_principal || (!is_identity && word.find('=') != std::string_view::npos))
       word = text.substr(
-          0, std::min(text.find(" User:"), text.find(" Group:"))); // It may have blanks.
+          0, std::min(text.find(" User:"), text.find(" Group:"))); // Names may have blanks.
     text.remove_prefix(std::min(text.size(), word.size() + 1));
     if (word.empty())
       continue;

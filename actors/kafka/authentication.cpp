@@ -1,4 +1,4 @@
-// The part of session that carries the messages of SASL between a client and its mechanism.
+// This part of session carries the messages of SASL between a client and its mechanism.
 #include <algorithm>
 #include <utility>
 
@@ -23,8 +23,8 @@ std::uint32_t session::login_bytes_max() const noexcept {
                                : stranger_frame_bytes;
 }
 
-// Clients without KIP-368 end each login so, and connect again. The node first answers their
-// earlier requests, and does not list them as refused.
+// A client without KIP-368 loses its connection here when its login ends, and connects again. The
+// node first answers its earlier requests, and does not list the client as refused.
 task<> session::end_unless_login() {
   if (head_.key == sasl_handshake_request::api.key ||
       head_.key == sasl_authenticate_request::api.key)

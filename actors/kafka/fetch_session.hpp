@@ -84,7 +84,7 @@ class fetch_session {
   /// After resolve(): a partition of which the client names a former leader's epoch is not read.
   /// True: the client has not heard that yet, and should at once.
   [[nodiscard]] bool fence(const leader_map& leaders);
-  /// After fence(): a partition is not read if the consumer is sent to a follower in its rack.
+  /// Skips the partitions whose consumer is sent to a follower in its rack. Call it after fence().
   /// Returns true if there is such a partition, of which the client should hear at once.
   [[nodiscard]] bool redirect(const node_view& view, std::string_view rack, std::uint64_t now_ns);
   /// What to ask the node; nothing: no partition has a log. Limits are the caller's to fill in.
@@ -169,7 +169,7 @@ class fetch_session {
   std::vector<std::size_t> asked_; ///< the partitions that the node knows, in its order
   /// The edition of the leaders by which no partition is fenced.
   std::optional<std::uint64_t> unfenced_in_;
-  /// clear() keeps these, because a client ends its session when all partitions have left.
+  /// clear() keeps the redirects, because a client ends its session when all partitions have left.
   read_redirects redirects_;
   bool known_ = false; ///< the node remembers them
 };

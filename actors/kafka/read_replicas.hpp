@@ -13,7 +13,7 @@
 
 namespace lance::actors::kafka {
 
-/// Returns whether this node has a rack, and it is this one.
+/// Returns whether this node has a rack, and `rack` names it.
 [[nodiscard]] bool is_own_rack(const node_view& view, std::string_view rack);
 
 /// Returns the time for which a fetch from this rack may wait. The partitions of a consumer in a
@@ -34,8 +34,8 @@ class read_redirects {
  public:
   /// The partitions that stay with the leader are looked at again after this time.
   static constexpr std::uint64_t look_ns = 1 * s_in_ns;
-  /// Clients give up a broker that they cannot reach within this time. Those that are served come
-  /// back later, after five minutes by default.
+  /// A client gives up an unreachable broker within this time. A client that its follower serves
+  /// returns later, after five minutes by default.
   static constexpr std::uint64_t return_ns = 60 * s_in_ns;
   static constexpr std::uint64_t first_stay_ns = 2 * s_in_ns;
   static constexpr std::uint64_t longest_stay_ns = 128 * s_in_ns;

@@ -1,8 +1,8 @@
-// Finds out who the clients of one network lane are: by a token, by SASL or by a certificate. It
+// This class authenticates the clients of one network lane: by a token, SASL or a certificate. It
 // keeps the lane's edition of the access book, takes away logins that have ended, delays failed
 // ones, and counts the connections of each identity.
 //
-// The network actor owns it, and its thread alone calls it.
+// The network actor owns the object, and only that actor's thread calls it.
 #pragma once
 
 #include <cstdint>
@@ -37,7 +37,7 @@ class login_host {
   ~login_host() = default;
 };
 
-/// All of these outlive the logins. The pointers may be null, as in network_options.
+/// The referenced objects outlive the logins. The pointers may be null, as in network_options.
 struct login_surroundings {
   login_host& host;
   const std::vector<std::unique_ptr<connection>>& connections;
@@ -68,7 +68,7 @@ class client_logins {
   void act_for(connection& inner, const delegated_caller& delegated);
   /// Answers LWP's Authenticate, at once or after a delay.
   void authenticate(connection& from, byte_view payload);
-  /// See protocol_host.
+  /// The next two functions implement those of protocol_host.
   [[nodiscard]] sasl_step take_sasl_step(connection& from, sasl_mechanism& mechanism,
                                          byte_view message);
   void note_failure(connection& from, std::string_view user, std::string_view why);
@@ -90,7 +90,7 @@ class client_logins {
     std::optional<std::string> message{}; ///< The connection's mechanism gets the message again.
   };
 
-  /// Returns why the client is refused after all.
+  /// Logs the client in, or returns why it is refused although its credentials are right.
   [[nodiscard]] std::optional<std::string_view> log_in(connection& which, client_login login);
   void set_caller(connection& of, caller who);
   /// Returns false if the caller has as many connections as it may. The count is unchanged then.

@@ -15,7 +15,7 @@ namespace lance::actors {
 
 class follower_ways {
  public:
-  /// Refused partitions are forwarded for so long. All of them return together: partitions that
+  /// Refused partitions are forwarded for this time. All of them return together: partitions that
   /// took turns would end each fetch at once, and the client would ask without a pause.
   static constexpr std::uint64_t detour_ns = 250 * ms_in_ns;
   /// The ways are chosen again after this time, since leader_map::edition() ignores who is in sync.

@@ -1,4 +1,4 @@
-// The part of network_actor that knows what clients may do, and how much.
+// This part of network_actor knows what clients may do, and how much.
 #include <algorithm>
 #include <utility>
 #include <vector>

@@ -881,7 +881,7 @@ void network_actor::take(forward_replies& replies) {
     if (to->protocol().relay(each.to.ticket, std::move(each.frame)) && each.read)
       count_fetched(*to, *each.read, bytes);
   }
-  fed_.exchange(true, std::memory_order_release); // who waits for room on the way may find some now
+  fed_.exchange(true, std::memory_order_release); // Waiting requests may find room on the way now.
 }
 
 // -- answers ---------------------------------------------------------------------------------

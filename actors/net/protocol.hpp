@@ -111,7 +111,7 @@ class protocol_host {
   virtual void note_failed_login(connection& from, std::string_view user, std::string_view why) = 0;
   /// Makes the connection work again at this time.
   virtual void wake_at(connection& which, std::uint64_t at_ns) = 0;
-  /// Gives the mechanism a message of the client. The client is logged in if it is accepted.
+  /// Gives the mechanism a message of the client, and logs the client in if the mechanism accepts.
   [[nodiscard]] virtual sasl_step take_sasl_step(connection& from, sasl_mechanism& mechanism,
                                                  byte_view message) = 0;
   /// Of a record batch that a client sent.

@@ -255,7 +255,7 @@ result<std::string> left_node::decide() {
     if (text && uuid_of(*text))
       return text;
   }
-  // The uuid's version decides whether subjects are users, so it has to stay that of a new cluster.
+  // The uuid's version decides whether subjects are users, so a new uuid keeps the cluster's age.
   if (const auto known = read_identity(); !known)
     return tl::unexpected{known.error()};
   const auto previous = notes_ ? notes_->cluster : uuid_of(identity_.cluster_uuid).value_or(uuid{});

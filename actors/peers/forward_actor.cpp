@@ -712,7 +712,7 @@ void forward_actor::answer_client(const asked_frame& what, std::vector<std::byte
     if (reply.to.network == options_.number) {
       reply.frame = std::move(frame);
       own_answers_.push_back(std::move(reply));
-      fed_.exchange(true, std::memory_order_release); // which take_own_answers() takes
+      fed_.exchange(true, std::memory_order_release); // take_own_answers() takes the reply.
       return;
     }
   }

@@ -15,7 +15,7 @@ class follower_readers {
  public:
   /// A consumer whose follower lags for longer gets its records from the leader.
   static constexpr std::uint64_t lag_max_ns = 1 * s_in_ns;
-  /// A consumer that has not fetched for so long has probably gone.
+  /// A consumer that has not fetched within this time has probably gone.
   static constexpr std::uint64_t absence_ns = 10 * s_in_ns;
 
   void note_fetch(std::uint64_t now_ns) noexcept { fetched_ns_ = now_ns; }
@@ -44,7 +44,7 @@ class follower_readers {
   }
 
   void note_sent(record_number end) noexcept { sent_end_ = std::max(sent_end_, end); }
-  /// Consumers have got no record from here at or above this one.
+  /// This follower has sent consumers no record at or above the result.
   [[nodiscard]] record_number sent_end() const noexcept { return sent_end_; }
 
   /// The leader may have missed a report of a read.

@@ -27,7 +27,7 @@ constexpr std::uint64_t bytes_per_turn_read = 4 * KiB;
 /// Clients leave so many reply buffers to the readers of `__meta` and `__groups`.
 constexpr std::uint32_t internal_reply_buffers = 2;
 
-/// A coordinator's question waits so long for the reports of followers that serve consumers.
+/// A coordinator's question waits at most this time for the reports of followers with consumers.
 constexpr std::uint64_t reports_patience_ns = 500 * ms_in_ns;
 
 bool is_internal_read(const read_request& request) noexcept {

@@ -143,7 +143,7 @@ void channel::leave_buffer(std::size_t wanted) {
   const auto size = front_bytes + std::max(wanted, rest.size()) + buffer_bytes;
   const auto free =
       std::ranges::find_if(left_, [](const auto& each) { return each.use_count() == 1; });
-  std::atomic_thread_fence(std::memory_order_acquire); // The reason is the same as in make_room().
+  std::atomic_thread_fence(std::memory_order_acquire); // make_room() explains this fence.
   auto next = free == left_.end() ? std::make_shared<buffer>() : std::move(*free);
   if (free != left_.end())
     left_.erase(free);

@@ -59,8 +59,8 @@ class channel {
 
   /// The next reply that is there already; nothing when more bytes are needed. Does not block.
   [[nodiscard]] outcome<std::optional<reply_frame>> try_receive();
-  /// Whether the server has hung up, or spoken though nothing was asked, or a new login is due.
-  /// Does not block; nothing is in flight.
+  /// Returns whether the server has hung up or has spoken unasked, or a new login is due.
+  /// The call does not block. No request may be in flight.
   [[nodiscard]] bool stale();
   [[nodiscard]] transport& line() noexcept { return *line_; }
 

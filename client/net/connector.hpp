@@ -75,9 +75,9 @@ struct connection_options {
   /// Servers show this name in their list of clients, cut to 80 bytes. If it is empty, they show
   /// the name of the program.
   std::string client_id = {};
-  /// If it is set, it logs each connection in instead of `token`.
+  /// If this procedure is set, it logs each connection in, and `token` is not used.
   login_procedure log_in = nullptr;
-  /// If it is set, each connection asks it for the token instead of using `token`. The client
+  /// If this source is set, each connection asks it for the token and ignores `token`. The client
   /// replaces a connection before its JWT expires.
   token_function token_source = nullptr;
 };

@@ -32,7 +32,7 @@ class formation {
   void met(node_id node, const uuid& identity, const uuid& of_cluster,
            std::uint32_t formats = runtime::newest_formats);
 
-  /// The cluster that this node belongs to from now on. Nothing: it has to wait. The uuid has the
+  /// Returns this node's cluster from now on, or nothing while the node has to wait. The uuid has
   /// version 11 if no build below format level 5 has made a founder's directory, or runs a founder.
   [[nodiscard]] std::optional<uuid> outcome() const;
   /// The first voters of the cluster's internal logs, ascending: every node, if this one has formed

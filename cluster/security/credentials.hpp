@@ -33,14 +33,14 @@ inline constexpr std::size_t user_name_bytes_max = 255;
 
 /// A token's name is one word of its file: 1 to 64 characters of A-Z a-z 0-9 - _ .
 [[nodiscard]] bool valid_token_name(std::string_view name) noexcept;
-/// Only subjects of certificates have `=`, and only names from outside have `:`. So these can never
-/// get the rights of a user with a password.
+/// A user's name has no `=` or `:`. So a certificate's unmapped subject, or a name with an issuer's
+/// prefix, never gets the rights of a user with a password.
 [[nodiscard]] bool valid_user_name(std::string_view name) noexcept;
 inline constexpr std::string_view user_name_rule =
     "the name of a user has 1 to 255 bytes of UTF-8, without ':', '=' and control characters";
 
 struct token_row {
-  std::string name; ///< A row with passwords has a user's name, and else a token's.
+  std::string name; ///< A row with passwords names a user, and any other row a token.
   runtime::secret_hash hash{};
   std::uint64_t created_s = 0;
   std::uint64_t expires_s = 0;                ///< 0: never

@@ -1,7 +1,7 @@
-// Everything that a stranger or an issuer sends for OAuth: SASL's message, tokens and key sets.
+// The target tries what a stranger or an issuer sends: SASL's message, tokens and key sets.
 //
-// Input: one text. It is tried as each of these, and as the claims of a token with a valid
-// signature.
+// The input is one text, which is tried as each of the three, and as the claims of a token with a
+// valid signature.
 #include "actors/auth/bearer_mechanism.hpp"
 #include "actors/auth/jwt.hpp"
 #include "actors/auth/signing_keys.hpp"

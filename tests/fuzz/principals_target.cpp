@@ -1,6 +1,6 @@
-// Rules that map subjects to users, and the names in identities.
+// The target tries rules that map subjects to users, and the names in identities.
 //
-// Input: the rules, a line feed, and a subject.
+// The input is the rules, a line feed, and a subject.
 #include "actors/auth/principal_rules.hpp"
 #include "cluster/security/access.hpp"
 #include "cluster/security/acl_table.hpp"

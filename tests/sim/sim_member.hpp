@@ -110,7 +110,7 @@ class sim_member {
 
   [[nodiscard]] node_id self() const noexcept { return self_; }
   [[nodiscard]] log_id log() const noexcept { return log_; }
-  /// Consumers read from every other node, also while it follows.
+  /// Consumers read from each node with an even number, also while that node follows.
   [[nodiscard]] bool has_readers() const noexcept { return self_.value % 2 == 0; }
 
   model_disk disk;

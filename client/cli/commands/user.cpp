@@ -1,4 +1,4 @@
-// `lnc user`: the users that the cluster stores, with passwords of their choice.
+// `lnc user` manages the users that the cluster stores, with passwords of their choice.
 #include <memory>
 
 #include <CLI/CLI.hpp>

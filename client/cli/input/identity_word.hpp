@@ -10,7 +10,7 @@ namespace lance::client::cli {
 /// Returns the identity of a principal (`User:NAME`, `Group:NAME`), and any other word unchanged.
 [[nodiscard]] std::string identity_named(std::string_view word);
 
-/// Does the same for the subject of a quota, in which ` client:ID` may follow the principal.
+/// Converts the subject of a quota like identity_named(). ` client:ID` may follow the principal.
 [[nodiscard]] std::string quota_subject_named(std::string_view words);
 
 } // namespace lance::client::cli

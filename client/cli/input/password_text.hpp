@@ -11,8 +11,8 @@ namespace lance::client::cli {
 [[nodiscard]] runtime::text_or_cause password_in(std::string text, const std::string& source);
 /// The path `-` stands for standard input.
 [[nodiscard]] runtime::text_or_cause password_in_file(const std::string& path);
-/// Asks at the terminal, without an echo. The error is `otherwise` if standard input is no
-/// terminal.
+/// Asks at the terminal, without an echo. The error is `otherwise` if standard input is no terminal
+/// and standard error is not the controlling terminal of this foreground process.
 [[nodiscard]] runtime::text_or_cause ask_for_password(const std::string& prompt,
                                                       const std::string& otherwise);
 

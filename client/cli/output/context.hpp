@@ -28,7 +28,7 @@ struct context {
   token_function token_source = nullptr; ///< The source reads that file, or the saved login.
   std::string user = {};
   std::string password_file = {};
-  login_procedure log_in = nullptr; ///< With a user, it takes the place of the token.
+  login_procedure log_in = nullptr; ///< A user's login takes the place of the token.
   bool json = false;
   bool quiet = false;
   /// Of `lnc context`, whose servers are used; empty: none. Before `action` runs: --context.

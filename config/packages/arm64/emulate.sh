@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # emulate.sh FROM TO: makes the arm64 programs FROM/lance and FROM/lnc runnable on this machine, as
 # TO/lance and TO/lnc. Each is a script that calls qemu-user, so the kernel needs no binfmt_misc.
-# The copies of the programs lie beside the scripts, because each program starts the other from there.
+# Copies of the programs lie beside the scripts, because each program starts the other from there.
 set -euo pipefail
 sysroot=$(readlink -f "$(dirname "$(readlink -f "$0")")/../../../build/tools/arm64")
 mkdir -p "$2"

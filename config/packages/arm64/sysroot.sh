@@ -15,8 +15,8 @@ options=(-qq -o APT::Architecture=arm64 -o APT::Architectures::=arm64 -o Acquire
   -o "Dir::Etc::sourcelist=$apt/sources.list" -o Dir::Etc::sourceparts=/dev/null
   -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1 -o APT::Update::Error-Mode=any)
 
-# The sysroot is made again when the list changes, or when this machine gets another version of one of
-# its packages. So the packages of both architectures contain the same fixes.
+# The sysroot is made again when the list changes, or when this machine gets another version of one
+# of its packages. So the packages of both architectures contain the same fixes.
 wanted=$(echo "$VERSION_CODENAME $*" && { dpkg-query --show "$@" libc6 2>/dev/null || true; })
 [ "$(cat "$sysroot/complete" 2>/dev/null)" != "$wanted" ] || exit 0
 

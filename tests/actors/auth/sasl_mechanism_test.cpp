@@ -37,7 +37,7 @@ TEST_CASE("PLAIN: takes a chosen password over TLS, until it is changed") {
   CHECK_FALSE(make_sasl_mechanism("PLAIN", false));
   sasl_bench bench;
   CHECK(bench.plain("Doe, Ann", "right").login.user == "Doe, Ann");
-  CHECK(bench.plain("Doe, Ann", "right").outcome == sasl_outcome::accepted); // It needs no turn.
+  CHECK(bench.plain("Doe, Ann", "right").outcome == sasl_outcome::accepted); // No turn is needed.
   bench.set_password("new");
   bench.now_ns += s_in_ns;
   CHECK(bench.plain("Doe, Ann", "right").outcome == sasl_outcome::refused);

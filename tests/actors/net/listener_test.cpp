@@ -21,7 +21,7 @@ namespace {
 
 // A kernel that looks at SO_REUSEPORT in bind() only, as gVisor's does.
 bool late_sharing_ignored = false;
-// A kernel that was started with ipv6.disable=1.
+// The flag simulates a kernel that was started with ipv6.disable=1.
 thread_local bool ipv6_missing = false;
 
 void close_all(const std::vector<listening_socket>& sockets) {

@@ -33,7 +33,7 @@ class replication_checker {
   /// After each input of a member: terms and committed ends never go back, committed batches never
   /// change, a leader commits what a majority has durable and only up to its own term.
   void looked_at(const sim_member& member);
-  /// After looked_at(): a consumer that reads from a follower gets only committed batches.
+  /// Checks, after looked_at(), that a follower gives its consumers only committed batches.
   void read_from_follower(const sim_member& member);
   /// Before the deeds of an output: nothing committed is cut off, only leaders acknowledge, and
   /// only what is durable here.
