@@ -1,4 +1,4 @@
-"""A mirror of Apache Kafka: how fast it copies, how old the copy is, and what it costs when idle.
+"""The program measures a mirror of Apache Kafka: its speed, the age of the copy, and its idle cost.
 
     python3 bench/mirror.py <bindir> [--quick] [--parts backlog,steady,idle] [--check] ...
 

@@ -91,10 +91,10 @@ enum class command : std::uint8_t {
   change_tee = 0x62,
   delete_tee = 0x63,
   report_tee = 0x64,    ///< between nodes only
-  change_mirror = 0x65, ///< wire/mirror_commands.hpp has the payloads of these three.
+  change_mirror = 0x65, ///< wire/mirror_commands.hpp has the payloads of these three commands.
   describe_mirrors = 0x66,
   ask_mirror = 0x67,
-  report_mirror = 0x68, ///< Only nodes send these five, with wire/mirror_calls.hpp.
+  report_mirror = 0x68, ///< Only nodes send these five commands: see wire/mirror_calls.hpp.
   update_mirror = 0x69,
   mirror_log = 0x6a,
   mirror_groups = 0x6b,

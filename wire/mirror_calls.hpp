@@ -1,4 +1,4 @@
-// The commands for mirrors that only nodes send, 68 to 6C. Payloads and answers are the byte
+// Only nodes send the commands 68 to 6C, which serve mirrors. Payloads and answers are the byte
 // layouts below, and command 80 carries each answer. All need format level 5.
 //
 // The functions are pure, for any thread.
@@ -72,14 +72,14 @@ struct mirror_report {
 struct mirror_shape {
   std::string name{};
   std::uint32_t partitions = 1; ///< A topic never shrinks.
-  topic_settings settings{};    ///< These replace all settings, and include the retention.
+  topic_settings settings{};    ///< The list replaces all settings, and includes the retention.
   static void layout(auto& self, auto& io) { io.all(self.name, self.partitions, self.settings); }
   friend bool operator==(const mirror_shape&, const mirror_shape&) = default;
 };
 
-/// UpdateMirror (69) goes to the leader of `__meta`, which writes the members in their order. It
-/// answers with `mirror_updated` when they are committed. A request without changes is answered
-/// after a round that confirms the leadership, so every answer is current.
+/// UpdateMirror (69) goes to the leader of `__meta`, which writes the members in their order. The
+/// leader answers with `mirror_updated` when they are committed. A request without changes is
+/// answered after a round that confirms the leadership, so every answer is current.
 struct mirror_update {
   std::string link{};
   std::string source_cluster{}; ///< The id is stored if the link has none. Another id is refused.
@@ -181,7 +181,7 @@ struct mirror_group_change {
 };
 
 /// MirrorGroups (6B) goes to the leader of one log of `__groups`, which coordinates all the groups.
-/// It answers with `mirror_groups_state` when the changes are committed.
+/// The leader answers with `mirror_groups_state` when the changes are committed.
 struct mirror_groups_request {
   log_id log{};
   std::string link{};

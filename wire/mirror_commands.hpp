@@ -1,5 +1,5 @@
-// The commands of operators for mirrors, 65 to 67, and their answers. All are JSON with the rules
-// of wire/control_json.hpp, and command 80 answers them. wire/mirror_rows.hpp has the units.
+// Operators send the commands 65 to 67 for mirrors. Requests and answers are JSON with the rules of
+// wire/control_json.hpp, and command 80 answers them. wire/mirror_rows.hpp has the units.
 //
 // The functions are pure. Decoders fail with invalid_request or too_large.
 #pragma once
@@ -145,10 +145,10 @@ struct mirror_topic_status {
   mirror_topic row{};
   std::uint32_t partition_count = 0;
   std::optional<std::uint64_t> lag{}; ///< The lag counts offsets. It needs all partitions' reports.
-  std::int64_t complete_ms = 0;       ///< This is the earliest time of all partitions.
-  mirror_trouble trouble{};           ///< The row's trouble, or else the first of a partition.
-  std::uint64_t beyond_fork = 0;      ///< The source has so many offsets beyond the forks.
-  std::uint64_t jumped = 0;           ///< Producers skipped so many sequences after a fail-over.
+  std::int64_t complete_ms = 0;       ///< The time is the earliest of all partitions.
+  mirror_trouble trouble{};           ///< The trouble is the row's, or else a partition's first.
+  std::uint64_t beyond_fork = 0;      ///< The member counts the source's offsets beyond the forks.
+  std::uint64_t jumped = 0;           ///< The member counts sequences skipped after a fail-over.
   std::vector<mirror_progress> partitions{};
   static void layout(auto& self, auto& io) {
     io("row", self.row);
@@ -178,7 +178,7 @@ struct mirror_list {
 enum class mirror_question : std::uint8_t {
   survey,      ///< `mirror_survey` says what `link`, which need not exist, would copy.
   return_plan, ///< `mirror_survey` says what a return of `topic` would do.
-  has_topic,   ///< `mirror_survey` lists `topic` if the source has it. Any user may ask for this.
+  has_topic,   ///< `mirror_survey` lists `topic` if the source has it. Any user may ask.
   missing,     ///< `missing_page` has the next batches of `topic` and `partition`.
   refresh,     ///< The link copies topics and ACLs now. An empty `mirror_survey` answers at once.
 };

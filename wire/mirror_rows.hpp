@@ -1,4 +1,4 @@
-// The rows of mirrors in `__meta`: a link to a source cluster, and each topic that it copies. One
+// `__meta` has a row for each link to a source cluster, and for each topic that a link copies. One
 // layout serves the entries and the JSON. cluster/mirror/design.md explains the states.
 //
 // Offsets are Kafka's, which are record numbers, and -1 means none. Times are Unix times in ms,
@@ -23,10 +23,10 @@ inline constexpr std::size_t mirror_name_bytes_max = 64;
 inline constexpr std::size_t mirror_patterns_max = 64;
 inline constexpr std::size_t mirror_partitions_max = 1024;
 inline constexpr std::size_t mirror_text_bytes_max = 1024;
-/// A row keeps the newest so many gaps, and so many settings that were left out.
+/// A row keeps this number of its newest gaps, and as many settings that were left out.
 inline constexpr std::size_t mirror_notes_max = 32;
 inline constexpr std::size_t mirror_transactions_max = 100;
-/// The epochs of a mirrored topic begin so far above the source's greatest one.
+/// The epochs of a mirrored topic begin at this distance above the source's greatest one.
 inline constexpr std::int32_t mirror_epoch_margin = 1 << 20;
 
 /// A name of a link or of credentials has 1 to 64 of A-Z a-z 0-9 - _, so it is no path.
@@ -53,7 +53,8 @@ struct mirror_link {
   std::vector<std::string> groups{};
   bool acls = false;
   bool users = false;           ///< Users, tokens and quotas follow. The source must be a LANCE.
-  std::uint64_t rate = 0;       ///< All nodes together fetch so many bytes a second; 0: any.
+  /// The limit of all nodes together is in bytes a second, and 0 means none.
+  std::uint64_t rate = 0;
   std::int64_t since_ms = 0;    ///< A new topic's copy leaves out the records before this time.
   std::string source_cluster{}; ///< The id is stored at the first contact, and never changes.
   std::int64_t created_ms = 0;
@@ -260,7 +261,7 @@ struct mirror_topic {
   bool deleted = false; ///< The operator deleted the topic. The row only prevents another copy.
   std::vector<mirror_fork> partitions{}; ///< The list is empty, or has one element per partition.
   std::vector<mirror_gap> gaps{};
-  std::uint64_t gap_offsets = 0;                  ///< All gaps together have so many offsets.
+  std::uint64_t gap_offsets = 0;                  ///< The member counts the offsets of all gaps.
   std::vector<mirror_open_transaction> aborted{}; ///< A fail-over found these transactions open.
   std::uint64_t aborted_count = 0;
   std::vector<std::string> left_out{}; ///< Each text is `name=value: reason` of a setting.

@@ -180,7 +180,7 @@ class group_log final : public state_machine {
   [[nodiscard]] bool is_reset(const wire::commit_classic_group_request& asked) const;
   [[nodiscard]] result<> apply_and_log_gaps(const cluster::group_entry& entry);
 
-  // The groups of mirrors: mirrored_groups.cpp.
+  // The next functions serve mirrors, and are in mirrored_groups.cpp.
   struct mirror_call;
   /// Returns true after it has told the client to wait.
   [[nodiscard]] bool hold_for_mirror(const control_request& request, std::string_view group);

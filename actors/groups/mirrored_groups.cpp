@@ -1,5 +1,5 @@
-// The part of group_log that serves mirrors: it stores what a link copies, and lets the clients of
-// such groups wait (cluster/mirror/design.md, "Groups").
+// This part of group_log serves mirrors: it stores what a link copies, and lets the clients of such
+// groups wait (cluster/mirror/design.md, "Groups").
 #include <memory>
 #include <utility>
 

@@ -87,7 +87,7 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
     std::size_t partition = 0;
   };
   std::vector<place> places;   // of the ends, and of records whose epoch is wanted
-  std::vector<log_id> mirrors; // The ends of these logs are those of their sources.
+  std::vector<log_id> mirrors; // These logs wait for the ends of their sources.
   std::vector<std::size_t> mirror_places;
   for (const auto& each : request.topics) {
     co_await host.share_lane();

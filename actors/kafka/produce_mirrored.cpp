@@ -1,4 +1,4 @@
-// The part of session that treats batches for mirrored topics: they wait, or go to the source
+// This part of session treats batches for mirrored topics: they wait, or go to the source
 // (cluster/mirror/design.md, "States").
 #include <utility>
 
@@ -10,7 +10,8 @@ namespace lance::actors::kafka {
 
 namespace {
 
-/// A batch waits this long for a forwarder that is full or starts, and tries again so often.
+/// A batch waits for a forwarder that is full or starts. The constants are the limit of that wait
+/// and the interval of the retries.
 constexpr std::uint64_t forwarder_patience_ns = 5 * s_in_ns;
 constexpr std::uint64_t forwarder_retry_ns = 20 * ms_in_ns;
 

@@ -186,7 +186,7 @@ class session final : public client_protocol, private request_context, private c
   void reject_partition(std::uint64_t number, errc why);
   void answer_if_done(produce_calls::call& call);
 
-  // produce_mirrored.cpp
+  // The next functions are in produce_mirrored.cpp.
   static constexpr std::string_view mirror_takes_no_batch =
       "the topic is a mirror that takes no such batch now; not stored. See lnc mirror status";
   /// Sets `fault` if the batch has to wait for a cut-over, or notes that it goes to the source.

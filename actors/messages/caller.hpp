@@ -26,7 +26,7 @@ struct client_login {
   friend bool operator==(const client_login&, const client_login&) = default;
 };
 
-/// A node's own connections have this identity. Those of clients all begin with their kind.
+/// A node's own connections have this identity. The identity of each client begins with their kind.
 inline constexpr const char* node_identity_name = "this node";
 
 struct caller {

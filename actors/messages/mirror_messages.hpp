@@ -30,7 +30,7 @@ struct mirror_duties {
   std::vector<log_id> group_logs{}; ///< The list has the logs of `__groups`, by their numbers.
 };
 
-/// The node sends this to the mirror actor before it drains, and gets `mirrors_stopped`.
+/// The node sends this message to the mirror actor before it drains, and gets `mirrors_stopped`.
 struct stop_mirrors {
   caf::actor requester;
 };

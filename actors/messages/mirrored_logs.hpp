@@ -1,4 +1,4 @@
-// Finds the row of a log that is mirrored, and says why such a log refuses a client's change.
+// These functions find the row of a mirrored log, and say why such a log refuses a client's change.
 //
 // The functions are pure. A row lives as long as its view, so a coroutine keeps none over a pause.
 #pragma once

@@ -122,7 +122,7 @@ struct read_part {
   std::uint32_t at = 0; ///< in the list of watch_logs
   outcome became = outcome::nothing;
   errc refusal{};
-  bool compacted = false;  ///< The flag means the same as in read_reply.
+  bool compacted = false;  ///< The flag has the meaning that it has in read_reply.
   bool beyond_end = false; ///< The record is out of range, but not below the log's start.
   byte_offset next;
   byte_offset end;

@@ -58,7 +58,8 @@ inline constexpr std::string_view too_many_producers =
 /// Why a read was refused.
 [[nodiscard]] std::string refusal_text(const read_reply& reply);
 [[nodiscard]] std::string refusal_text(const read_part& part, log_id log);
-/// That text ends with these words for a part with `beyond_end`, which another node reads there.
+/// The refusal of a part with `beyond_end` ends with these words, by which another node recognises
+/// it.
 inline constexpr std::string_view beyond_end_words = ", beyond its end";
 
 /// What goes in front of the data of a read that was not refused: the frame's header, sums

@@ -22,7 +22,7 @@ constexpr std::size_t mirror_page_topics_max = 500;
 /// A page ends when its rows have this size in bytes. Their JSON is about four times as long.
 constexpr std::size_t mirror_page_bytes = 256 * KiB;
 constexpr std::size_t held_creations_max = 1'000;
-/// The source's answer that it lacks a name is trusted for so long.
+/// The source's answer that it lacks a name is trusted for this time.
 constexpr std::uint64_t absent_name_lasts_ns = 2 * s_in_ns;
 
 // Returns a function that logs what the entry is about to change.
@@ -283,7 +283,7 @@ bool metadata_actor::mirror_part::holds_creation(const reply_address& to,
       .question = wire::mirror_question::has_topic, .link = {claim.link}, .topic = asked.name});
   std::vector<node_call> calls;
   calls.push_back(command_call(last_cookie_, wire::command::ask_mirror, as_bytes(question)));
-  actor_.send(actor_.routes_.networks.back(), // The forwarder is the last of them.
+  actor_.send(actor_.routes_.networks.back(), // The forwarder is the last network.
               node_calls{caf::actor_cast<caf::actor>(&actor_), std::move(calls)});
   return true;
 }

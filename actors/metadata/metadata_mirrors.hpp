@@ -32,7 +32,7 @@ class metadata_actor::mirror_part {
   /// The source has answered a question of holds_creation(), whose cookies are not 0.
   void answered(const node_answer& answer);
 
-  // The actor calls these two before it tells any other actor of a topic or a log.
+  // The actor calls these two functions before it tells any other actor of a topic or a log.
   void completed();
   void applied(const applied_entry& what);
 

@@ -15,8 +15,8 @@ namespace lance::actors {
 
 class mirror_news {
  public:
-  /// A view with fewer logs is built again for each change. A larger one takes so many new logs
-  /// before that, since thousands of new topics would otherwise each copy all the others.
+  /// A view with fewer logs is built again for each change. A larger view is built again after this
+  /// number of new logs, since thousands of new topics would otherwise each copy all the others.
   static constexpr std::size_t added_logs_max = 128;
 
   /// `tables` outlives this object.

@@ -1,4 +1,5 @@
-// The real source of a link, and the parts of a link that only a real cluster has.
+// This file declares the real source of a link, and the parts of a link that only a real cluster
+// has.
 #pragma once
 
 #include <chrono>

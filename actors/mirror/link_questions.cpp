@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t questions_running_max = 4;
 constexpr std::size_t questions_waiting_max = 64;
-/// The client of a question that has waited so long is about to give up.
+/// When a question has waited for this time, its client is about to give up.
 constexpr std::uint64_t question_wait_ns = 20 * s_in_ns;
 
 cluster::mirror_result<wire::mirror_survey> question_has_topic(cluster::mirror_source& source,

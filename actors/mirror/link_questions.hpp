@@ -1,5 +1,6 @@
-// Answers AskMirror (67). Each question that needs the source gets a thread and connections of its
-// own. Only the mirror actor calls the functions, and only the destructor blocks.
+// This class answers AskMirror (67). Each question that needs the source gets a thread and
+// connections of its own. Only the mirror actor calls the functions, and only the destructor
+// blocks.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Reports the state of a link on this node to the leader of `__meta`. The work has its own thread,
-// because a cut-over waits for the reports while the fetcher may wait for the source.
+// The reporter sends the state of a link on this node to the leader of `__meta`. The work has its
+// own thread, because a cut-over waits for the reports while the fetcher may wait for the source.
 #include <algorithm>
 #include <map>
 #include <utility>

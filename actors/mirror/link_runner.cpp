@@ -92,8 +92,8 @@ void link_runner::refresh() noexcept {
 void link_runner::stop() {
   if (std::exchange(is_stopped_, true))
     return;
-  // The reporter stops first. It would take the batches that a stopped forwarder gives up for
-  // batches that have ended at the source.
+  // The reporter stops first, because it would take the batches that a stopped forwarder gives up
+  // for batches that have ended at the source.
   for (auto each = of_node_.rbegin(); each != of_node_.rend(); ++each)
     (*each)->stop();
   for (const auto& each : of_leader_)

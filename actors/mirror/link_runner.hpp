@@ -1,5 +1,5 @@
-// Owns the threads of one link on this node. Only the mirror actor calls the functions, and only
-// the destructor blocks.
+// A runner owns the threads of one link on this node. Only the mirror actor calls the functions,
+// and only the destructor blocks.
 #pragma once
 
 #include <memory>

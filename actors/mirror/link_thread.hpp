@@ -1,4 +1,4 @@
-// One thread of a link, with its own source and site. The mirror actor owns it, and never waits for
+// Each thread of a link has its own source and site. The mirror actor owns it, and never waits for
 // it: the actor stops the thread, and destroys the object once the thread has ended.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The loops of a link's threads. Each runs until its thread is stopped.
+// These functions are the loops of a link's threads. Each loop runs until its thread is stopped.
 #pragma once
 
 #include <atomic>

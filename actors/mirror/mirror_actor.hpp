@@ -1,5 +1,5 @@
-// Starts and stops the threads of the links, as the tables and this node's duties say, and takes
-// the questions of AskMirror. A node has one such actor, on the default workers.
+// The mirror actor starts and stops the threads of the links, as the tables and this node's duties
+// say, and takes the questions of AskMirror. A node has one such actor, on the default workers.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// The metrics of the links that run on this node, each with the label `link`. Any thread may call
+// Each link that runs on this node has these metrics, with the label `link`. Any thread may call
 // the functions.
 #pragma once
 

@@ -102,7 +102,8 @@ client::outcome<byte_view> own_site::call(wire::command code, byte_view payload)
 void own_site::call_all(wire::command code, std::size_t count,
                         const std::function<std::vector<std::byte>(std::size_t)>& payload_of,
                         const reply_taker& take) {
-  // So many small requests fit into the socket's buffer, so a post never waits for a receive.
+  // This number of small requests fits into the socket's buffer, so a post never waits for a
+  // receive.
   constexpr std::size_t in_flight_max = 128;
   auto ready = count == 0 ? client::outcome<>{} : connect();
   std::size_t posted = 0;

@@ -1,5 +1,5 @@
-// The real site of a link's courses: connections to the node itself, which reach every leader as a
-// client's do. A refusal or a time-out has the cause `local_failure`.
+// The real site of a link's courses uses connections to the node itself, which reach every leader
+// as a client's do. A refusal or a time-out has the cause `local_failure`.
 //
 // One thread owns the site, and the view outlives it.
 #pragma once

@@ -1,5 +1,6 @@
-// Sends the frames of a fetcher to its own node, and matches the replies to the appends. A log
-// always uses the same connection, so its frames keep their order. One thread owns the object.
+// This class sends the frames of a fetcher to its own node, and matches the replies to the appends.
+// A log always uses the same connection, so its frames keep their order. One thread owns the
+// object.
 #pragma once
 
 #include <array>
@@ -32,7 +33,8 @@ class own_site_appends {
     std::unique_ptr<client::channel> channel;
     std::vector<std::byte> unsent;
     std::deque<open_append> open;
-    client::deadline silent_until = client::deadline::never(); ///< The next reply is due by then.
+    /// The next reply is due at this deadline.
+    client::deadline silent_until = client::deadline::never();
   };
 
   void send(line& to, byte_view more);

@@ -8,7 +8,7 @@ namespace lance::actors {
 
 namespace {
 
-// Fills one request after the other. Each begins as a copy of `blank`.
+// The class fills one request after the other. Each request begins as a copy of `blank`.
 template <class Request>
 class mirror_packer {
  public:

@@ -1,4 +1,4 @@
-// The calls of a Kafka source that read and change ACLs.
+// These calls of a Kafka source read and change ACLs.
 #include <algorithm>
 
 #include "actors/mirror/source_calls.hpp"

@@ -1,4 +1,4 @@
-// The calls of a Kafka source that block. cluster::mirror_source says what each one returns. The
+// These calls of a Kafka source block. cluster::mirror_source says what each one returns. The
 // thread that owns the session calls them.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The calls of a Kafka source for consumer groups and transactional ids.
+// These calls of a Kafka source ask about consumer groups and transactional ids.
 #include <algorithm>
 #include <set>
 
@@ -17,7 +17,7 @@ constexpr std::size_t known_coordinators_max = 200'000;
 /// wire::mirror_offset holds names and metadata of these sizes.
 constexpr std::size_t source_group_bytes_max = 255;
 constexpr std::size_t source_metadata_bytes_max = 4096;
-/// The texts of one call's result take at most so many bytes, whatever the brokers repeat.
+/// The texts of one call's result take at most this number of bytes, whatever the brokers repeat.
 constexpr std::size_t coordinators_bytes_max = 256 * MiB;
 
 bool has_code(std::int16_t code, protocol::error_code which) noexcept {

@@ -1,5 +1,5 @@
-// The fetches that a Kafka source has under way, one for each broker. No function blocks. The
-// thread that owns the session owns this object.
+// A Kafka source has at most one Fetch under way for each broker, and this class keeps them. No
+// function blocks. The thread that owns the session owns this object.
 #pragma once
 
 #include <map>
@@ -45,7 +45,8 @@ class fetches {
   session& source_;
   std::vector<under_way> under_way_;
   std::vector<exchange_ptr> taken_;
-  std::map<std::int32_t, std::uint32_t> throttle_ms_; ///< A broker delays the next request so long.
+  /// Each broker delays its next request by this time.
+  std::map<std::int32_t, std::uint32_t> throttle_ms_;
 };
 
 } // namespace lance::actors::from_kafka

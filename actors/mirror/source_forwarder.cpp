@@ -18,7 +18,8 @@ namespace {
 /// The bounds hold for queued batches and those under way together. A session waits for room.
 constexpr std::size_t forwarder_bytes_max = 64 * MiB;
 constexpr std::size_t forwarder_batches_max = 16'384;
-/// Each batch for a moved leader fails, but the source is asked for its leaders only this often.
+/// Each batch for a moved leader fails, but the source is asked for its leaders only at this
+/// interval.
 constexpr std::uint64_t forwarder_lookup_pause_ns = 100 * ms_in_ns;
 constexpr std::uint64_t forwarder_wait_ns = 500 * ms_in_ns;
 

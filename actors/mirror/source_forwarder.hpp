@@ -1,5 +1,5 @@
-// Sends the batches of clients to the source of one link, on a thread of its own, which starts with
-// the first batch. Any thread may call the functions.
+// The forwarder sends the batches of clients to the source of one link, on a thread of its own,
+// which starts with the first batch. Any thread may call the functions.
 #pragma once
 
 #include <functional>

@@ -11,7 +11,8 @@ namespace {
 
 /// A broker remembers five batches of a producer, so it recognises the repetition of each.
 constexpr std::size_t produces_under_way_max = 5;
-/// A request takes no further batch beyond this size, and looks at so many waiting batches.
+/// A request takes no further batch beyond this size, and looks at a bounded number of waiting
+/// batches.
 constexpr std::size_t produce_request_bytes = 4 * MiB;
 constexpr std::size_t produce_candidates_max = 4096;
 constexpr std::int32_t produce_throttle_ms_max = 300'000;

@@ -1,6 +1,7 @@
-// The batches that a Kafka source has to send, and those that await their acknowledgement. A broker
-// serves one request of a connection at a time, so each request takes a batch of every partition
-// that has one. No function blocks. The thread that owns the session owns this object.
+// This class keeps the batches that a Kafka source has to send, and those that await their
+// acknowledgement. A broker serves one request of a connection at a time, so each request takes a
+// batch of every partition that has one. No function blocks. The thread that owns the session owns
+// this object.
 #pragma once
 
 #include <deque>
@@ -30,7 +31,8 @@ class produces {
     std::vector<std::byte> bytes{};
   };
   struct sent_request {
-    std::vector<started_batch> batches{}; ///< The request views their names and bytes.
+    /// The request views the names and bytes of these batches.
+    std::vector<started_batch> batches{};
     exchange_ptr asked{};
   };
   struct broker_queue {

@@ -25,7 +25,7 @@ using cluster::mirror_results;
 using wire::mirror_cause;
 using exchange_ptr = std::shared_ptr<client::kafka::exchange>;
 
-/// A list of all partitions, groups or ACLs of a large cluster has at most so many elements.
+/// A list of all partitions, groups or ACLs of a large cluster has at most this number of elements.
 inline constexpr std::size_t listed_elements_max = 1'000'000;
 inline constexpr std::int32_t any_broker = -1;
 

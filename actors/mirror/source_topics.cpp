@@ -1,4 +1,4 @@
-// The calls of a Kafka source that ask about topics and partitions.
+// These calls of a Kafka source ask about topics and partitions.
 #include <algorithm>
 #include <set>
 

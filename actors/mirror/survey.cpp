@@ -1,4 +1,4 @@
-// Finds out what a link would copy, what it could not copy, and which rights it lacks.
+// A survey finds out what a link would copy, what it could not copy, and which rights it lacks.
 #include <algorithm>
 #include <set>
 

@@ -1,5 +1,6 @@
-// Copies the users, tokens and quotas of a LANCE source over LWP. A link marks an object before it
-// creates it, and changes or removes only what it has marked. No note has a hash or a key.
+// These functions copy the users, tokens and quotas of a LANCE source over LWP. A link marks an
+// object before it creates it, and changes or removes only what it has marked. No note has a hash
+// or a key.
 //
 // The functions that take a connection or its means block. The others are pure.
 #pragma once

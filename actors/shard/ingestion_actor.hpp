@@ -103,8 +103,8 @@ class ingestion_actor final : public runtime::resident_actor<>, private runtime:
   /// True when the batch is done with.
   bool append(log_slot& slot, const incoming_batch& batch, std::span<const byte_view> payload,
               const storage::moment& now);
-  /// True when a batch of an idempotent producer is done with: here already, or refused. A fresh
-  /// batch may skip `jump` sequences after a fail-over.
+  /// Returns true if a batch of an idempotent producer is a duplicate or was refused. A fresh batch
+  /// may skip `jump` sequences after a fail-over.
   bool judge(log_slot& slot, const incoming_batch& batch, const storage::moment& now,
              std::uint64_t& jump);
   /// Acknowledges or refuses a batch that is not fresh.

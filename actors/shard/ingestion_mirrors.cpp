@@ -1,5 +1,5 @@
-// The part of ingestion_actor that serves mirrored logs: it decides who may append to them, and
-// answers MirrorLog. The rules are in cluster/mirror, and mirror_requests keeps what waits.
+// This part of ingestion_actor serves mirrored logs: it decides who may append to them, and answers
+// MirrorLog. The rules are in cluster/mirror, and mirror_requests keeps what waits.
 #include <algorithm>
 #include <utility>
 

@@ -1,5 +1,5 @@
-// Keeps the MirrorLog requests of a shard until their answers are certain: the log's batches are
-// committed, a seal's leadership is confirmed, and the owner's condition holds.
+// This class keeps the MirrorLog requests of a shard until their answers are certain: the log's
+// batches are committed, a seal's leadership is confirmed, and the owner's condition holds.
 //
 // The class is plain. The ingestion actor of a shard owns it, on its thread.
 #pragma once

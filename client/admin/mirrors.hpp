@@ -1,5 +1,5 @@
-// The commands for mirrors, as `lnc`, health and the console send them. Each call to a cluster
-// blocks. A server without mirrors gives `unsupported`. The other functions are pure.
+// `lnc`, health and the console send the commands for mirrors with these functions. Each call to a
+// cluster blocks. A server without mirrors gives `unsupported`. The other functions are pure.
 #pragma once
 
 #include "client/admin/admin.hpp"
@@ -12,8 +12,8 @@ namespace lance::client {
 /// Asks for all pages, and joins them.
 [[nodiscard]] outcome<wire::mirror_list> describe_mirrors(admin& cluster,
                                                           wire::describe_mirrors_request asked);
-/// Does the same for a caller that only has to take mirrors into account. A server without mirrors
-/// gives an empty list.
+/// Calls describe_mirrors() for a caller that only has to take mirrors into account. A server
+/// without mirrors gives an empty list.
 [[nodiscard]] outcome<wire::mirror_list> find_mirrors(admin& cluster,
                                                       wire::describe_mirrors_request asked = {});
 /// Asks any question but `missing`.

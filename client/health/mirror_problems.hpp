@@ -1,5 +1,5 @@
-// Makes the problems of mirrors from the answer to DescribeMirrors. The functions are pure, for any
-// thread.
+// These functions make the problems of mirrors from the answer to DescribeMirrors, and are pure,
+// for any thread.
 #pragma once
 
 #include <vector>
@@ -9,7 +9,8 @@
 
 namespace lance::client {
 
-/// Returns one finding for the stopped topics of each link and cause. These degrade the cluster.
+/// Returns one finding for the stopped topics of each link and cause. Stopped topics degrade the
+/// cluster.
 [[nodiscard]] std::vector<wire::finding> stopped_mirrors(const wire::mirror_list& list);
 
 /// Returns the warnings and the advice, at most one of each kind for a link.

@@ -1,5 +1,6 @@
-// An open connection to a Kafka broker. It sends requests without waiting for earlier responses,
-// and gives each exchange its response or a failure. One thread at a time uses a line.
+// A line is an open connection to a Kafka broker. The line sends requests without waiting for
+// earlier responses, and gives each exchange its response or a failure. One thread at a time uses a
+// line.
 #pragma once
 
 #include <array>
@@ -28,7 +29,8 @@ class broker_line {
   broker_line(std::unique_ptr<transport> stream, endpoint where, std::chrono::milliseconds timeout);
   static constexpr int slow_factor = 30;
 
-  /// Queues the request. It fails at once with `unsupported` if the broker has no common version.
+  /// Queues the request, which fails at once with `unsupported` if the broker has no common
+  /// version.
   void send(const std::shared_ptr<exchange>& asked);
   /// Sends and receives what it can without waiting. After an error all open exchanges have failed
   /// with it, and the line is of no further use.

@@ -11,7 +11,7 @@ namespace lance::client::kafka {
 
 namespace {
 
-/// While requests are open, the pool checks their time limits at least so often.
+/// While requests are open, the pool checks their time limits at this interval.
 constexpr std::chrono::milliseconds pool_check_interval{100};
 
 /// Shows a line with its unsent requests, or else the pool's wakeup, to wait_for_any().

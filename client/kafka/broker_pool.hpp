@@ -1,5 +1,6 @@
-// The connections to the brokers of one Kafka cluster. A connection opens on a short-lived thread
-// when a request needs it, so a broker that is down delays no request to another one.
+// A pool has the connections to the brokers of one Kafka cluster. A connection opens on a
+// short-lived thread when a request needs it, so a broker that is down delays no request to another
+// one.
 //
 // One thread owns the pool. Only wait_until() blocks, and any thread may call wake().
 #pragma once

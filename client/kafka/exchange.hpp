@@ -36,7 +36,7 @@ struct exchange {
   std::function<std::vector<std::byte>(std::int16_t version, std::int32_t correlation)> encode{};
   std::size_t bytes_max = 64 * MiB;  ///< The metadata of a million replicas fits.
   bool may_cut = false;              ///< Otherwise a longer response is a failure.
-  std::chrono::milliseconds held{0}; ///< The broker may hold the request so long on purpose.
+  std::chrono::milliseconds held{0}; ///< The broker may hold the request for this time.
   endpoint where{};
 
   // The connection sets the remaining members.

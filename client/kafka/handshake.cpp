@@ -11,7 +11,7 @@ namespace lance::client::kafka {
 
 namespace {
 
-/// A broker that has not proved anything yet cannot make the node take more memory than this.
+/// A broker that has not proved anything yet cannot make the node take more memory than this size.
 constexpr std::size_t handshake_bytes_max = 1 * MiB;
 constexpr std::size_t handshake_elements_max = 10'000;
 constexpr std::int64_t session_ms_max = 86'400'000;

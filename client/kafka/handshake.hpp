@@ -1,4 +1,5 @@
-// Opens a connection to a Kafka broker: TLS, the versions, SASL, and the id of its cluster.
+// The handshake opens a connection to a Kafka broker: TLS, the versions, SASL, and the id of its
+// cluster.
 //
 // The function blocks. Any thread may call it.
 #pragma once

@@ -1,5 +1,6 @@
-// Logs in at a LANCE node with the password of a Kafka user, by SCRAM within LWP's Authenticate.
-// The password does not leave the process. Any thread may call the function and its result.
+// A client logs in at a LANCE node with the password of a Kafka user, by SCRAM within LWP's
+// Authenticate. The password does not leave the process. Any thread may call the function and its
+// result.
 #pragma once
 
 #include <string>

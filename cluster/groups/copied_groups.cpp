@@ -1,4 +1,4 @@
-// The part of group_table that stores the groups that mirrors copy (cluster/mirror/design.md).
+// This part of group_table stores the groups that mirrors copy (cluster/mirror/design.md).
 #include <algorithm>
 #include <utility>
 

@@ -1,5 +1,5 @@
-// One round that copies the ACLs of a link. The link marks an ACL before it adds it, and removes
-// only what it has marked, so an operator's own ACLs stay whatever the source does.
+// One round copies the ACLs of a link. The link marks an ACL before it adds it, and removes only
+// what it has marked, so an operator's own ACLs stay whatever the source does.
 //
 // The functions act only through the source and the site, on the thread that owns them.
 #pragma once

@@ -1,5 +1,5 @@
-// Copies the topics, partitions and settings of a link every 5 s, and its ACLs every 30 s. It runs
-// on the leader of `__meta`.
+// The course copies the topics, partitions and settings of a link every 5 s, and its ACLs every 30
+// s. The course runs on the leader of `__meta`.
 //
 // The class decides, and acts only through its source and its site, which outlive it. One thread
 // owns all three.

@@ -22,7 +22,7 @@ bool depends_on_this_cluster(std::string_view name) noexcept {
 }
 
 bool is_neutral_setting(std::string_view name, std::string_view value) noexcept {
-  if (name == "message.timestamp.difference.max.ms") // Kafka 3 shows it for every topic.
+  if (name == "message.timestamp.difference.max.ms") // Kafka 3 shows this setting for every topic.
     return value == "9223372036854775807";
   const auto* known = wire::find_setting(name);
   if (known == nullptr)

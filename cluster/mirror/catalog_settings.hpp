@@ -1,4 +1,4 @@
-// Decides which settings of a source's topic the mirrored topic gets. The function is pure.
+// A pure function decides which settings of a source's topic the mirrored topic gets.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// One round that copies the topics of a link with their partitions and settings. The functions act
-// only through the source and the site, on the thread that owns them.
+// One round copies the topics of a link with their partitions and settings. The functions act only
+// through the source and the site, on the thread that owns them.
 #pragma once
 
 #include <optional>
@@ -14,7 +14,7 @@ namespace lance::cluster {
 struct catalog_round {
   /// Each note names a topic that is not created, or that does not follow its source.
   std::vector<wire::mirror_note> notes{};
-  /// Something that a repetition soon cures has kept a topic from following.
+  /// A temporary failure has kept a topic from following.
   bool incomplete = false;
 };
 

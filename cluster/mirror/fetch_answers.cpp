@@ -334,7 +334,7 @@ void stop_fetched_topic(fetch_context& with, fetch_partition& part) {
     return;
   auto row = with.row_of(part);
   if (verdict.trouble.cause == wire::mirror_cause::truncated) {
-    // The other partitions are no longer fetched after the stop, so this is their last check.
+    // The other partitions are no longer fetched after the stop, so they get their last check here.
     const auto& logs = with.topic_of(part).logs;
     const auto partings = find_partings(with.source, with.site, row, logs);
     row.partitions.resize(logs.size());

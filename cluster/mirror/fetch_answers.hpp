@@ -1,5 +1,5 @@
 // These functions decide what the source's answer for one partition means, and store the gaps and
-// the stops that follow from it. They block only in rare cases, all of which follow a gap.
+// the stops that follow from it. The functions block only in rare cases, all of which follow a gap.
 #pragma once
 
 #include <vector>
@@ -8,8 +8,8 @@
 
 namespace lance::cluster {
 
-/// Returns the frames to append, and counts them as one append under way if there are any. They
-/// point into `answer`. The Fetch was sent at `sent`.
+/// Returns the frames to append, and counts them as one append under way if there are any. The
+/// frames point into `answer`. The Fetch was sent at `sent`.
 [[nodiscard]] std::vector<mirror_frame> take_fetch_answer(fetch_context& with,
                                                           fetch_partition& part,
                                                           const source_records& answer,

@@ -12,15 +12,17 @@ namespace lance::cluster {
 
 namespace {
 
-/// One step reads so many tails, so that open logs are fetched while others are being opened.
+/// One step reads at most this number of tails, so that open logs are fetched while others are
+/// being opened.
 constexpr std::size_t fetch_tails_per_step = 128;
-/// A broker whose partitions are all up to date rests so long for each of them. Every Fetch names
-/// all partitions, so fetching each small batch at once would take a core on both sides.
+/// A broker whose partitions are all up to date rests for this time per partition. Every Fetch
+/// names all partitions, so fetching each small batch at once would take a core on both sides.
 constexpr std::uint64_t fetch_rest_ns = 50 * us_in_ns;
 /// The course cannot wait for the source and the site at once, and alternates at this interval.
 constexpr std::uint64_t fetch_poll_ns = 5 * ms_in_ns;
 constexpr std::uint64_t fetch_trim_ns = s_in_ns;
-/// The broker holds a Fetch only so long while one of its partitions is left out for a moment.
+/// The broker holds a Fetch only for this time while one of its partitions is left out for a
+/// moment.
 constexpr std::uint32_t fetch_short_wait_ms = 20;
 
 } // namespace
@@ -47,7 +49,7 @@ struct fetch_course::state {
   std::map<log_id, fetch_partition> partitions{};
   fetch_partitions wanted{}; ///< The partitions ascend by their logs.
   std::map<std::int32_t, fetch_broker> brokers{};
-  std::uint64_t rate = 0; ///< This node may fetch so many bytes a second, or any for 0.
+  std::uint64_t rate = 0; ///< The limit of this node is in bytes a second, and 0 means none.
   std::uint64_t rate_until_ns = 0;
   std::uint64_t trim_ns = 0;
   std::uint64_t append_bytes = 0;

@@ -1,4 +1,5 @@
-// Copies the partitions of one link that this node leads. The end of each log is the only cursor.
+// The course copies the partitions of one link that this node leads. The end of each log is the
+// only cursor.
 //
 // The class decides, and acts only through its source and its site, which outlive it. One thread
 // owns all three.
@@ -18,7 +19,7 @@ struct fetched_log {
   log_id log{};
   std::string topic{};
   wire::mirror_progress progress{};
-  std::uint64_t complete_ns = 0; ///< This is `progress.complete_ms` on the steady clock.
+  std::uint64_t complete_ns = 0; ///< The time is `progress.complete_ms` on the steady clock.
   bool is_fetching = false;      ///< The source answers for the log, and the copy is not paused.
   std::uint64_t led_ns = 0;      ///< This node began to copy the log at this steady time.
 };
@@ -54,7 +55,7 @@ class fetch_course {
   std::unique_ptr<state> state_;
 };
 
-/// ListOffsets that came at `asked_ns` may tell the end of this log.
+/// Returns whether a ListOffsets that came at `asked_ns` may tell the end of this log.
 [[nodiscard]] bool has_reached_source(bool is_fetching, std::uint64_t complete_ns,
                                       std::uint64_t asked_ns) noexcept;
 

@@ -8,7 +8,7 @@ namespace lance::cluster {
 
 namespace {
 
-/// A blank batch takes up to 2^31 offsets, so a real gap needs far fewer batches than this.
+/// A blank batch takes up to 2^31 offsets, so a real gap needs far fewer batches than this bound.
 constexpr int history_blanks_max = 256;
 
 // A lower epoch in the answer means that the source has no batch of the tail's epoch.

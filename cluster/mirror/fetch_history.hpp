@@ -1,5 +1,5 @@
-// Compares the batches that a log has copied with the leader epochs of the source, to find a
-// truncation. The functions block as the calls of the source and the site do.
+// These functions compare the batches that a log has copied with the leader epochs of the source,
+// to find a truncation. The functions block as the calls of the source and the site do.
 #pragma once
 
 #include <cstdint>
@@ -44,7 +44,7 @@ struct copied_topic {
   const wire::mirror_topic* row = nullptr;
   std::span<const log_id> logs{};
 };
-/// Does the same for several topics, with one call to the source.
+/// Returns the partings of several topics, with one call to the source.
 [[nodiscard]] std::vector<mirror_results<std::int64_t>>
 find_partings(mirror_source& source, mirror_site& site, std::span<const copied_topic> topics);
 

@@ -1,7 +1,8 @@
-// Replaces the markers that a LANCE source has removed. Its compaction keeps no marker, so it may
-// take that of a transaction which is open in the copy. It keeps only committed records, and sends
-// their batches without a leader epoch. The transaction is thus committed if the source still has
-// such a batch of it. Otherwise an abort hides only records that compaction has removed.
+// The fetcher replaces the markers that a LANCE source has removed. The source's compaction keeps
+// no marker, so it may remove that of a transaction which is open in the copy. The source keeps
+// only committed records, and sends their batches without a leader epoch. The transaction is thus
+// committed if the source still has such a batch of it. Otherwise an abort hides only records that
+// compaction has removed.
 //
 // The course's thread calls the functions, which block as the calls of the site do.
 #pragma once

@@ -42,7 +42,7 @@ struct fetch_goal {
 };
 
 /// A review fetches the open transactions of the log again, to learn their outcomes
-/// (fetch_markers.hpp). It ends when `next` has reached the cursor.
+/// (fetch_markers.hpp). The review ends when `next` has reached the cursor.
 struct fetch_review {
   enum class finding : std::uint8_t { nothing, committed, unchanged };
   struct transaction {
@@ -62,7 +62,8 @@ struct fetch_cursor {
   std::int64_t next = 0;           ///< The log ends here after all appends that are under way.
   std::optional<copied_tail> tail; ///< The tail is unknown until it has been read.
   std::int64_t floor = 0;          ///< The source has no wanted record below this offset.
-  std::int64_t inherited_end = 0;  ///< Earlier leaders of the source may have acknowledged so much.
+  /// Earlier leaders of the source may have acknowledged the records below this offset.
+  std::int64_t inherited_end = 0;
   bool knows_floor = false;
   bool out_of_range = false;
   bool may_have_open = true; ///< The log may have an open transaction.
@@ -92,7 +93,7 @@ struct fetch_partition {
   std::deque<fetch_append> appends;
   std::uint64_t append_bytes = 0;
   std::int64_t began_ms = 0; ///< No tombstone or marker was due to the log before this time.
-  unsigned bad_answers = 0;  ///< So many answers in a row were corrupted or malformed.
+  unsigned bad_answers = 0;  ///< The member counts corrupted or malformed answers in a row.
   fetch_backoff pause;
   std::optional<fetch_verdict> verdict;
 

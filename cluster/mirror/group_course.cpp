@@ -15,17 +15,20 @@ namespace lance::cluster {
 namespace {
 
 constexpr std::uint64_t group_round_ns = 1 * s_in_ns;
-/// A round takes so many groups at a time and then pauses, so that waiting clients come between.
+/// A round takes this number of groups at a time and then pauses, so that waiting clients come
+/// between.
 constexpr std::size_t group_slice_size = 2'000;
 constexpr std::uint64_t group_slice_pause_ns = 100 * ms_in_ns;
-/// The list of the source is cut here, which is more than the logs of `__groups` usually hold.
+/// The list of the source is cut at this number of groups, which is more than the logs of
+/// `__groups` usually hold.
 constexpr std::size_t group_names_max = 1'000'000;
-/// An unchanged group is sent again this often, in case an operator has deleted its copy.
+/// An unchanged group is sent again at this interval, in case an operator has deleted its copy.
 constexpr std::uint64_t group_resend_ns = 60 * s_in_ns;
 constexpr std::uint64_t group_standstill_ns = 1 * s_in_ns;
 /// A consumer that assigns its partitions itself is no member, and commits every 5 s by default.
 constexpr std::uint64_t group_assigned_standstill_ns = 6 * s_in_ns;
-/// A client waits this long for a first commit at the source, or for a topic that is not created.
+/// A client waits at most this time for a first commit at the source, or for a topic that is not
+/// created.
 constexpr std::uint64_t group_patience_ns = 60 * s_in_ns;
 constexpr std::size_t group_notes_max = 20;
 

@@ -1,5 +1,6 @@
-// Copies the offsets of the consumer groups of a link each second, and makes a group own when a
-// client waits for it here and it has ended at the source. It runs on the leader of `__meta`.
+// The course copies the offsets of the consumer groups of a link each second, and makes a group own
+// when a client waits for it here and the group has ended at the source. The course runs on the
+// leader of `__meta`.
 //
 // The class decides, and acts only through its source and its site, which outlive it. One thread
 // owns all three.

@@ -1,5 +1,5 @@
-// The rules by which a coordinator treats a consumer group that a link copies. The functions are
-// pure, and the simulator calls them too.
+// A coordinator treats a consumer group that a link copies by these rules. The functions are pure,
+// and the simulator calls them too.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Fits the offsets that a group has at the source to the logs here, and sends changes of groups.
-// The calls block as those of the site do.
+// These functions fit the offsets that a group has at the source to the logs here, and send changes
+// of groups. The calls block as those of the site do.
 #pragma once
 
 #include <cstdint>

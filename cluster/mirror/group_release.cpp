@@ -1,4 +1,4 @@
-// Releases the groups of topics that a cut-over or a fail-over takes (group_course.hpp).
+// A cut-over or a fail-over releases the groups of the topics that it takes (group_course.hpp).
 #include <algorithm>
 #include <map>
 #include <set>

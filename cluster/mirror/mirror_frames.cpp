@@ -19,7 +19,7 @@ namespace {
 
 /// A record batch counts its offsets in a signed number of 32 bits.
 constexpr std::int64_t frame_offsets_max = std::numeric_limits<std::int32_t>::max();
-/// One gap takes at most so many blank frames, and so do the large gaps of one answer.
+/// One gap takes at most this number of blank frames, and so do the large gaps of one answer.
 constexpr std::int64_t frames_of_gap_max = 65'536;
 /// A log's record numbers stay below 2^63, also after a long life of its own.
 constexpr std::int64_t frame_offset_limit = std::int64_t{1} << 62;

@@ -1,6 +1,7 @@
-// Turns the source's batches into ingest frames of the format `mirrored_batch`, and such frames
-// into batches of a log. In the frame's header, `timestamp_ns` has `from`, `record_count` has
-// `count`, and the payload is a record batch with the source's base offset and leader epoch.
+// These functions turn the source's batches into ingest frames of the format `mirrored_batch`, and
+// such frames into batches of a log. In the frame's header, `timestamp_ns` has `from`,
+// `record_count` has `count`, and the payload is a record batch with the source's base offset and
+// leader epoch.
 //
 // The functions are pure, and run on the thread that owns their arguments.
 #pragma once
@@ -17,7 +18,7 @@ namespace lance::cluster {
 
 struct mirror_frame {
   std::int64_t from = 0;   ///< The log has to end at this offset.
-  std::uint32_t count = 0; ///< The frame takes so many offsets, with the gap before its batch.
+  std::uint32_t count = 0; ///< The count of offsets includes the gap before the batch.
   byte_view copied{};      ///< The payload lies in the source's answer, unless `made` has it.
   std::vector<std::byte> made{};
   [[nodiscard]] byte_view payload() const noexcept {

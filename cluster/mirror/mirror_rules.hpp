@@ -1,4 +1,4 @@
-// The rules by which a node answers clients and fetchers for a mirrored topic. The actors and the
+// A node answers clients and fetchers for a mirrored topic by these rules. The actors and the
 // simulator call the same functions. A null row stands for a topic that was never mirrored.
 //
 // Everything here is pure.
@@ -14,7 +14,7 @@
 
 namespace lance::cluster {
 
-/// The leader of a log keeps this in memory. A new term begins closed.
+/// The leader of a log keeps the permit in memory. A new term begins closed.
 class mirror_permit {
  public:
   /// Errors: fenced, as mirror_log_verb::open says.
@@ -38,7 +38,7 @@ enum class mirror_write : std::uint8_t { store, forward, wait };
 [[nodiscard]] bool may_jump(const wire::mirror_topic* row, std::uint32_t partition,
                             std::int64_t last_offset) noexcept;
 /// Returns how many sequences a batch skips, if the table has judged it a gap and its producer may
-/// skip them. So many acknowledged records of the producer were lost in a fail-over.
+/// skip them. A fail-over has lost that number of the producer's acknowledged records.
 [[nodiscard]] std::optional<std::uint64_t> sequence_jump(const wire::mirror_topic* row,
                                                          std::uint32_t partition,
                                                          const storage::producer_table& producers,

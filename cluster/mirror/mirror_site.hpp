@@ -1,5 +1,5 @@
-// The interface from the courses of a link to their own cluster. Its forms are a connection to the
-// node itself and the simulator's nodes.
+// The courses of a link reach their own cluster through this interface. Its forms are a connection
+// to the node itself and the simulator's nodes.
 //
 // One thread owns a site. Calls block for a bounded time. A call that fails may have taken effect.
 #pragma once
@@ -21,11 +21,11 @@ namespace lance::cluster {
 struct mirrored_topic {
   topic_id id{};
   std::vector<log_id> logs{};      ///< The logs are in the order of the partitions.
-  wire::topic_settings settings{}; ///< These are the settings of the last mirror_shape.
+  wire::topic_settings settings{}; ///< The last mirror_shape has set these settings.
   std::uint32_t replicas = 1;
 };
 
-/// The tables as one node has applied them. They may be outdated, and never change.
+/// One node has applied these tables, which may be outdated and never change.
 struct mirror_tables {
   mirrors table{};
   /// The map has each topic that exists and has a row.
@@ -98,7 +98,8 @@ class mirror_site {
   /// Returns the offsets of all groups in this topic.
   [[nodiscard]] virtual mirror_result<std::vector<wire::mirror_offset>>
   group_offsets(const std::string& topic) = 0;
-  /// Does the same for several topics, which ascend. A real site reads each group only once.
+  /// Returns the offsets of all groups in several topics, which ascend. A real site reads each
+  /// group only once.
   [[nodiscard]] virtual mirror_result<std::vector<wire::mirror_offset>>
   group_offsets_in(std::span<const std::string> topics) {
     std::vector<wire::mirror_offset> all;

@@ -1,6 +1,6 @@
-// The interface to the source of a link. Its forms are a client of Kafka's protocol and the
-// simulator's model. No answer is trusted: a form bounds each length, returns only what was asked
-// for, and turns everything else into the cause `bad_answer`.
+// The courses of a link reach its source through this interface. Its forms are a client of Kafka's
+// protocol and the simulator's model. No answer is trusted: a form bounds each length, returns only
+// what was asked for, and turns everything else into the cause `bad_answer`.
 //
 // One thread owns a source. Calls block for a bounded time, and repeat nothing that writes.
 #pragma once
@@ -57,7 +57,8 @@ struct source_epoch {
   std::int32_t epoch = -1;
 };
 struct source_epoch_end {
-  std::int32_t epoch = -1; ///< The source's greatest epoch that is not above the asked one.
+  /// The epoch is the source's greatest one that is not above the asked one.
+  std::int32_t epoch = -1;
   std::int64_t end = -1;
 };
 enum class source_position : std::uint8_t { start, watermark, stable, time };

@@ -19,7 +19,7 @@
 
 namespace lance::cluster {
 
-/// A link keeps at most so many marks, and so many saved offsets.
+/// A link keeps at most this number of marks, and as many saved offsets.
 inline constexpr std::size_t mirror_objects_max = 1'000'000;
 
 struct mirror_link_kept {

@@ -16,7 +16,7 @@ namespace lance::cluster {
 
 class mirror_reports {
  public:
-  /// A node that has been away for so long has no current tables, so it forwards nothing.
+  /// A node that has been away for this time has no current tables, so it forwards nothing.
   static constexpr std::uint64_t away_ns = 5 * s_in_ns;
   /// A node repeats its report within five seconds while it leads the partition.
   static constexpr std::uint64_t trouble_lasts_ns = 15 * s_in_ns;

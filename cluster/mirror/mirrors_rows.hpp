@@ -1,5 +1,5 @@
-// The rules for one row of the table of mirrors: what an operator's verb makes of it, which changes
-// a course may write, and what clients may do with its topic. design.md has the states.
+// These rules say what an operator's verb makes of a row of the table of mirrors, which changes a
+// course may write, and what clients may do with its topic. design.md has the states.
 //
 // The functions are pure. An empty text means that nothing is refused.
 #pragma once

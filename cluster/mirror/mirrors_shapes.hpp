@@ -1,5 +1,5 @@
-// Turns the shapes of an update into entries of the table of topics, and both tables into what the
-// courses read. The functions are pure.
+// These functions turn the shapes of an update into entries of the table of topics, and both tables
+// into what the courses read. The functions are pure.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// Finds the records that the source has committed and this cluster lacks (return_course.hpp).
+// This file finds the records that the source has committed and this cluster lacks
+// (return_course.hpp).
 #include <algorithm>
 #include <map>
 #include <utility>

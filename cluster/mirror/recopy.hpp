@@ -1,6 +1,5 @@
-// The steps of a recopy, which replaces a topic by a new copy and keeps the offsets of own groups.
-// Each function takes a row in its step, and may be repeated after an error. The calls block for a
-// bounded time.
+// A recopy replaces a topic by a new copy, and keeps the offsets of own groups. Each function takes
+// a row in its step, and may be repeated after an error. The calls block for a bounded time.
 #pragma once
 
 #include <vector>

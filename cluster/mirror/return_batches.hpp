@@ -1,5 +1,5 @@
-// Turns a batch of a log into the batch that a return sends, and remembers which offsets the source
-// gave to the records.
+// This code turns a batch of a log into the batch that a return sends, and remembers which offsets
+// the source gave to the records.
 //
 // Everything here is pure, and has one owner.
 #pragma once
@@ -12,7 +12,7 @@
 
 namespace lance::cluster {
 
-/// So many records that follow each other here follow each other at the source too.
+/// The records of a run follow each other here, and at the source too.
 struct offset_run {
   std::int64_t local = 0;
   std::int64_t source = 0;

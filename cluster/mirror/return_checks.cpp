@@ -11,7 +11,8 @@ namespace lance::cluster {
 
 namespace {
 
-/// A plan has to be answered within the time limit of a request, so it reads only so much.
+/// A plan has to be answered within the time limit of a request, so it reads only this number of
+/// bytes.
 constexpr std::uint64_t return_plan_ns = 3 * s_in_ns;
 constexpr int return_plan_reads_max = 1'024;
 

@@ -1,5 +1,5 @@
-// Checks whether the source will take the records of a return, before anything is changed there.
-// The calls block for a bounded time.
+// This code checks whether the source will take the records of a return, before anything is changed
+// there. The calls block for a bounded time.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,7 @@ class return_scan {
  public:
   return_scan(const wire::mirror_topic& row, std::vector<log_id> logs, bool renumber);
 
-  /// Reads about so many bytes, and returns true at the end. Errors: needs_renumber,
+  /// Reads about `bytes` bytes, and returns true at the end. Errors: needs_renumber,
   /// refused_by_source (a batch is too large), local_failure.
   [[nodiscard]] mirror_result<bool> advance(mirror_site& site, const return_target& target,
                                             std::uint64_t bytes);

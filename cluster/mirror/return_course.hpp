@@ -1,5 +1,6 @@
-// Takes each topic of a link through the steps of a return or of a recopy. It runs on the leader of
-// `__meta`, and the rows and the ends of the source have all that a successor needs.
+// The course takes each topic of a link through the steps of a return or of a recopy. The course
+// runs on the leader of `__meta`, and the rows and the ends of the source have all that a successor
+// needs.
 //
 // The class decides, and acts only through its source and its site, which outlive it. One thread
 // owns all three.

@@ -1,4 +1,5 @@
-// Takes one topic through the steps of a return: checks, sending, holding, the offsets of groups.
+// A job takes one topic through the steps of a return: checks, sending, holding, the offsets of
+// groups.
 //
 // One thread owns a job, with its source and its site. The calls block for a bounded time.
 #pragma once

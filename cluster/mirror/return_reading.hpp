@@ -1,5 +1,5 @@
-// Reads record batches on both sides of a link, for a return and for `missing`. The calls block for
-// a bounded time.
+// These functions read record batches on both sides of a link, for a return and for `missing`. The
+// calls block for a bounded time.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace lance::cluster {
 
-/// One read of either side takes about so many bytes.
+/// One read of either side takes about this number of bytes.
 inline constexpr std::uint32_t return_read_bytes = 1 * MiB;
 
 [[nodiscard]] inline tl::unexpected<wire::mirror_trouble> return_trouble(wire::mirror_cause cause,

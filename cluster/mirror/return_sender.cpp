@@ -12,7 +12,8 @@ namespace {
 constexpr std::size_t return_queued_bytes_max = 64 * MiB;
 /// The translations of a topic take 24 bytes for each run.
 constexpr std::size_t return_runs_max = 2'000'000;
-/// A step ends after this time or so many rounds, so that its course sees a change of the row.
+/// A step ends after this time or this number of rounds, so that its course sees a change of the
+/// row.
 constexpr std::uint64_t return_step_ns = 250 * ms_in_ns;
 constexpr int return_rounds_max = 256;
 /// A batch ends at the source's time limit. These waits only bound a source that never ends it.

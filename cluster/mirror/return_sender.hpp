@@ -1,5 +1,6 @@
-// Sends the records of one topic to the source, from the forks on. A partition has one batch under
-// way, because the source would store a later batch at the offsets of one that it has refused.
+// A sender produces the records of one topic to the source, from the forks on. A partition has one
+// batch under way, because the source would store a later batch at the offsets of one that it has
+// refused.
 //
 // The source's end is the cursor. A sender that finds records behind `return_base` compares them
 // with those that it would send, so it neither doubles a record nor takes another writer's for one.
@@ -22,7 +23,7 @@ class return_sender {
   return_sender(const wire::mirror_topic& row, const std::vector<log_id>& logs,
                 mirror_source& source, mirror_site& site);
 
-  /// Takes the source's present ends. This is needed before the first advance(), and after an
+  /// Takes the source's present ends. The call is needed before the first advance(), and after an
   /// error. Errors: truncated, if the source has lost records that it had acknowledged.
   [[nodiscard]] mirror_result<> resume(return_target target);
   /// Sends or compares a bounded number of batches, and returns true when each partition has

@@ -93,7 +93,8 @@ void takeover_course::state::note_fences(std::vector<takeover_topic> topics) {
     doubtful.erase(topic.row.name);
 }
 
-// Besides doubtful fences, this lifts those of topics that a fetcher has stopped in a cut-over.
+// Besides doubtful fences, this function lifts those of topics that a fetcher has stopped in a
+// cut-over.
 void takeover_course::state::lift_stray_fences(const mirror_tables& tables) {
   auto topics = rows_with(tables, [this](const wire::mirror_topic& row) {
     return row.fenced ? row.order.fence && row.state == wire::mirror_state::stopped &&

@@ -1,7 +1,7 @@
-// Takes each topic of a link that is `sealing` through its steps, and watches the source of own
-// topics: it counts the offsets beyond the forks, and fences a source that returns after a
-// fail-over or has lost its fence. It runs on the leader of `__meta`, and the rows have all that a
-// successor needs.
+// The course takes each topic of a link that is `sealing` through its steps, and watches the source
+// of own topics: it counts the offsets beyond the forks, and fences a source that returns after a
+// fail-over or has lost its fence. The course runs on the leader of `__meta`, and the rows have all
+// that a successor needs.
 //
 // The class decides, and acts only through its source and its site, which outlive it. One thread
 // owns all three.

@@ -1,5 +1,6 @@
-// Creates, finds and lifts the fences of topics at the source. One round of a take-over uses one
-// object, which asks each broker for its ACLs at most once. Calls block as those of the source do.
+// This class creates, finds and lifts the fences of topics at the source. One round of a take-over
+// uses one object, which asks each broker for its ACLs at most once. Calls block as those of the
+// source do.
 #pragma once
 
 #include <cstdint>

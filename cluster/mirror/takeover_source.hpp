@@ -19,8 +19,8 @@ namespace lance::cluster {
 [[nodiscard]] mirror_result<const source_topic*>
 find_source_topic(const mirror_result<source_catalog>& catalog, const wire::mirror_topic& row);
 
-/// The next three functions ask about all topics together. They return one result for each topic,
-/// with the offsets of its partitions.
+/// The next three functions ask about all topics together. Each function returns one result for
+/// each topic, with the offsets of its partitions.
 using source_topics = std::span<const source_topic* const>;
 using offsets_by_topic = mirror_results<std::vector<std::int64_t>>;
 

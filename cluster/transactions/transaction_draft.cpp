@@ -345,7 +345,8 @@ transaction_draft::end_imported(const wire::transaction_request& request) const 
     return failure(validate_producer(request.producer, request.epoch));
   if (row().state == (request.commit ? state::committed : state::aborted))
     return success();
-  // A running producer aborts a transaction that could not begin here. It needs a new epoch.
+  // A running producer aborts a transaction that could not begin here. The producer then needs a
+  // new epoch.
   return failure(request.commit ? error_code::invalid_txn_state
                                 : error_code::invalid_producer_id_mapping);
 }

@@ -190,7 +190,7 @@ class producer_table {
   /// While memory is scarce, a producer is forgotten so long after its marker. After the first
   /// transaction of its id it is forgotten at once.
   static constexpr std::uint64_t keep_finished_ns = 60 * s_in_ns;
-  /// A log that takes copied batches keeps at least its latest so many producers.
+  /// A log that takes copied batches keeps at least this number of its latest producers.
   static constexpr std::size_t copied_rows_kept = 64;
 
   /// Sets the bound of all tables of this process, before a log is opened. Any thread.

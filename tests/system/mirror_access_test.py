@@ -15,7 +15,7 @@ import subjects
 from mirror_sites import ROOT, Site, fence, until
 from raw_line import CLUSTER, DENY, GROUP, PREFIXED, TOPIC, TRANSACTIONAL_ID, acl
 
-REFUSED = 4  # This is the exit code of lnc.
+REFUSED = 4  # lnc exits with this code.
 
 
 class Logins(harness.Test):

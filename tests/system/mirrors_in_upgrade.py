@@ -1,4 +1,4 @@
-"""Mirrors need format level 5. upgrade_test.py calls this."""
+"""Mirrors need format level 5. upgrade_test.py calls this module."""
 
 import harness
 import mirror_pair

@@ -1,5 +1,5 @@
-// Puts mirrors into the words of `lnc mirror`. Each line is safe for a terminal, although the
-// source chooses some of its text. The functions are pure, for any thread.
+// These functions put mirrors into the words of `lnc mirror`. Each line is safe for a terminal,
+// although the source chooses some of its text. The functions are pure, for any thread.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Decides when `lnc mirror status --wait` and the operations on mirrors have ended. The code only
-// judges answers, so any thread may use it.
+// This code decides when `lnc mirror status --wait` and the operations on mirrors have ended. The
+// code only judges answers, so any thread may use it.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// A Kafka broker in memory, whose answers a test scripts. Its dialer opens no socket. The broker
+// A test scripts the answers of this Kafka broker in memory. Its dialer opens no socket. The broker
 // answers on the thread that sends, so a lock guards all its members.
 #pragma once
 

@@ -1,4 +1,4 @@
-// A source with one broker and a site with one node, for the stories of fetches and take-overs.
+// The stories of fetches and take-overs have a source with one broker and a site with one node.
 // Both have the topic `orders` with two partitions.
 #pragma once
 
@@ -24,7 +24,7 @@ struct source_log {
   std::int64_t start = 0;
   std::int64_t end = 0;
   std::int32_t epoch = 1;
-  std::int64_t unreplicated = 0; ///< The high watermark lies so far below the end.
+  std::int64_t unreplicated = 0; ///< The member counts the offsets above the high watermark.
   std::int64_t open_from = -1;
   std::int16_t error = 0;
 

@@ -1,4 +1,4 @@
-// Two clusters with one partition of `orders` each, and the link `old` between them. The tests of
+// Two clusters have one partition of `orders` each, and the link `old` between them. The tests of
 // groups, returns and forwarding set their state directly.
 #pragma once
 
@@ -88,7 +88,7 @@ struct far_side : mirror_source {
   std::map<std::string, group> its_groups;
   bool is_away = false;
   bool is_fenced = false;
-  int lost_answers = 0; ///< So many batches are stored, and get an unknown outcome.
+  int lost_answers = 0; ///< This number of batches is stored with an unknown outcome.
   std::vector<source_produced> produced;
   std::vector<source_fetched> fetched;
   bytes fetched_bytes;
@@ -211,7 +211,7 @@ struct near_side final : mirror_site {
       next.partitions = {{.fork = log.end(), .stable = log.end()}};
     });
   }
-  /// Steps the course whenever it is due, for so many seconds.
+  /// Steps the course whenever it is due, for this number of seconds.
   void run(auto& course, std::uint64_t seconds) {
     for (const auto until_ns = now_ns + seconds * s_in_ns; now_ns < until_ns;)
       now_ns = std::max(now_ns + ms_in_ns, course.step());

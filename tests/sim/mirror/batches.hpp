@@ -1,4 +1,5 @@
-// The record batches of a history. All records of a batch have its id as their value.
+// These functions make the record batches of a history. All records of a batch have its id as their
+// value.
 #pragma once
 
 #include <cstdint>

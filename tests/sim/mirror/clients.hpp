@@ -1,5 +1,5 @@
-// The applications and the operator of a history. They act in turns of one tick, and check what
-// they are told. None of their steps lets time pass.
+// The applications and the operator of a history act in turns of one tick, and check what they are
+// told. None of their steps lets time pass.
 #pragma once
 
 #include <optional>
@@ -24,7 +24,8 @@ class clients {
   [[nodiscard]] bool differs_by_failover() const noexcept;
 
  private:
-  /// An idempotent producer has one batch under way. It begins at the source, and moves here.
+  /// An idempotent producer has one batch under way. The producer begins at the source, and moves
+  /// here.
   struct producer {
     wire::kafka::batch_head stamp;
     std::uint32_t partition = 0;
@@ -65,13 +66,14 @@ class clients {
   std::vector<producer> producers_;
   std::vector<forwarded_batch> forwarded_;
   std::array<std::int32_t, partition_count> transaction_sequences_{};
-  std::uint64_t stray_ticks_; // A producer with acks=1 writes at the source once in so many ticks.
+  // A producer with acks=1 writes at the source once in this number of ticks.
+  std::uint64_t stray_ticks_;
   std::int64_t transactions_end_ms_;
   std::uint64_t last_id_ = 0;
   std::set<std::uint64_t> acknowledged_;
   std::optional<end_question> question_;
   std::array<std::int32_t, partition_count> shown_epochs_{};
-  /// A cut-over was ordered when the source had lifted so many fences. Other verbs reset this.
+  /// A cut-over was ordered when the source had lifted this number of fences. Other verbs reset it.
   std::optional<std::uint64_t> fence_since_;
   std::set<wire::mirror_verb> verbs_;
   bool may_lose_ = false; // The sides may differ, as after a fail-over or a lifted fence.

@@ -25,7 +25,7 @@ class environment {
   explicit environment(std::uint64_t seed) : random(seed, 1) {}
 
   [[nodiscard]] bool one_in(std::uint64_t times) noexcept { return random.below(times) == 0; }
-  /// Returns true once in so many times, as long as the history has faults.
+  /// Returns true once in the given number of calls, as long as the history has faults.
   [[nodiscard]] bool fault(std::uint64_t times) noexcept {
     return has_faults && one_in(times * calmness);
   }

@@ -1,4 +1,4 @@
-// One history of a topic that three nodes copy from a source, take over and return. The table of
+// In one history, three nodes copy a topic from a source, take it over and return it. The table of
 // mirrors, all courses, the appender with its producers, and the rules for clients are the
 // product's. The source, Raft, the actors and the clients are models. tests/sim/README.md lists the
 // promises.

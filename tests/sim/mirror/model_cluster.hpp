@@ -1,6 +1,6 @@
 // The simulated cluster has one committed `__meta` with the product's tables, and three nodes that
-// apply it late. Its steps imitate actors/metadata/metadata_mirrors.cpp and the shards. It checks
-// the promises that hold when a row or a group changes.
+// apply it late. Its steps imitate actors/metadata/metadata_mirrors.cpp and the shards. The cluster
+// checks the promises that hold when a row or a group changes.
 #pragma once
 
 #include <array>
@@ -22,8 +22,9 @@ struct model_node {
   std::int64_t frozen_until_ms = 0; ///< The node applies no entry before this time.
   std::int64_t current_ms = 0;      ///< The node last had all entries at this time.
   std::shared_ptr<const cluster::mirror_tables> tables;
-  std::vector<cluster::fetched_log> fetched; ///< The fetcher has told this after its last step.
-  int forwards = 0;                          ///< So many forwarded batches are under way.
+  /// The fetcher has told this progress after its last step.
+  std::vector<cluster::fetched_log> fetched;
+  int forwards = 0;                          ///< The member counts the forwarded batches under way.
 };
 
 struct model_group {

@@ -1,5 +1,5 @@
-// The source is a model of a Kafka cluster with two brokers. It remembers each batch that it ever
-// had, so that a copy can be compared with the truth.
+// The source is a model of a Kafka cluster with two brokers. The model remembers each batch that it
+// ever had, so that a copy can be compared with the truth.
 #pragma once
 
 #include <array>
@@ -20,7 +20,7 @@ namespace lance::sim::mirror {
 
 using wire::kafka::error_code;
 
-/// Compaction removes a marker so long after the records of its transaction, at the earliest.
+/// Compaction removes a marker no earlier than this time after the records of its transaction.
 inline constexpr std::int64_t delete_retention_ms = 4'000;
 inline constexpr std::int64_t transactional_producer = 3;
 inline constexpr const char* transactional_id = "sink";

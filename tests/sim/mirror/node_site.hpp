@@ -1,4 +1,4 @@
-// One course's connection to the simulated cluster. A request or its answer may be lost.
+// Each course has this connection to the simulated cluster. A request or its answer may be lost.
 #pragma once
 
 #include <vector>

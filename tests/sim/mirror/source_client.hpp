@@ -1,5 +1,6 @@
-// One course's connections to the model source. Like a client of Kafka it routes by its last
-// catalog, and the source refuses a request with an old topic id or leader epoch.
+// Each course reaches the model source through this client. Like a client of Kafka, the class
+// routes by its last catalog, and the source refuses a request with an old topic id or leader
+// epoch.
 #pragma once
 
 #include <deque>

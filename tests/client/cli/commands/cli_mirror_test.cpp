@@ -18,8 +18,8 @@ wire::mirror_list following_orders() {
                       .complete_ms = 9'500}}};
 }
 
-/// The script says what the server answers. The server lists `before` until the first change. It
-/// then shows the topic in a step once, and lists `after` from then on.
+/// The script says what the server answers. The server lists `before` until the first change. The
+/// server then shows the topic in a step once, and lists `after` from then on.
 struct mirror_script {
   wire::mirror_list before = following_orders();
   wire::mirror_list after = following_orders();
