@@ -5,22 +5,20 @@
 
 namespace lance::client {
 
-namespace kafka = wire::kafka;
-
 namespace {
 
 constexpr std::int64_t time_ms_max =
     static_cast<std::int64_t>(std::numeric_limits<std::uint64_t>::max() / ms_in_ns);
 
 // Producers may leave the time out, and say -1 then.
-std::optional<std::uint64_t> time_of(const kafka::record& from) noexcept {
+std::optional<std::uint64_t> time_of(const wire::kafka::record& from) noexcept {
   if (from.timestamp < 0 || from.timestamp > time_ms_max)
     return std::nullopt;
   return static_cast<std::uint64_t>(from.timestamp) * ms_in_ns;
 }
 
-bool headers_fit(const kafka::record& from) noexcept {
-  kafka::header_reader io{from};
+bool headers_fit(const wire::kafka::record& from) noexcept {
+  wire::kafka::header_reader io{from};
   while (io.next()) {
   }
   return io.whole();
@@ -29,19 +27,20 @@ bool headers_fit(const kafka::record& from) noexcept {
 } // namespace
 
 bool is_placeholder(const wire::fetched_batch& batch) noexcept {
-  if (!batch.entry.record_batch || batch.payload.size() < kafka::batch_head_bytes)
+  if (!batch.entry.record_batch || batch.payload.size() < wire::kafka::batch_head_bytes)
     return false;
-  const auto head = kafka::read_batch_head(batch.payload.data());
+  const auto head = wire::kafka::read_batch_head(batch.payload.data());
   return head.control || head.records == 0;
 }
 
 std::uint32_t readable_records(const wire::fetched_batch& batch) noexcept {
   if (is_placeholder(batch))
     return 0;
-  if (!batch.entry.sparse || batch.payload.size() < kafka::batch_head_bytes)
+  if (!batch.entry.sparse || batch.payload.size() < wire::kafka::batch_head_bytes)
     return batch.entry.record_count;
-  return std::min(batch.entry.record_count,
-                  static_cast<std::uint32_t>(kafka::read_batch_head(batch.payload.data()).records));
+  return std::min(
+      batch.entry.record_count,
+      static_cast<std::uint32_t>(wire::kafka::read_batch_head(batch.payload.data()).records));
 }
 
 void record_batch_walker::begin(const wire::fetched_batch& batch) {
@@ -55,12 +54,12 @@ void record_batch_walker::begin(const wire::fetched_batch& batch) {
 std::string_view record_batch_walker::open(byte_view payload) {
   // What comes before the length's end is not counted.
   constexpr std::int64_t length_end = 12;
-  if (payload.size() < kafka::batch_head_bytes)
+  if (payload.size() < wire::kafka::batch_head_bytes)
     return "it is shorter than its head";
-  head_ = kafka::read_batch_head(payload.data());
+  head_ = wire::kafka::read_batch_head(payload.data());
   if (head_.length + length_end != static_cast<std::int64_t>(payload.size()))
     return "its length is wrong";
-  if (head_.checksum != kafka::batch_checksum(payload))
+  if (head_.checksum != wire::kafka::batch_checksum(payload))
     return "its checksum is wrong";
   if (head_.records < 0)
     return "it has an impossible number of records";
@@ -68,8 +67,9 @@ std::string_view record_batch_walker::open(byte_view payload) {
     return "it has more offsets than record numbers";
   if (head_.control || head_.records == 0)
     return {};
-  const auto records = expander_.expand(head_.compression, payload.subspan(kafka::batch_head_bytes),
-                                        kafka::expanded_bytes_max);
+  const auto records =
+      expander_.expand(head_.compression, payload.subspan(wire::kafka::batch_head_bytes),
+                       wire::kafka::expanded_bytes_max);
   if (!records && records.error().code == errc::too_large)
     return "its records expand to more than 64 MiB";
   if (!records)
