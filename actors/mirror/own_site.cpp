@@ -1,6 +1,7 @@
 #include "actors/mirror/own_site.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <optional>
 #include <set>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "actors/mirror/own_site_updates.hpp"
 #include "client/admin/groups.hpp"
 #include "client/admin/mirrors.hpp"
+#include "wire/fetch_partitions.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/lwp_records.hpp"
 #include "wire/kafka/record_batch.hpp"
@@ -55,6 +57,50 @@ cluster::site_batch site_batch_of(const wire::fetched_batch& stored) {
   const auto head = wire::kafka::read_batch_head(batch.bytes.data());
   wire::kafka::store_be(batch.bytes.data(), entry.base_offset(head.last_offset_delta));
   return batch;
+}
+
+// The head gets memory of its own, so that the heads of thousands of large batches stay small.
+void site_keep_head(std::vector<cluster::site_batch>& batches) {
+  if (batches.empty())
+    return;
+  batches.resize(1);
+  auto& bytes = batches.front().bytes;
+  const auto head = byte_view{bytes}.first(std::min(bytes.size(), wire::kafka::batch_head_bytes));
+  bytes = std::vector<std::byte>(head.begin(), head.end());
+}
+
+// Sends one FetchPartitions for the places that `wanted` selects, and stores the heads that come.
+// A place stays without a batch if its log refuses, or if the reply has no room for the batch.
+void site_fetch_heads(client::admin& node, std::span<const cluster::site_place> places,
+                      std::span<const std::size_t> wanted,
+                      cluster::mirror_results<std::vector<cluster::site_batch>>& heads) {
+  // A forked log has further batches behind its place, of which this bound lets few come along.
+  constexpr std::uint32_t partition_bytes = 128 * KiB;
+  wire::fetch_partitions_request request;
+  request.max_bytes = 4 * MiB;
+  request.formats = request.by_record = request.uncommitted = request.gaps = true;
+  request.partitions.reserve(wanted.size());
+  for (const auto at : wanted)
+    request.partitions.push_back(wire::wanted_partition::at(
+        places[at].log, record_number{static_cast<std::uint64_t>(places[at].offset)},
+        partition_bytes));
+  const auto payload = wire::encode(request);
+  const auto reply = node.ask<wire::partitions_view>(
+      {wire::command::fetch_partitions, payload, wire::command::partitions_reply},
+      &wire::partitions_view::decode);
+  if (!reply || !reply->fits(wanted.size()))
+    return;
+  for (std::uint32_t entry = 0; entry < reply->size(); ++entry) {
+    const auto answer = (*reply)[entry];
+    auto found = wire::decode_batches(answer, false);
+    if (!found)
+      continue;
+    if (const auto batch = found->batches.next()) {
+      auto& head = *heads[wanted[answer.partition]];
+      head.push_back(site_batch_of(*batch));
+      site_keep_head(head);
+    }
+  }
 }
 
 bool site_batch_is_blank(const cluster::site_batch& batch) noexcept {
@@ -261,6 +307,40 @@ own_site::read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable
                          .sentence = "the log was compacted while it was read"});
   batches.resize(compared);
   return batches;
+}
+
+// A cut-over reads the last batch of each log while producers wait, so one request asks for many
+// logs. A reply always has room for one batch, and a round that brings no more than that is poor.
+// After a few poor rounds each remaining log gets read(), which also retries and names a failure.
+cluster::mirror_results<std::vector<cluster::site_batch>>
+own_site::read_heads(std::span<const cluster::site_place> places) {
+  constexpr int poor_rounds_max = 3;
+  constexpr std::size_t logs_per_round = 1'024;
+  cluster::mirror_results<std::vector<cluster::site_batch>> heads(places.size());
+  std::vector<std::size_t> unread(places.size());
+  std::iota(unread.begin(), unread.end(), std::size_t{0});
+  for (int poor_rounds = 0; unread.size() > 1 && poor_rounds < poor_rounds_max;) {
+    site_fetch_heads(
+        admin_, places,
+        std::span<const std::size_t>{unread}.first(std::min(unread.size(), logs_per_round)), heads);
+    if (std::erase_if(unread, [&](std::size_t at) { return !heads[at]->empty(); }) <= 1)
+      ++poor_rounds;
+  }
+
+  // A read that fails may have taken its whole time limit, so the remaining logs share its failure.
+  wire::mirror_trouble failed;
+  for (const auto at : unread) {
+    if (failed.is_set()) {
+      heads[at] = tl::unexpected{failed};
+      continue;
+    }
+    heads[at] = read(places[at].log, places[at].offset, 1, false);
+    if (heads[at])
+      site_keep_head(*heads[at]);
+    else
+      failed = heads[at].error();
+  }
+  return heads;
 }
 
 // Returns the record at which a consumer of LWP goes on that has committed only bytes.

@@ -43,6 +43,8 @@ class own_site final : public cluster::mirror_site {
   std::vector<result<cluster::site_extent>> extents(std::span<const log_id> logs) override;
   cluster::mirror_result<std::vector<cluster::site_batch>>
   read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable) override;
+  cluster::mirror_results<std::vector<cluster::site_batch>>
+  read_heads(std::span<const cluster::site_place> places) override;
 
   cluster::mirror_result<wire::mirror_groups_state>
   change_groups(const std::string& link,

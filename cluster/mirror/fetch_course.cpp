@@ -157,8 +157,7 @@ void fetch_course::state::prepare() {
   auto unread = due([](const fetch_partition& part) { return part.cursor && !part.cursor->tail; });
   has_more_tails = unread.size() > fetch_tails_per_step;
   unread.resize(std::min(unread.size(), fetch_tails_per_step));
-  for (auto* part : unread)
-    read_fetched_tail(with, *part);
+  read_fetched_tails(with, unread);
 
   const auto unrouted =
       due([](const fetch_partition& part) { return part.cursor && !part.leader; });
@@ -188,6 +187,7 @@ void fetch_course::state::trim() {
   if (behind.empty())
     return;
   std::vector<wire::mirror_log_request> requests;
+  requests.reserve(behind.size());
   for (const auto* part : behind)
     requests.push_back({.log = part->shown.log,
                         .verb = wire::mirror_log_verb::trim,

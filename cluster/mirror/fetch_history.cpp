@@ -1,6 +1,8 @@
 #include "cluster/mirror/fetch_history.hpp"
 
 #include <algorithm>
+#include <numeric>
+#include <utility>
 
 #include "wire/kafka/record_batch.hpp"
 
@@ -16,17 +18,65 @@ bool history_lacks_epoch(const copied_tail& tail, const source_epoch_end& answer
   return !tail.is_returned && answer.epoch >= 0 && answer.epoch < tail.epoch;
 }
 
+// Returns the last batch of each log that is not blank. Batches below the row's `returned` count as
+// not from the source. Each round reads one batch of every log whose tail is still unknown.
+mirror_results<copied_tail> history_tails_of(mirror_site& site, std::span<const tail_search> logs) {
+  mirror_results<copied_tail> tails(logs.size());
+  std::vector<std::int64_t> ends;
+  ends.reserve(logs.size());
+  for (const auto& each : logs)
+    ends.push_back(each.extent.end);
+  std::vector<std::size_t> unknown(logs.size());
+  std::iota(unknown.begin(), unknown.end(), std::size_t{0});
+  for (int blanks = 0; !unknown.empty(); ++blanks) {
+    std::vector<std::size_t> asking;
+    std::vector<site_place> places;
+    for (const auto at : unknown) {
+      const auto& each = logs[at];
+      const auto floor = std::max(each.extent.start, returned_end(*each.row, each.partition));
+      if (ends[at] > floor && blanks < history_blanks_max) {
+        asking.push_back(at);
+        places.push_back({each.log, ends[at] - 1});
+      } else {
+        tails[at] = copied_tail{.is_new = ends[at] == 0};
+      }
+    }
+    unknown.clear();
+    const auto heads = site.read_heads(places);
+    for (std::size_t i = 0; i < asking.size(); ++i) {
+      const auto at = asking[i];
+      if (!heads[i]) {
+        tails[at] = tl::unexpected{heads[i].error()};
+        continue;
+      }
+      if (heads[i]->empty() || heads[i]->front().from >= ends[at])
+        continue; // Compaction has removed the batch.
+      const auto& batch = heads[i]->front();
+      if (batch.record_batch && batch.bytes.size() >= wire::kafka::batch_head_bytes) {
+        const auto head = wire::kafka::read_batch_head(batch.bytes.data());
+        if (!head.is_blank()) {
+          tails[at] = copied_tail{head.leader_epoch, batch.end};
+          continue;
+        }
+      }
+      ends[at] = batch.from;
+      unknown.push_back(at);
+    }
+  }
+  return tails;
+}
+
 // Returns the end of the last batch whose epoch is at most `epoch`. Epochs ascend within a log.
-mirror_result<std::int64_t> history_end_of(mirror_site& site, log_id log, site_extent extent,
-                                           std::int64_t returned, std::int32_t epoch) {
-  auto low = extent.start;
-  auto high = extent.end;
+mirror_result<std::int64_t> history_end_of(mirror_site& site, tail_search log, std::int32_t epoch) {
+  auto low = log.extent.start;
+  auto high = log.extent.end;
   while (low < high) {
     const auto middle = high - (high - low) / 2;
-    const auto tail = find_copied_tail(site, log, {.start = extent.start, .end = middle}, returned);
-    if (!tail)
-      return tl::unexpected{tail.error()};
-    if (tail->epoch <= epoch)
+    log.extent.end = middle;
+    const auto tails = history_tails_of(site, {&log, 1});
+    if (!tails.front())
+      return tl::unexpected{tails.front().error()};
+    if (tails.front()->epoch <= epoch)
       low = middle;
     else
       high = middle - 1;
@@ -36,38 +86,20 @@ mirror_result<std::int64_t> history_end_of(mirror_site& site, log_id log, site_e
 
 } // namespace
 
-mirror_result<copied_tail> find_copied_tail(mirror_site& site, log_id log, site_extent extent,
-                                            std::int64_t returned) {
-  auto end = extent.end;
-  const auto floor = std::max(extent.start, returned);
-  for (int blanks = 0; end > floor && blanks < history_blanks_max; ++blanks) {
-    const auto batches = site.read(log, end - 1, 1, false);
-    if (!batches)
-      return tl::unexpected{batches.error()};
-    if (batches->empty() || batches->front().from >= end)
-      return copied_tail{}; // Compaction has removed the batch.
-    const auto& batch = batches->front();
-    if (batch.record_batch && batch.bytes.size() >= wire::kafka::batch_head_bytes) {
-      const auto head = wire::kafka::read_batch_head(batch.bytes.data());
-      if (!head.is_blank())
-        return copied_tail{head.leader_epoch, batch.end};
+mirror_results<copied_tail> find_checked_tails(mirror_site& site,
+                                               std::span<const tail_search> logs) {
+  auto tails = history_tails_of(site, logs);
+  for (std::size_t at = 0; at < logs.size(); ++at) {
+    const auto& each = logs[at];
+    auto& tail = tails[at];
+    const auto returned = returned_end(*each.row, each.partition);
+    if (tail && tail->epoch < 0 && returned > 0) {
+      tail->epoch = each.row->partitions[each.partition].returned_epoch;
+      tail->end = returned;
+      tail->is_returned = true;
     }
-    end = batch.from;
   }
-  return copied_tail{.is_new = end == 0};
-}
-
-mirror_result<copied_tail> find_checked_tail(mirror_site& site, log_id log, site_extent extent,
-                                             const wire::mirror_topic& row,
-                                             std::uint32_t partition) {
-  const auto returned = returned_end(row, partition);
-  auto tail = find_copied_tail(site, log, extent, returned);
-  if (tail && tail->epoch < 0 && returned > 0) {
-    tail->epoch = row.partitions[partition].returned_epoch;
-    tail->end = returned;
-    tail->is_returned = true;
-  }
-  return tail;
+  return tails;
 }
 
 bool is_truncated(const copied_tail& tail, const source_epoch_end& answer) noexcept {
@@ -83,54 +115,62 @@ mirror_results<std::int64_t> find_partings(mirror_source& source, mirror_site& s
 
 std::vector<mirror_results<std::int64_t>> find_partings(mirror_source& source, mirror_site& site,
                                                         std::span<const copied_topic> topics) {
-  struct checked_log {
-    std::size_t topic = 0;
-    site_extent extent{};
-    copied_tail tail{};
-  };
+  std::vector<log_id> all;
+  for (const auto& topic : topics)
+    all.insert(all.end(), topic.logs.begin(), topic.logs.end());
+  const auto extents = all.empty() ? std::vector<result<site_extent>>{} : site.extents(all);
+
   std::vector<mirror_results<std::int64_t>> partings;
   partings.reserve(topics.size());
-  std::vector<source_epoch> asked;
-  std::vector<checked_log> checked;
-  for (const auto& [row, logs] : topics) {
-    auto& found = partings.emplace_back(logs.size(), std::int64_t{-1});
-    const auto extents = site.extents(logs);
-    for (std::uint32_t at = 0; at < logs.size(); ++at) {
-      if (!extents[at]) {
+  std::vector<tail_search> logs;
+  std::vector<std::size_t> topic_of_log;
+  std::size_t next = 0;
+  for (const auto& topic : topics) {
+    const auto& row = *topic.row;
+    auto& found = partings.emplace_back(topic.logs.size(), std::int64_t{-1});
+    for (std::uint32_t at = 0; at < topic.logs.size(); ++at, ++next) {
+      if (!extents[next]) {
         found[at] = tl::unexpected{wire::mirror_trouble{
             wire::mirror_cause::local_failure,
             "partition " + std::to_string(at) + " of this cluster does not tell its end"}};
         continue;
       }
-      auto extent = *extents[at];
-      if (row->is_forked())
-        extent.end =
-            at < row->partitions.size() ? std::min(extent.end, row->partitions[at].fork) : 0;
-      const auto tail = find_checked_tail(site, logs[at], extent, *row, at);
-      if (!tail) {
-        found[at] = tl::unexpected{tail.error()};
-      } else if (tail->epoch >= 0 && (!row->is_forked() || tail->end <= extent.end)) {
-        // After a compaction here, the batch that has the last offset may lie behind the fork.
-        asked.push_back({{row->name, at}, tail->epoch});
-        checked.push_back({partings.size() - 1, extent, *tail});
-      }
+      auto extent = *extents[next];
+      if (row.is_forked())
+        extent.end = at < row.partitions.size() ? std::min(extent.end, row.partitions[at].fork) : 0;
+      logs.push_back({&row, at, topic.logs[at], extent});
+      topic_of_log.push_back(partings.size() - 1);
+    }
+  }
+
+  const auto tails = find_checked_tails(site, logs);
+  std::vector<source_epoch> asked;
+  std::vector<std::size_t> checked;
+  for (std::size_t at = 0; at < logs.size(); ++at) {
+    const auto& each = logs[at];
+    const auto& tail = tails[at];
+    if (!tail) {
+      partings[topic_of_log[at]][each.partition] = tl::unexpected{tail.error()};
+    } else if (tail->epoch >= 0 && (!each.row->is_forked() || tail->end <= each.extent.end)) {
+      // After a compaction here, the batch that has the last offset may lie behind the fork.
+      asked.push_back({{each.row->name, each.partition}, tail->epoch});
+      checked.push_back(at);
     }
   }
   if (asked.empty())
     return partings;
   const auto answers = source.epoch_ends(asked);
   for (std::size_t i = 0; i < asked.size(); ++i) {
-    const auto at = asked[i].at.partition;
+    const auto at = checked[i];
     const auto& answer = answers[i];
-    const auto& topic = topics[checked[i].topic];
-    auto& parting = partings[checked[i].topic][at];
+    auto& parting = partings[topic_of_log[at]][logs[at].partition];
     if (!answer)
       parting = tl::unexpected{answer.error()};
-    else if (history_lacks_epoch(checked[i].tail, *answer))
-      parting = history_end_of(site, topic.logs[at], checked[i].extent,
-                               returned_end(*topic.row, at), answer->epoch)
-                    .map([&](std::int64_t end) { return std::min(end, answer->end); });
-    else if (is_truncated(checked[i].tail, *answer))
+    else if (history_lacks_epoch(*tails[at], *answer))
+      parting = history_end_of(site, logs[at], answer->epoch).map([&](std::int64_t end) {
+        return std::min(end, answer->end);
+      });
+    else if (is_truncated(*tails[at], *answer))
       parting = answer->end;
   }
   return partings;

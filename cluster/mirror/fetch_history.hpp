@@ -21,15 +21,16 @@ struct copied_tail {
   bool is_returned = false;
 };
 
-/// Reads backwards from `extent.end`. Batches below `returned` count as not from the source.
-[[nodiscard]] mirror_result<copied_tail>
-find_copied_tail(mirror_site& site, log_id log, site_extent extent, std::int64_t returned);
-
-/// Does the same with the row's `returned`, which is the tail until a later batch has an epoch.
-[[nodiscard]] mirror_result<copied_tail> find_checked_tail(mirror_site& site, log_id log,
-                                                           site_extent extent,
-                                                           const wire::mirror_topic& row,
-                                                           std::uint32_t partition);
+struct tail_search {
+  const wire::mirror_topic* row = nullptr;
+  std::uint32_t partition = 0;
+  log_id log{};
+  site_extent extent{};
+};
+/// Reads all logs together, backwards from the ends of their extents. The row's `returned` is the
+/// tail until a later batch has an epoch.
+[[nodiscard]] mirror_results<copied_tail> find_checked_tails(mirror_site& site,
+                                                             std::span<const tail_search> logs);
 
 /// Returns true if the source's answer for the tail's epoch shows that it has lost the tail.
 [[nodiscard]] bool is_truncated(const copied_tail& tail, const source_epoch_end& answer) noexcept;
@@ -44,7 +45,7 @@ struct copied_topic {
   const wire::mirror_topic* row = nullptr;
   std::span<const log_id> logs{};
 };
-/// Returns the partings of several topics, with one call to the source.
+/// Returns the partings of several topics, and asks the source and the site about all together.
 [[nodiscard]] std::vector<mirror_results<std::int64_t>>
 find_partings(mirror_source& source, mirror_site& site, std::span<const copied_topic> topics);
 

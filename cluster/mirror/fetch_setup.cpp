@@ -110,6 +110,7 @@ void fetch_raise_floors(fetch_context& with, const fetch_partitions& parts, sour
   if (parts.empty())
     return;
   std::vector<source_partition> asked;
+  asked.reserve(parts.size());
   for (const auto* part : parts)
     asked.push_back(part->at());
   const auto answers = with.source.offsets(asked, which, with.link_row().since_ms);
@@ -125,6 +126,7 @@ void fetch_check_ends(fetch_context& with, const fetch_partitions& parts) {
   if (parts.empty())
     return;
   std::vector<source_epoch> asked;
+  asked.reserve(parts.size());
   for (const auto* part : parts)
     asked.push_back({part->at(), part->leader->epoch});
   const auto answers = with.source.epoch_ends(asked);
@@ -141,6 +143,7 @@ void fetch_check_ends(fetch_context& with, const fetch_partitions& parts) {
 
 void open_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
   std::vector<wire::mirror_log_request> requests;
+  requests.reserve(parts.size());
   for (const auto* part : parts)
     requests.push_back({.log = part->shown.log, .verb = wire::mirror_log_verb::inspect});
   const auto terms = with.site.ask_logs(requests);
@@ -185,16 +188,24 @@ void open_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
   }
 }
 
-void read_fetched_tail(fetch_context& with, fetch_partition& part) {
-  const auto tail = find_checked_tail(with.site, part.shown.log,
-                                      {.start = part.cursor->start, .end = part.cursor->next},
-                                      with.row_of(part), part.shown.progress.partition);
-  if (tail) {
-    part.cursor->tail = *tail;
-    return;
+void read_fetched_tails(fetch_context& with, const fetch_partitions& parts) {
+  std::vector<tail_search> logs;
+  logs.reserve(parts.size());
+  for (const auto* part : parts)
+    logs.push_back({.row = &with.row_of(*part),
+                    .partition = part->shown.progress.partition,
+                    .log = part->shown.log,
+                    .extent = {.start = part->cursor->start, .end = part->cursor->next}});
+  const auto tails = find_checked_tails(with.site, logs);
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    auto& part = *parts[i];
+    if (tails[i]) {
+      part.cursor->tail = *tails[i];
+    } else {
+      part.close();
+      with.retry(part, tails[i].error());
+    }
   }
-  part.close();
-  with.retry(part, tail.error());
 }
 
 void route_fetched_logs(fetch_context& with, const fetch_partitions& parts,

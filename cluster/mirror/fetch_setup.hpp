@@ -8,8 +8,8 @@ namespace lance::cluster {
 
 /// Opens closed logs with the three steps of design.md, and gives them a cursor.
 void open_fetched_logs(fetch_context& with, const fetch_partitions& parts);
-/// Reads the last batch that the log has from the source.
-void read_fetched_tail(fetch_context& with, fetch_partition& part);
+/// Reads the last batch that each log has from the source.
+void read_fetched_tails(fetch_context& with, const fetch_partitions& parts);
 /// Asks for the leaders of `parts`. The source then names the new epochs in each Fetch, so the
 /// function also updates each other partition of these topics in `all`.
 void route_fetched_logs(fetch_context& with, const fetch_partitions& parts,

@@ -49,6 +49,10 @@ struct site_batch {
   std::vector<std::byte> bytes{};
   std::int64_t appended_ms = 0; ///< The leader appended the batch at this time, if it is not 0.
 };
+struct site_place {
+  log_id log{};
+  std::int64_t offset = 0;
+};
 struct site_extent {
   std::int64_t start = 0;
   std::int64_t stable = 0;
@@ -90,6 +94,16 @@ class mirror_site {
   /// `stable` the read ends at the stable end, and only then `aborted` is set.
   [[nodiscard]] virtual mirror_result<std::vector<site_batch>>
   read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable) = 0;
+  /// Returns for each place a list that begins as that of an uncommitted read() does. A real site
+  /// asks for many logs in one request, and keeps only the head of each first batch.
+  [[nodiscard]] virtual mirror_results<std::vector<site_batch>>
+  read_heads(std::span<const site_place> places) {
+    mirror_results<std::vector<site_batch>> all;
+    all.reserve(places.size());
+    for (const auto& each : places)
+      all.push_back(read(each.log, each.offset, 1, false));
+    return all;
+  }
 
   /// Sends each change to its group's coordinator, asks every other coordinator for its wanted
   /// groups, and joins the answers.

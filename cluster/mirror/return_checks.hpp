@@ -29,7 +29,7 @@ class return_scan {
  public:
   return_scan(const wire::mirror_topic& row, std::vector<log_id> logs, bool renumber);
 
-  /// Reads about `bytes` bytes, and returns true at the end. Errors: needs_renumber,
+  /// Reads about `bytes` of batches, and returns true at the end. Errors: needs_renumber,
   /// refused_by_source (a batch is too large), local_failure.
   [[nodiscard]] mirror_result<bool> advance(mirror_site& site, const return_target& target,
                                             std::uint64_t bytes);

@@ -183,6 +183,9 @@ void takeover_round::look(std::vector<takeover_topic>& topics) {
                                      }),
                      source_ends_of);
   takeover_read_ends(source_, settling, settled_ends_of);
+  read_extents(takeover_listed(topics, [this](const takeover_topic& topic) {
+    return topic.row.step == mirror_step::draining && topic.ends && logs_of(topic.row) != nullptr;
+  }));
 
   const auto stopping = takeover_listed(topics, [](const takeover_topic& topic) {
     return topic.row.step == mirror_step::stopping && topic.sealed &&
@@ -276,7 +279,7 @@ mirror_result<> takeover_round::drain(takeover_topic& topic, const source_topic&
   }
   if (!ends)
     return tl::unexpected{ends.error()};
-  const auto extents = site_.extents(*logs);
+  const auto& extents = topic.extents;
   for (std::size_t at = 0; at < extents.size(); ++at) {
     if (!extents[at])
       return takeover_log_failed(at, extents[at].error().code);
@@ -363,6 +366,23 @@ void takeover_round::import_for_drained() {
       go_to(row, wire::mirror_step::stopping);
     else
       wait_or_fail(row, imported.error());
+}
+
+void takeover_round::read_extents(const std::vector<takeover_topic*>& topics) {
+  std::vector<log_id> all;
+  for (const auto* topic : topics) {
+    const auto& logs = *logs_of(topic->row);
+    all.insert(all.end(), logs.begin(), logs.end());
+  }
+  if (all.empty())
+    return;
+  const auto answers = site_.extents(all);
+  std::span left{answers};
+  for (auto* topic : topics) {
+    const auto own = left.first(logs_of(topic->row)->size());
+    topic->extents.assign(own.begin(), own.end());
+    left = left.subspan(own.size());
+  }
 }
 
 void takeover_round::seal(const std::vector<takeover_topic*>& topics) {

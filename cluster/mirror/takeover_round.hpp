@@ -33,6 +33,7 @@ struct takeover_topic {
   mirror_result<const source_topic*> there{};
   mirror_result<wire::mirror_topic> sealed{}; ///< The row has its forks, and the state `own`.
   mirror_result<std::vector<std::int64_t>> ends{};
+  std::vector<result<site_extent>> extents{};
   mirror_results<std::int64_t> partings{};
 };
 
@@ -59,6 +60,7 @@ class takeover_round {
   [[nodiscard]] mirror_result<> stop(takeover_topic& topic, const source_topic& there);
   [[nodiscard]] mirror_result<> abort_named(const wire::mirror_topic& row);
   void import_for_drained();
+  void read_extents(const std::vector<takeover_topic*>& topics);
   void seal(const std::vector<takeover_topic*>& topics);
   [[nodiscard]] const mirror_result<std::vector<source_transaction>>& transactions();
   [[nodiscard]] const std::vector<log_id>* logs_of(const wire::mirror_topic& row) const;

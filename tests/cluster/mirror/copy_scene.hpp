@@ -1,5 +1,5 @@
 // The stories of fetches and take-overs have a source with one broker and a site with one node.
-// Both have the topic `orders` with two partitions.
+// Both sides have the topic `orders` with two partitions.
 #pragma once
 
 #include <algorithm>
@@ -187,6 +187,7 @@ class site final : public mirror_site {
   bool is_full = false;
   bool says_fetched = true;
   bool nodes_know = true;
+  std::vector<std::size_t> heads_asked; ///< Each call of read_heads() adds its number of places.
 
   explicit site(wire::mirror_link link = {}) {
     link.name = "old";
@@ -289,6 +290,10 @@ class site final : public mirror_site {
       if (batch.end > offset)
         return std::vector{batch};
     return {};
+  }
+  mirror_results<std::vector<site_batch>> read_heads(std::span<const site_place> places) override {
+    heads_asked.push_back(places.size());
+    return mirror_site::read_heads(places);
   }
   mirror_result<wire::mirror_groups_state>
   change_groups(const std::string&, std::span<const wire::mirror_group_change>) override {

@@ -63,6 +63,17 @@ TEST_CASE("takeover_course: a cut-over fences, imports the outcomes, and stores 
   CHECK(the.course.excess().at(0).beyond_fork == 4);
 }
 
+TEST_CASE("takeover_course: a cut-over reads the tails of all partitions in one call") {
+  story the;
+  the.there.logs[1].write(2);
+  the.run(2);
+  the.here.heads_asked.clear();
+  the.order({});
+  the.run(5);
+  REQUIRE(the.here.row().state == mirror_state::own);
+  CHECK(the.here.heads_asked == std::vector<std::size_t>{2});
+}
+
 TEST_CASE("takeover_course: the fork raises a base that the source's epochs have passed") {
   story the;
   auto row = the.here.row();
