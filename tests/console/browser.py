@@ -132,7 +132,8 @@ class Test(harness.Test):
 
     def each_page(self, topic, group):
         """Visits all pages, and yields the name of each."""
-        for page in ("", "topics", "groups", "clients", "refused", "access", "nodes", "changes"):
+        for page in ("", "topics", "groups", "clients", "refused", "access", "mirrors", "nodes",
+                     "changes"):
             self.visit(page)
             yield page
         for page in ("topic", "records", "topic/clients", "topic/groups", "topic/settings", "group"):

@@ -146,6 +146,27 @@ class Work(browser.Test):
                          ["numbers", "numbers"])
 
 
+class Mirrors(browser.Test):
+    def test_the_pages_show_the_state_and_the_age_of_a_copy(self):
+        [source] = self.enterContext(shop.running_nodes(1))
+        [node] = self.enterContext(shop.running_nodes(1, '[mirror]\ntargets = "127.0.0.1"\n'))
+        for server, *words in (
+                (source, "produce", "-t", "orders", "--create", "--data", "first"),
+                (node, "mirror", "create", "old", "--from", source.ready["lwp"],
+                 "--topics", "orders"),
+                (node, "mirror", "status", "old", "--wait")):
+            outcome = server.lnc(*words)
+            self.assertEqual(outcome.code, 0, outcome)
+        self.url = browser.url_of(node)
+        self.visit("mirrors")
+        self.expect("Link old", source.ready["lwp"])
+        self.expect("orders", "following", "complete up to", within="table")
+        self.check("mirrors")
+        self.press("orders")
+        self.expect("Mirror of link old", "The copy is")
+        self.check("topic")
+
+
 class Guards(browser.Test):
     def test_login_and_logout_below_a_path_prefix(self):
         access = auth_test.Access(harness.temp_dir())

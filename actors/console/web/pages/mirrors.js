@@ -83,7 +83,8 @@ function linkSection({ link: { name, from, topics, groups, rate }, facts, remedy
         Topics: topics.join(", "),
         Groups:
           groups.length > 0 &&
-          `${groups.join(", ")}: ${count(facts.groups_copied)} copied, ${count(facts.groups_own)} own`,
+          `${groups.join(", ")}: ${count(facts.groups_copied)} copied, ` +
+            `${count(facts.groups_own)} own`,
         "Waiting groups": facts.groups_waiting.length > 0 && facts.groups_waiting.join(", "),
         "Rate limit": Number(rate) > 0 && byteRate(rate),
         Notes:
@@ -121,6 +122,8 @@ function mirrorTable(topics) {
  * @param {string} name
  */
 export function mirrorNotice(name) {
+  // No link copies the default topic, and the route refuses its name.
+  if (name === "0") return null;
   /** @type {Answer<Mirrors>} */
   const { data } = poll("mirrors", { topic: name });
   const topic = data?.topics[0];
