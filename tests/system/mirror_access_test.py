@@ -12,7 +12,7 @@ from mirror_pair import Pair, numbered
 
 import raw_line  # The module mirror_pair has added the path of these modules.
 import subjects
-from mirror_sites import ROOT, Site, fence, until
+from mirror_sites import ROOT, Site, fence, full_rights, until
 from raw_line import CLUSTER, DENY, GROUP, PREFIXED, TOPIC, TRANSACTIONAL_ID, acl
 
 REFUSED = 4  # lnc exits with this code.
@@ -74,6 +74,35 @@ class Logins(harness.Test):
                 for secret in (self.token, self.stranger):
                     self.assertNotIn(secret, told.text + told.errors + self.site.cluster[1].log())
         self.assertNotIn("wrong", self.site.lnc("mirror", "list").text)
+
+
+class WithoutRules(harness.Test):
+    def test_users_and_acls_are_copied_only_into_a_site_with_rules(self):
+        """Without rules each user is an administrator, and the first ACL locks the caller out."""
+        source, site = Site(secure=True), Site(secure=True)
+        for each in (source, site):
+            self.addCleanup(each.kill)
+        source.start().create("orders")
+        site.cluster.start()  # Site.start() would store the first rule.
+        link = (*site.source_flags(source), "--topics", "orders")
+        site.lnc("mirror", "create", "old", *link)
+        for flag, danger in (("--users", "an administrator"), ("--acls", "lock you out")):
+            for words in (("create", "new", *link), ("create", "new", *link, "--dry-run"),
+                          ("set", "old")):
+                with self.subTest(flag=flag, words=words):
+                    self.assertRegex(site.refused("mirror", *words, flag),
+                                     f"(?s){danger}.*no rules yet")
+
+        def links():
+            (told,) = site.lnc("--json", "mirror", "list").json_lines()
+            return [(each["link"]["name"], each["link"]["users"], each["link"]["acls"])
+                    for each in told["links"]]
+
+        self.assertEqual(links(), [("old", False, False)])
+        site.grant(*full_rights(ROOT))
+        until("the rules count", lambda: site.lnc("mirror", "set", "old", "--users",
+                                                  code=None).code == 0)
+        self.assertEqual(links(), [("old", True, False)])
 
 
 class Rights(Pair):

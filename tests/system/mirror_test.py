@@ -94,6 +94,35 @@ class Records(Pair):
         self.assertEqual(copy.table(), topic.expected())
         self.assertEqual([value for _, key, value in copy.records() if key == b"a"], [b"3"])
 
+    def test_a_tee_and_a_backup_keep_the_gaps_and_the_offsets_of_a_copy(self):
+        topic = keyed_topic.KeyedTopic(self.source.lance, self.name).create()
+        topic.write([(b"z", b"1")])
+        topic.write([(b"a", b"1"), (b"b", b"1")])
+        topic.write([(b"a", b"2"), (b"b", b"2"), (b"c", b"1")], zipped=True)
+        topic.write([(b"b", b"3")])
+        topic.wait_clean()
+        topic.set({"max.compaction.lag.ms": 2 * DAY_MS, "min.compaction.lag.ms": DAY_MS})
+        topic.transact([(b"d", b"aborted")], commit=False)
+        topic.transact([(b"e", b"1")], commit=True)
+        self.source.wait_stable(self.name)
+        self.source.commit(group := self.name + "-readers", self.name, 5)
+        self.follow()
+        expected = self.source.records(self.name)
+        self.assertEqual([key for _, key, _ in expected], [b"z", b"a", b"c", b"b", b"e"])
+
+        third, saved = Site(), os.path.join(harness.temp_dir(), "backup")
+        self.addCleanup(third.kill)
+        self.site.lnc("backup", saved)
+        third.start().lnc("restore", saved, "--topic", self.name)
+        self.assertEqual(third.records(self.name), expected)
+        self.assertEqual(third.position(group, self.name), (5, ""))
+        self.assertEqual(third.write(self.name, [b"local"], keys=[b"f"]),
+                         self.source.end(self.name))
+
+        self.site.lnc("tee", "create", self.name, "--to", teed := "tee-" + self.name)
+        until("the tee has copied the records", lambda: self.site.records(teed) == expected,
+              lambda: self.site.records(teed))
+
     def test_the_start_follows_also_into_a_batch(self):
         self.fill()
         for first in (10, 20):
