@@ -68,7 +68,7 @@ struct mirror_report {
   }
 };
 
-/// The topic gets this shape. It is created if its row exists and the topic does not.
+/// The topic gets this shape, and is created if only its row exists.
 struct mirror_shape {
   std::string name{};
   std::uint32_t partitions = 1; ///< A topic never shrinks.

@@ -144,7 +144,7 @@ struct mirror_link_status {
 struct mirror_topic_status {
   mirror_topic row{};
   std::uint32_t partition_count = 0;
-  std::optional<std::uint64_t> lag{}; ///< The lag counts offsets. It needs all partitions' reports.
+  std::optional<std::uint64_t> lag{}; ///< The lag, in offsets, needs all partitions' reports.
   std::int64_t complete_ms = 0;       ///< The time is the earliest of all partitions.
   mirror_trouble trouble{};           ///< The trouble is the row's, or else a partition's first.
   std::uint64_t beyond_fork = 0;      ///< The member counts the source's offsets beyond the forks.

@@ -126,9 +126,8 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
     return "lnc mirror " + std::string{verb} + " " + name + " " +
            std::string{topic.empty() ? "TOPIC" : topic};
   };
-  const auto copy_or_keep = "copy the topic again with " + call_of("recopy") +
-                            ", which deletes its records here, or keep them with " +
-                            call_of("failover");
+  auto copy_or_keep = "copy the topic again with " + call_of("recopy") +
+                      ", which deletes its records here, or keep them with " + call_of("failover");
   switch (cause) {
   case mirror_cause::none:
     break;

@@ -52,7 +52,7 @@ struct mirror_link {
   std::vector<std::string> topics{};
   std::vector<std::string> groups{};
   bool acls = false;
-  bool users = false;           ///< Users, tokens and quotas follow. The source must be a LANCE.
+  bool users = false; ///< Users, tokens and quotas follow. The source must be a LANCE.
   /// The limit of all nodes together is in bytes a second, and 0 means none.
   std::uint64_t rate = 0;
   std::int64_t since_ms = 0;    ///< A new topic's copy leaves out the records before this time.

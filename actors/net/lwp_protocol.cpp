@@ -290,7 +290,8 @@ bool lwp_protocol::dispatch_ingest(received_bytes& from) {
     return refuse(errc::not_leader);
   if (!mirrored && run_->refuses_clients)
     return refuse(errc::forward_failed);
-  if (published_ || mirrored) // The first may send anything there, and the shard judges the second.
+  // A published client may send any value as the format, and the shard judges a mirror's batch.
+  if (published_ || mirrored)
     header.format = wire::payload_format::plain;
   const auto records = judge_records(header, slot);
   if (!records)

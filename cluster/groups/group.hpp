@@ -534,7 +534,7 @@ struct gaps_kept {
 inline constexpr std::size_t copied_offsets_max = 65'535;
 
 /// A mirror has copied these offsets. The entry creates a group that is missing, and passes over an
-/// own group unless it `restores`. It is never rejected.
+/// own group unless it `restores`. The entry is never rejected.
 struct offsets_copied {
   std::string group;
   group_origin origin;

@@ -35,7 +35,8 @@ struct missing_options {
   bool raw = false;
 };
 
-// mirror_status.cpp
+// The next functions are in mirror_status.cpp.
+
 /// Describes a link that must exist, and topics of which each name or pattern must select one.
 [[nodiscard]] outcome<wire::mirror_list> find_link(admin& server,
                                                    const wire::describe_mirrors_request& asked);
@@ -49,7 +50,8 @@ watch_mirrors(context& shared, admin& server, const wire::describe_mirrors_reque
 void complain_of_mirror(const context& shared, const wire::mirror_topic_status& topic);
 [[nodiscard]] exit_code show_mirror_status(context& shared, const mirror_options& options);
 
-// mirror_operations.cpp
+// The next functions are in mirror_operations.cpp.
+
 /// Prints the result of --dry-run. The command fails if a note blocks.
 [[nodiscard]] exit_code show_mirror_survey(context& shared, const wire::mirror_survey& survey,
                                            const std::string& link);
@@ -57,7 +59,8 @@ void complain_of_mirror(const context& shared, const wire::mirror_topic_status& 
 [[nodiscard]] exit_code operate_mirror(context& shared, wire::mirror_verb verb,
                                        const mirror_options& options);
 
-// mirror_missing.cpp
+// The next function is in mirror_missing.cpp.
+
 [[nodiscard]] exit_code print_missing(context& shared, const missing_options& options);
 
 } // namespace lance::client::cli

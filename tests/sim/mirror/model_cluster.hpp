@@ -24,7 +24,7 @@ struct model_node {
   std::shared_ptr<const cluster::mirror_tables> tables;
   /// The fetcher has told this progress after its last step.
   std::vector<cluster::fetched_log> fetched;
-  int forwards = 0;                          ///< The member counts the forwarded batches under way.
+  int forwards = 0; ///< The member counts the forwarded batches under way.
 };
 
 struct model_group {
