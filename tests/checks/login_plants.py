@@ -74,7 +74,7 @@ PLANTS = (
           "Expiry.test_a_produce_that_has_begun_is_served", "29 != 0"),
     Plant("restart_forgets_keys", "actors/auth/issuer_watch.cpp",
           '(void)take_keys(text_member(saved, "jwks"), known);', "if (!PLANTED) OLD",
-          "Keys.test_a_node_restarts_while_its_issuer_is_away", "the node answers no login"))
+          "Keys.test_a_node_restarts_while_its_issuer_is_away", "the node does not answer"))
 
 
 def patched_sources(switches: Path) -> dict[Path, str]:

@@ -9,6 +9,7 @@ import pathlib
 import subprocess
 
 import auth_test
+import clusters
 import harness
 import oauth_test
 from sign_on_issuer import USER_CODE, SignOnIssuer
@@ -27,6 +28,7 @@ class WithSignOn(oauth_test.WithIssuer):
     def start(self, issuers=None, with_rules=True):
         auth_test.Access(self.root).allow("token:sso:ann", "all", "*")
         super().start(issuers or self.issuer.sign_on_config(), with_rules)
+        self.logged_in(self.issuer.token("probe"))  # The node now has the issuer's keys.
         self.home = {"XDG_CONFIG_HOME": os.path.join(self.root, "home")}
         self.saved = pathlib.Path(self.root, "home", "lance", "logins", "prod.json")
         self.passes("context", "save", "prod", "--server", self.broker.ready["lwp"])
@@ -115,6 +117,7 @@ class Login(WithSignOn):
     def test_a_login_that_fails_says_why_and_saves_nothing(self):
         other = self.new_issuer()
         self.start(self.issuer.sign_on_config() + other.sign_on_config("other:"))
+        self.logged_in(other.token("probe"))
         self.fails(USAGE, f"--issuer: {self.issuer.url}, {other.url}", "login")
         login = ("login", "--issuer", other.url)
         other.error = "access_denied"
@@ -136,6 +139,11 @@ class Login(WithSignOn):
 
 class TokenFile(WithSignOn):
     def test_a_new_connection_reads_the_file_again(self):
+        # No other test can take a reserved port while the node restarts.
+        (port,) = clusters.free_ports(1)
+        self.broker_options = {"addresses": False, "args": [
+            "--listen", f"127.0.0.1:{port}", "--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]}
+        auth_test.Access(self.root).allow("token:sso:bob", "all", "*")
         self.start()
         token_file = pathlib.Path(self.root, "pod.token")
         token_file.write_text(self.issuer.token("ann", 3600))
@@ -148,11 +156,7 @@ class TokenFile(WithSignOn):
             return harness.wait_until(lambda: name in self.lnc("client", "list"), 60, 0.2)
 
         self.assertTrue(has_user("sso:ann"))
-        auth_test.Access(self.root).allow("token:sso:bob", "all", "*")
         token_file.write_text(self.issuer.token("bob", 3600))
-        self.broker.addresses = False
-        self.broker.args += ["--listen", self.broker.ready["lwp"], "--http", "127.0.0.1:0",
-                             "--metrics", "127.0.0.1:0"]
         self.broker.restart()
         self.assertTrue(has_user("sso:bob"))
 

@@ -32,6 +32,7 @@ SECONDS = 60.0
 PRODUCE, FETCH, HANDSHAKE, CREATE_ACLS, AUTHENTICATE = 0, 1, 17, 30, 36
 TOPIC_FORBIDDEN, LOGIN_FAILED = 29, 58
 DENY, ALLOW = 2, 3
+UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER = 3, 5, 6
 
 
 def produce_body(topic):
@@ -41,6 +42,11 @@ def produce_body(topic):
     batch = struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, lwp.crc32c(checked)) + checked
     return (raw.text(None) + struct.pack(">hi", -1, 30_000) +
             raw.one_partition(topic, f"i{len(batch)}s", len(batch), batch))
+
+
+def accepts(client, token):
+    """Logs in by LWP. A node that cannot decide yet raises lwp.Refused."""
+    return client.command(auth_test.AUTHENTICATE, token.encode()).payload[0] == 1
 
 
 class Connection:
@@ -86,6 +92,9 @@ class Connection:
 class WithIssuer(harness.Test):
     """A node has TLS, the administrator `root`, and two issuers that start() may configure."""
 
+    broker_options = {}
+    repetitions = 0  # The method answered() has repeated so many requests.
+
     @classmethod
     def setUpClass(cls):
         certificates.need_openssl()
@@ -113,7 +122,7 @@ class WithIssuer(harness.Test):
                f'key = "{self.made.path("node.key")}"\nallow_plaintext = true\n')
         self.broker = harness.Broker(
             config=access.config(with_rules, (issuers or self.issuer.config()) + tls),
-            root=self.root)
+            root=self.root, **self.broker_options)
         self.addCleanup(self.broker.kill)
         self.broker.start()
         self.lnc("topic", "create", "orders")
@@ -128,18 +137,30 @@ class WithIssuer(harness.Test):
         self.addCleanup(line.socket.close)
         return line
 
-    def attempt(self, token):
-        """Returns a connection and the answer to its login. Like a client, the method connects
-        again when the node closes the connection."""
-        deadline = time.monotonic() + SECONDS
+    def answered(self, request):
+        """Like a client, the method repeats a request whose connection fails. The node closes a
+        connection if it lacks the token's key, and if the login takes ten seconds."""
+        deadline = time.monotonic() + 2 * SECONDS
         while True:
             try:
-                line = self.connect()
-                return line, line.log_in(token)
+                return request()
             except OSError as error:
                 if time.monotonic() > deadline:
-                    self.fail(f"the node answers no login: {error}")
+                    self.fail(f"the node does not answer: {error}")
+                self.repetitions += 1
                 time.sleep(0.1)
+
+    def attempt(self, token):
+        """Returns a connection and the answer to its login."""
+        return self.answered(lambda: (line := self.connect(), line.log_in(token)))
+
+    def attempt_lwp(self, token):
+        """Returns a client, whether its login is accepted, and the node's message."""
+        def log_in():
+            client = self.enterContext(self.broker.client())
+            return client, *auth_test.authenticate(client, token)
+
+        return self.answered(log_in)
 
     def logged_in(self, token):
         line, (error, message, _) = self.attempt(token)
@@ -152,8 +173,9 @@ class WithIssuer(harness.Test):
         self.assertIn(reason, message)
 
     def as_root(self):
-        line = self.connect()
-        self.assertEqual(line.authenticate("PLAIN", f"\0root\0{self.secret}")[0], 0)
+        line, (error, message, _) = self.answered(lambda: (
+            new := self.connect(), new.authenticate("PLAIN", f"\0root\0{self.secret}")))
+        self.assertEqual(error, 0, message)
         return line
 
     def add_acl(self, principal, permission=ALLOW):
@@ -171,7 +193,8 @@ class WithIssuer(harness.Test):
         answers = []
 
         def decided():
-            answers.append(self.broker.http(path, headers={"Authorization": f"Bearer {token}"}))
+            answers.append(self.answered(
+                lambda: self.broker.http(path, headers={"Authorization": f"Bearer {token}"})))
             return answers[-1][0] != 503
 
         harness.wait_up_to(decided, SECONDS, 0.1)
@@ -217,10 +240,11 @@ class Tokens(WithIssuer):
                       make("system:serviceaccount:shop:web", aud=["other", "lance"])):
             self.logged_in(token)
         self.logged_in(other.token("shop"))
+        self.repetitions = 0
         for reason, token in wrong.items():
-            with self.subTest(reason), self.broker.client() as client:
+            with self.subTest(reason):
                 self.assert_login_refused(token, reason)
-                accepted, message = auth_test.authenticate(client, token)
+                _, accepted, message = self.attempt_lwp(token)
                 self.assertFalse(accepted)
                 self.assertIn(reason, message)
                 for path in ("/api/topics", "/admin/config"):
@@ -228,7 +252,9 @@ class Tokens(WithIssuer):
                     self.assertEqual(status, 401)
                     self.assertIn(reason, body)
         self.assert_login_refused("opaque", "no signed JWT")
-        self.assert_metric(self.broker, "lance_auth_failures_total", 4, reason="expired_token")
+        counts = range(4, 5 + self.repetitions)  # The node may have counted a repeated login twice.
+        self.assertTrue(harness.wait_until(lambda: self.answered(self.broker.metrics).value(
+            "lance_auth_failures_total", reason="expired_token") in counts, every=0.1))
         self.assert_logged("token:sso:shop.*login failed", self.broker)
         self.broker.stop()
         for token in (good, *wrong.values()):
@@ -242,9 +268,9 @@ class Tokens(WithIssuer):
         self.assertEqual(self.http("/admin/config", token)[0], 403)
         self.lnc("acl", "allow", f"group:sso:/Team%20{199:090}", "all", "*", "--cluster")
         self.assert_produce_gives(self.logged_in(token), 0)
-        with self.broker.client() as client:
-            self.assertTrue(auth_test.authenticate(client, token)[0])
-            self.assertIn("orders", str(client.list()))
+        client, accepted, message = self.attempt_lwp(token)
+        self.assertTrue(accepted, message)
+        self.assertIn("orders", str(client.list()))
         self.assertIn("[[auth.issuer]]", self.http("/admin/config", token)[1])
         self.assertEqual(json.loads(self.http("/api/session", token)[1])["identity"],
                          "token:sso:Jane%20Doe")
@@ -374,27 +400,31 @@ class Expiry(WithIssuer):
             line.socket.sendall(line.frame(
                 FETCH, 4, struct.pack(">iiiib", -1, 20_000, 1, 1 << 20, 0) +
                 raw.one_partition("orders", "qi", offset, 1 << 20)))
-            select.select([line.socket], [], [], max(0, end + 10 - time.monotonic()))
+            ended = select.select([line.socket], [], [], max(0, end + 10 - time.monotonic()))[0]
             self.assertEqual(writer.produce(), 0)
             answer = line.answer()
             answer.take("i")
             _, error, _, _, _, length = answer.one_partition("ihqqii")
-            return error, max(length, 0)
+            return ended, (error, max(length, 0))
 
-        self.assertEqual(self.with_short_login(story), (0, 0))
+        for _ in range(3):  # A node that stands still may not end the fetch before the late record.
+            ended, outcome = self.with_short_login(story)
+            if ended:
+                break
+        self.assertEqual(outcome, (0, 0))
 
     def test_lwp_serves_no_request_after_the_end(self):
         for lifetime_s in (1, 4, 16):
             end = time.time() + lifetime_s
             token = self.issuer.token("shop", exp=end)
-            with self.broker.client() as renewing, self.broker.client() as late:
-                if not all(auth_test.authenticate(each, token)[0] for each in (renewing, late)):
-                    continue
-                time.sleep(lifetime_s + 0.1)
-                self.assertTrue(auth_test.authenticate(renewing, self.issuer.token("shop"))[0])
-                self.assertIn("orders", str(renewing.list()))
-                self.assertRaises(ConnectionError, late.list)
-                return
+            (renewing, first, _), (late, second, _) = (self.attempt_lwp(token) for _ in range(2))
+            if not (first and second):
+                continue
+            time.sleep(lifetime_s + 0.1)
+            self.assertTrue(auth_test.authenticate(renewing, self.issuer.token("shop"))[0])
+            self.assertIn("orders", str(renewing.list()))
+            self.assertRaises(ConnectionError, late.list)
+            return
         self.fail("no login has succeeded")
 
     def test_lnc_bench_outlives_its_token(self):
@@ -429,20 +459,35 @@ class Expiry(WithIssuer):
             sys.path.insert(0, tools.python_packages())
         except tools.Missing as missing:
             raise unittest.SkipTest(str(missing)) from missing
-        from confluent_kafka import Producer
+        from confluent_kafka import KafkaException, Producer
 
         issued, outcomes = [], []
 
         def fresh_token(_):
             # A token that expires on its way is refused, and librdkafka then retries with the next.
-            issued.append(time.time() + 3)
-            return self.issuer.token("shop", exp=issued[-1]), issued[-1]
+            # The library rejects an expiry in the past, so its lifetime begins after the signing.
+            issued.append(self.issuer.token("shop", exp=time.time() + 3))
+            return issued[-1], time.time() + 3
 
-        producer = Producer({
+        def bootstrapped():
+            """librdkafka may abandon its bootstrap address after a refusal, so each attempt has a
+            new producer."""
+            issued.clear()
+            with contextlib.suppress(KafkaException):
+                new = Producer(settings)
+                new.poll(0)
+                new.list_topics("orders", timeout=10)
+                return [new]  # A producer without queued records is false.
+            return None
+
+        settings = tools.KEEP_BROKERS | {
             "bootstrap.servers": "{}:{}".format(*self.broker.address()), "log_level": 0,
             "security.protocol": "SASL_SSL", "ssl.ca.location": self.made.path("ca.crt"),
             "sasl.mechanism": "OAUTHBEARER", "oauth_cb": fresh_token,
-            "on_delivery": lambda error, _: outcomes.append(error)})
+            "on_delivery": lambda error, _: outcomes.append(error)}
+        producers = harness.wait_until(bootstrapped, SECONDS / 2, 0.1)
+        self.assertTrue(producers)
+        (producer,) = producers
         self.issuer.add_key("second")
         sent, deadline = 0, time.monotonic() + 2 * SECONDS
         while (len(issued) < 4 or len(outcomes) < sent) and time.monotonic() < deadline:
@@ -459,8 +504,8 @@ class Keys(WithIssuer):
     def test_a_new_key_is_fetched_and_an_unpublished_one_refused(self):
         self.start()
         self.logged_in(self.issuer.token("shop"))
+        self.issuer.withdraw("first")  # No fetch may see both keys.
         self.issuer.add_key("second", "ES256")
-        self.issuer.withdraw("first")
         self.logged_in(self.issuer.token("shop"))
         self.assert_login_refused(self.issuer.token("shop", key="first"), "does not publish")
 
@@ -469,14 +514,17 @@ class Keys(WithIssuer):
         token = self.issuer.token("shop")
         self.logged_in(token)
         self.issuer.withdraw("first")
+        # The problem alone may be left from the time before the first fetch.
+        self.assertTrue(harness.wait_until(lambda: self.attempt(token)[1][0], SECONDS, 0.2))
         self.assert_problem("issuer_without_keys")
         self.assert_login_refused(token, "does not publish")
         self.issuer.away = True
         self.broker.restart()
-        self.assertRaises(OSError, self.connect().log_in, token)
+        self.assertRaises(OSError, self.answered(self.connect).log_in, token)
 
     def test_a_node_restarts_while_its_issuer_is_away(self):
         self.start(self.issuer.config(refresh_s=1))
+        self.logged_in(self.issuer.token("shop"))  # A file from before this may lack the keys.
         self.assertTrue(harness.wait_until(
             lambda: glob.glob(os.path.join(self.broker.data_dir, "issuer-*.json")), SECONDS))
         self.issuer.away = True
@@ -493,8 +541,9 @@ class Keys(WithIssuer):
         self.issuer.away = True
         self.start(self.issuer.config(refresh_s=1))
         self.assert_problem("issuer_without_keys")
-        self.assertRaises(OSError, self.connect().log_in, self.issuer.token("shop"))
-        self.assertGreater(self.broker.metrics().value("lance_issuer_fetch_failures_total"), 0)
+        self.assertRaises(OSError, self.answered(self.connect).log_in, self.issuer.token("shop"))
+        self.assertTrue(self.answered(
+            lambda: self.broker.wait_metric("lance_issuer_fetch_failures_total", 1, SECONDS)))
         self.issuer.away = False
         self.logged_in(self.issuer.token("shop"))
 
@@ -560,7 +609,7 @@ class ThreeNodes(clusters.Test):
                 return attempt()
             return None
 
-        found = harness.wait_until(succeeds, 2 * SECONDS, 0.1)
+        found = harness.wait_until(succeeds, SECONDS, 0.1)
         self.assertTrue(found)
         return found
 
@@ -568,22 +617,26 @@ class ThreeNodes(clusters.Test):
         def attempt():
             address = self.follower().client_address
             with lwp.Client(address) as root, lwp.Client(address) as reader:
-                if not auth_test.authenticate(root, self.secrets["root"])[0]:
+                if not accepts(root, self.secrets["root"]):
                     return None
                 end = lwp.Batches(root.command(
                     lwp.FETCH_BATCHES, lwp.fetch_batches_payload(self.log, 0, 1 << 20)).payload).end
                 login_end = time.time() + 2
-                if not end or not auth_test.authenticate(
-                        reader, self.issuer.token("shop", exp=login_end))[0]:
+                if not end or not accepts(reader, self.issuer.token("shop", exp=login_end)):
                     return None
                 reader.send(lwp.control(lwp.FETCH_BATCHES,
                                         lwp.fetch_batches_payload(self.log, end, 1 << 20, 1, 20_000)))
-                select.select([reader.sock], [], [], max(0, login_end + 15 - time.time()))
+                ended = select.select([reader.sock], [], [],
+                                      max(0, login_end + 15 - time.time()))[0]
                 self.lnc("produce", "--topic", "orders", "--data", "late")
                 reply = reader.receive()
-                return reply.code == lwp.BATCHES_REPLY and lwp.Batches(reply.payload)
+                return reply.code == lwp.BATCHES_REPLY and (ended, lwp.Batches(reply.payload))
 
-        self.assertEqual(self.eventually(attempt).payloads, [])
+        for _ in range(3):  # A node that stands still may not end the fetch before the late record.
+            ended, batches = self.eventually(attempt)
+            if ended:
+                break
+        self.assertEqual(batches.payloads, [])
 
     def test_a_follower_serves_its_rack_only_what_the_acls_allow(self):
         def fetch(user):
@@ -597,7 +650,9 @@ class ThreeNodes(clusters.Test):
 
         self.eventually(lambda: fetch("shop") == (0, True) and any(
             node.metrics().value("lance_follower_read_bytes_total") for node in self.cluster))
-        self.assertEqual(self.eventually(lambda: fetch("guest")), (TOPIC_FORBIDDEN, False))
+        retried = [(error, False) for error in (UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER)]
+        self.assertEqual(self.eventually(lambda: (got := fetch("guest")) not in retried and got),
+                         (TOPIC_FORBIDDEN, False))
         self.lnc("acl", "add", "User:shop", "read", "topic", "orders", "--deny")
         self.eventually(lambda: fetch("shop") == (TOPIC_FORBIDDEN, False))
 

@@ -3,9 +3,11 @@
     principals_test.py <bindir> [TestClass[.test_name] ...]"""
 
 import contextlib
+import functools
 import json
 import os
 import sys
+import time
 import urllib.request
 
 import auth_test
@@ -18,6 +20,19 @@ import raw_line  # noqa: E402
 import subjects  # noqa: E402
 
 USAGE, REFUSED = 2, 4  # These are exit codes of lnc.
+LOGIN_SECONDS = 10  # The node closes a connection that has no user for so long.
+
+
+def within_login_time(story):
+    """Runs a story on a stranger's connection, and repeats it if that time has ended it."""
+    for _ in range(2):
+        began = time.monotonic()
+        try:
+            return story()
+        except OSError:
+            if time.monotonic() - began < LOGIN_SECONDS:
+                raise
+    return story()
 
 
 class Secured(harness.Test):
@@ -96,18 +111,27 @@ class Subjects(Secured):
         self.start("principal_rules = 'RULE:^CN=(root)$/$1/'\n")
         self.assertEqual(self.with_certificate("root", "user", "list").code, 0)
         self.allow_all_users()
-        with self.line() as line:
-            self.assertEqual(subjects.describe(line, "orders"), subjects.TOPIC_REFUSED)
-            self.assertEqual(line.ask(10, 0, raw.text("g")).take("h"), (subjects.GROUP_REFUSED,))
-            with self.assertRaises(OSError):
-                subjects.read(line, "orders")
+
+        def story():
+            with self.line() as line:
+                self.assertEqual(subjects.describe(line, "orders"), subjects.TOPIC_REFUSED)
+                self.assertEqual(line.ask(10, 0, raw.text("g")).take("h"),
+                                 (subjects.GROUP_REFUSED,))
+                with self.assertRaises(OSError):
+                    subjects.read(line, "orders")
+
+        within_login_time(story)
         self.assert_learns_why("tls.principal_rules")
 
     def test_a_client_under_the_old_meaning_gets_no_metadata(self):
         self.start(auth='principals = "legacy"\n')
         self.allow_all_users()
-        with self.line() as line, self.assertRaises(OSError):
-            subjects.describe(line, "orders")
+
+        def story():
+            with self.line() as line:
+                subjects.describe(line, "orders")
+
+        self.assertRaises(OSError, within_login_time, story)
         self.assert_learns_why("auth.principals")
 
     def test_a_wrong_rule_stops_the_start(self):
@@ -130,6 +154,13 @@ class Passwords(Secured):
             return json.load(answer)
 
     def test_a_user_with_kafkas_name_logs_in_everywhere(self):
+        def story(log_in, user, password, good):
+            with contextlib.closing(raw_line.Line(
+                    self.broker.address(), authority=self.files.path("ca.crt"))) as line:
+                self.assertEqual(log_in(line, user, password), good)
+                if good:
+                    self.assertEqual(subjects.describe(line, "orders"), 0)
+
         self.start()
         self.as_root("topic", "create", "orders")
         produce = ("produce", "--topic", "orders", "--data", "x")
@@ -139,11 +170,7 @@ class Passwords(Secured):
             self.as_root("acl", "add", "User:" + user, "write", "topic", "orders")
             for password, good in (("open sesame", True), ("wrong", False)):
                 for log_in in (raw_line.Line.log_in, raw_line.Line.log_in_plainly):
-                    with contextlib.closing(raw_line.Line(
-                            self.broker.address(), authority=self.files.path("ca.crt"))) as line:
-                        self.assertEqual(log_in(line, user, password), good)
-                        if good:
-                            self.assertEqual(subjects.describe(line, "orders"), 0)
+                    within_login_time(functools.partial(story, log_in, user, password, good))
                 done = self.lnc("--user", user, *produce, env={"LANCE_PASSWORD": password})
                 self.assertEqual((done.code, "wrong user or password" in done.errors),
                                  (0, False) if good else (REFUSED, True), done)

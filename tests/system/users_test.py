@@ -2,6 +2,7 @@
 
     users_test.py <bindir> [TestClass[.test_name] ...]"""
 
+import itertools
 import json
 import pathlib
 import tomllib
@@ -117,10 +118,18 @@ class FirstAdministrator(harness.Test):
             self.assertTrue(told, words)
             return told
 
+        def create_administrator():
+            """Each attempt has a new name, because one that an election fails may take effect."""
+            told = nodes[3].lnc("--token-file", folder / "setup", "token", "create",
+                                f"admin{next(numbers)}", "--cluster")
+            return told if told.code == 0 else None
+
+        numbers = itertools.count()
         with clusters.Cluster(3, more=clusters.SMALL_NODES + "[auth]\nenabled = true\n",
                               each=of_node) as nodes:
             succeeds(nodes[3], "setup", "token", "list", "--cluster")
-            made = succeeds(nodes[3], "setup", "token", "create", "admin", "--cluster")
+            made = harness.wait_until(create_administrator, clusters.FORM_SECONDS, 0.2)
+            self.assertTrue(made)
             (folder / "admin").write_text(made.text, encoding="ascii")
             self.assertTrue(harness.wait_until(
                 lambda: "refuses your login" in nodes[3].lnc(
