@@ -18,6 +18,7 @@ TEST_CASE("kafka quotas: an entity becomes a subject, and the same entity again"
       {change_of({{"user", "shop"}}), "token:shop"},
       {change_of({{"user", by_default}}), "*"},
       {change_of({{"client-id", "a b*"}}), "client:a%20b%2A"},
+      {change_of({{"user", "a client:b"}}), "token:a%20client:b"},
       {change_of({{"client-id", by_default}}), "client:*"},
       {change_of({{"client-id", "web"}, {"user", "cert:a/b"}}), "cert:a/b client:web"},
       {change_of({{"user", by_default}, {"client-id", by_default}}), "* client:*"}};
@@ -32,10 +33,9 @@ TEST_CASE("kafka quotas: an entity becomes a subject, and the same entity again"
 
 TEST_CASE("kafka quotas: what cannot be stored is refused", "[kafka]") {
   const std::string too_long(256, 'x');
-  for (const auto& change :
-       {change_of({}), change_of({{"ip", "127.0.0.1"}}), change_of({{"client-id", ""}}),
-        change_of({{"client-id", too_long}}), change_of({{"user", "a client:b"}}),
-        change_of({{"user", "a"}, {"user", "b"}})})
+  for (const auto& change : {change_of({}), change_of({{"ip", "127.0.0.1"}}),
+                             change_of({{"client-id", ""}}), change_of({{"client-id", too_long}}),
+                             change_of({{"user", ""}}), change_of({{"user", "a"}, {"user", "b"}})})
     CHECK_FALSE(subject_of(change).has_value());
   auto change = change_of({{"client-id", "web"}});
   change.ops[0].value = 0;

@@ -223,7 +223,7 @@ TEST_CASE("bytes that are no token and no rule are refused, also those of a buil
     newer[1] = std::byte{8};
     REQUIRE_FALSE(decode_security(newer));
     newer = bytes;
-    newer.push_back(std::byte{' '});
+    newer.push_back(std::byte{'\n'}); // A blank may be a part of a user's name.
     REQUIRE_FALSE(decode_security(newer));
     if (bytes[1] != std::byte{0x11}) // the name is what is there
       REQUIRE_FALSE(decode_security(byte_view{bytes}.first(4)));
