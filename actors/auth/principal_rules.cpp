@@ -51,8 +51,8 @@ bool begins_with_digit(std::string_view text) noexcept {
   return !text.empty() && text.front() >= '0' && text.front() <= '9';
 }
 
-// As in Java, a reference takes as many digits as still name a group. As in Kafka, a reference to a
-// group that the pattern lacks is literal text.
+// A replacement refers to the pattern's groups as Kafka's does: `$12` is group 12 if that exists,
+// and else group 1 and a "2". A reference to a group that the pattern lacks is literal text.
 tl::expected<std::vector<replacement_part>, std::string> parse_replacement(std::string_view text,
                                                                            const RE2& pattern) {
   std::vector<replacement_part> parts(1);

@@ -17,7 +17,7 @@
 
 namespace lance::actors {
 
-/// These reasons of failed logins have their own counters and entries among the refused clients.
+/// The node compares the reason of a failed login with these texts, to count and list it by kind.
 namespace login_failure {
 inline constexpr std::string_view wrong_credentials = "Invalid token";
 inline constexpr std::string_view expired = "Token expired";

@@ -21,10 +21,10 @@ constexpr std::size_t piece_bytes = 256 * KiB;
 constexpr std::size_t copied_bytes = 4 * KiB;
 /// Bytes are lent only to sockets that gather many pieces into one send.
 constexpr std::size_t copied_gathered_bytes = 512;
-/// These limits bound the number and size of the answers' lists that a lane keeps for reuse.
+/// A lane reuses the lists of finished fetch answers. The two limits bound their number and size.
 constexpr std::size_t spare_lists_max = 8;
 constexpr std::size_t spare_lists_bytes = 128 * KiB;
-/// One call of write_some() writes at most so many partitions.
+/// One call of write_some() writes at most this number of partitions.
 constexpr std::size_t partitions_per_step = 512;
 
 constexpr std::int16_t has_session = 7;

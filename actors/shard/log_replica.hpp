@@ -39,7 +39,7 @@ struct leadership {
   bool wished = false; ///< An operator has chosen another of the replicas as the preferred leader.
   bool paced = false;  ///< The pace or the throttle has refused a read, which check() repeats.
   std::optional<leader_handover> handover{};
-  std::vector<node_id> reporters{}; ///< These followers have reported reads of consumers.
+  std::vector<node_id> reporters{}; ///< Each follower here has reported a read.
 };
 
 class log_replica final : private cluster::replica_owner {

@@ -51,7 +51,7 @@ class formation {
   uuid joined_{};
   std::set<node_id> in_it_; ///< that were met in the cluster
   std::set<node_id> met_without_cluster_;
-  std::set<node_id> older_builds_; ///< These nodes did not read level 5 when they were last met.
+  std::set<node_id> older_builds_; ///< Each node here last ran a build below format level 5.
 };
 
 } // namespace lance::cluster

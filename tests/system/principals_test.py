@@ -19,7 +19,7 @@ import raw  # noqa: E402  (the path first)
 import raw_line  # noqa: E402
 import subjects  # noqa: E402
 
-USAGE, REFUSED = 2, 4  # These are exit codes of lnc.
+USAGE, REFUSED = 2, 4  # lnc exits with these codes.
 LOGIN_SECONDS = 10  # The node closes a connection that has no user for so long.
 
 

@@ -26,7 +26,7 @@ constexpr std::array<std::string_view, 22> plain_settings{
     "log.format",        "kafka.bind",         "kafka.alone",
     "auth.principals"};
 
-// These keys of an issuer name claims or the node, and nothing of the company.
+// The support file shows the values of these keys of [[auth.issuer]], which hold no secret.
 constexpr std::array<std::string_view, 5> plain_issuer_keys{"audience", "audience_claim",
                                                             "groups_claim", "prefix", "user_claim"};
 
