@@ -101,14 +101,14 @@ void ingestion_actor::take_mirror_request(const control_request& request) {
     return answer_mirror_request({request.from, asked->log, fail(errc::throttled)});
 
   const auto cookie = ++mirrors_.last_cookie;
-  const auto done = carry_out(*slot, *asked, cookie);
+  const auto carried = carry_out(*slot, *asked, cookie);
   // A refused request awaits the commit too, because that ends an earlier deletion.
   slot->acks.push({.to = {.network = reply_address::shard, .ticket = cookie},
                    .batch = batch_number{slot->appender.next_number().value - 1},
                    .needs_commit = true});
   touch(*slot);
-  if (!done)
-    return answer_mirror_request({request.from, asked->log, tl::unexpected{done.error()}});
+  if (!carried)
+    return answer_mirror_request({request.from, asked->log, tl::unexpected{carried.error()}});
   const auto now_ns = home_lane().time().steady_ns();
   const auto age_ns = static_cast<std::uint64_t>(std::max<std::int64_t>(asked->offset, 0));
   mirrors_.requests.add(cookie,
