@@ -273,13 +273,19 @@ void fetch_course::state::take_failure(fetch_broker& broker, const fetch_partiti
   const bool is_first = broker.answers && trouble.cause == mirror_cause::unreachable;
   broker.answers = is_malformed;
   broker.pause.fail(with.site.steady_ns());
-  for (auto* part : asked)
-    if (is_malformed && asked.size() == 1)
-      count_bad_answer(with, *part, trouble);
-    else if (is_malformed)
-      part->bad_answers = std::max(part->bad_answers, 1U);
-  if (is_malformed)
+  if (is_malformed) {
+    for (auto* part : asked) {
+      // The next Fetch needs a valid answer to Metadata first. A source that garbles all answers
+      // thus pauses the copy, and does not stop one topic after the other.
+      part->leader.reset();
+      part->is_checked = false;
+      if (asked.size() == 1)
+        count_bad_answer(with, *part, trouble);
+      else
+        part->bad_answers = std::max(part->bad_answers, 1U);
+    }
     return;
+  }
   ++with.totals.retries;
   for (auto* part : wanted) {
     if (!part->leader || &brokers[part->leader->broker] != &broker)

@@ -27,6 +27,7 @@ struct source_log {
   std::int64_t unreplicated = 0; ///< The member counts the offsets above the high watermark.
   std::int64_t open_from = -1;
   std::int16_t error = 0;
+  bool garbles = false; ///< Each answer to a Fetch that names this log is malformed.
 
   void write(int records) {
     wire::kafka::batch_builder builder{batches.emplace_back(),
@@ -48,12 +49,13 @@ class source final : public mirror_source {
   std::vector<source_transaction> ids;
   std::int32_t sequence = 0;
   bool is_away = false;
+  mirror_cause away_cause = mirror_cause::unreachable;
   std::size_t calls = 0;
 
   mirror_result<source_catalog> catalog(std::span<const std::string>) override {
     ++calls;
     if (is_away)
-      return refusal(mirror_cause::unreachable);
+      return refusal(away_cause);
     return source_catalog{"old", {{"orders", "", {{1, logs[0].epoch}, {1, logs[1].epoch}}}}};
   }
   mirror_results<wire::topic_settings> settings(std::span<const std::string> topics) override {
@@ -117,9 +119,11 @@ class source final : public mirror_source {
       if (std::exchange(fetched_epochs_.at(from.at.partition), epoch) != epoch)
         records.error = 74;
       fetched.partitions.push_back(std::move(records));
+      if (log.garbles)
+        fetched.trouble = refusal(mirror_cause::bad_answer).value();
     }
     if (is_away)
-      fetched = {.broker = 1, .trouble = refusal(mirror_cause::unreachable).value()};
+      fetched = {.broker = 1, .trouble = refusal(away_cause).value()};
     return {fetched};
   }
   void start_produce(std::uint64_t, const source_partition&, std::vector<std::byte>) override {

@@ -129,6 +129,29 @@ TEST_CASE("fetch_course: a wrong checksum stops the topic behind the intact batc
   CHECK(the.course->take_events().size() == 1);
 }
 
+TEST_CASE("fetch_course: a partition whose answers are malformed stops its topic") {
+  story the;
+  the.run();
+  the.there.logs[1].garbles = true;
+  the.run();
+  CHECK(the.here.row().state == mirror_state::stopped);
+  CHECK(the.here.row().trouble.cause == mirror_cause::bad_answer);
+}
+
+TEST_CASE("fetch_course: a source that garbles all answers only pauses the copy") {
+  story the;
+  the.run();
+  the.there.is_away = true;
+  the.there.away_cause = mirror_cause::bad_answer;
+  the.there.logs[0].write(3);
+  the.run(60);
+  CHECK(the.first().progress.trouble.cause == mirror_cause::bad_answer);
+  the.there.is_away = false;
+  the.run();
+  CHECK(the.here.row().state == mirror_state::following);
+  CHECK(the.here.logs[0].end == 3);
+}
+
 TEST_CASE("fetch_course: a gap of compaction stops only a copy that was too long behind") {
   const bool is_late = GENERATE(false, true);
   story the;
