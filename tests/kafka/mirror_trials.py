@@ -35,6 +35,7 @@ FROM_KAFKA = {
     "switched-3.9": Trial(mirror_clients.switched, mirror_kafka.OLDER),
     "leaders": Trial(mirror_clients.with_changing_leaders, brokers=3),
     "flink": Trial(mirror_frameworks.flink),
+    "flink-3.9": Trial(mirror_frameworks.flink, mirror_kafka.OLDER),
     "streams": Trial(mirror_frameworks.streams),
 }
 ALL = (*FROM_KAFKA, SITES)
