@@ -19,6 +19,7 @@ struct source_means {
   client::dialer dial{};
   std::string credentials_dir{};
   std::chrono::milliseconds timeout{10'000}; ///< The limit holds for each request.
+  bool has_targets = false; ///< The operator has listed addresses in `mirror.targets`.
 };
 
 /// Does not block. The source connects when it is asked, and reads the credentials each time.

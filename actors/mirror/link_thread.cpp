@@ -32,7 +32,8 @@ client::connection_options link_options(client::dialer dial, const std::atomic<b
 
 link_thread::link_thread(const wire::mirror_link& link, const link_means& means)
     : shared_(link_checked(means)), means_{ending_with_thread(means.source.dial),
-                                           means.source.credentials_dir, means.source.timeout},
+                                           means.source.credentials_dir, means.source.timeout,
+                                           means.source.has_targets},
       source_(make_kafka_source(link, means_)),
       site_(means.node, *means.view, link_options(ending_with_thread(means.inner), stopped_)) {}
 

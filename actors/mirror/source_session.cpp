@@ -103,20 +103,25 @@ tl::unexpected<wire::mirror_trouble> unanswered(std::string_view what) {
 }
 
 client::outcome<client::kafka::credentials> credentials_of(const std::string& name,
-                                                           const std::string& directory) {
+                                                           const source_means& means) {
   if (name.empty())
     return client::kafka::credentials{};
-  return client::kafka::read_credentials(directory, name);
+  auto login = client::kafka::read_credentials(means.credentials_dir, name);
+  // The creator of a link chooses its addresses, and without authentication any client may do so.
+  if (login && !login->password.empty() && login->brokers.empty() && !means.has_targets)
+    return client::refuse(errc::bad_config,
+                          "a password goes only to addresses that the node's files name: list the "
+                          "source's brokers with the key brokers in " +
+                              name + ".toml, or in mirror.targets");
+  return login;
 }
 
 session::session(const wire::mirror_link& link, const source_means& means)
     : timeout_(means.timeout),
-      pool_(
-          {.dial = means.dial,
-           .login = [name = link.credentials,
-                     directory = means.credentials_dir] { return credentials_of(name, directory); },
-           .timeout = means.timeout,
-           .cluster = link.source_cluster}) {
+      pool_({.dial = means.dial,
+             .login = [name = link.credentials, means] { return credentials_of(name, means); },
+             .timeout = means.timeout,
+             .cluster = link.source_cluster}) {
   for (const auto& each : link.from)
     if (auto address = client::parse_endpoint(each))
       bootstrap_.push_back(*std::move(address));

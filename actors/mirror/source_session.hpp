@@ -39,8 +39,8 @@ inline constexpr std::int32_t any_broker = -1;
 [[nodiscard]] tl::unexpected<wire::mirror_trouble> unanswered(std::string_view what);
 
 /// Reads the link's file. A link without one has neither TLS nor SASL. Blocks.
-[[nodiscard]] client::outcome<client::kafka::credentials>
-credentials_of(const std::string& name, const std::string& directory);
+[[nodiscard]] client::outcome<client::kafka::credentials> credentials_of(const std::string& name,
+                                                                         const source_means& means);
 
 /// The response views the bytes of the exchange.
 template <class Response>

@@ -180,7 +180,7 @@ cluster::mirror_result<cluster_users> read_source_users(const wire::mirror_link&
   // A source that answers Kafka's protocol and then not LWP is no LANCE, rather than unreachable.
   if (const auto reached = from_kafka::session{link, means}.brokers(); !reached)
     return tl::unexpected{reached.error()};
-  const auto login = from_kafka::credentials_of(link.credentials, means.credentials_dir);
+  const auto login = from_kafka::credentials_of(link.credentials, means);
   if (!login)
     return from_kafka::troubled(login.error());
   client::connection_options options;
@@ -190,7 +190,7 @@ cluster::mirror_result<cluster_users> read_source_users(const wire::mirror_link&
       options.servers.push_back(*std::move(address));
   options.connect_timeout = options.request_timeout = means.timeout;
   options.client_id = client::kafka::client_name;
-  options.dial = login->tls ? client::secure_dialer(*login->tls, means.dial) : means.dial;
+  options.dial = client::kafka::dialer_for(*login, means.dial);
   if (login->mechanism != client::kafka::sasl_mechanism::none)
     options.log_in = client::kafka::scram_login(login->user, login->password);
   client::admin server{options};

@@ -329,8 +329,9 @@ void node_actors::spawn_mirrors(const config::config& values) {
   std::string unused; // The start has validated the list.
   mirror_options options;
   options.node = with_.disk.directory->identity().id;
-  options.source.dial =
-      judged_dialer(*tee_reach::parse(values.mirror.targets, unused, "mirror"), &client::dial);
+  const auto reach = *tee_reach::parse(values.mirror.targets, unused, "mirror");
+  options.source.dial = judged_dialer(reach, &client::dial);
+  options.source.has_targets = reach.listed();
   options.source.credentials_dir = values.mirror.credentials_dir;
   options.source.timeout = std::chrono::milliseconds{values.mirror.timeout_ms};
   options.fetch_bytes = static_cast<std::uint32_t>(values.mirror.fetch_bytes);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
+#include <charconv>
 #include <utility>
 
 #include <toml++/toml.h>
@@ -44,6 +46,61 @@ std::optional<sasl_mechanism> mechanism_named(std::string_view name) {
   return std::nullopt;
 }
 
+std::string lower_case_host(std::string_view host) {
+  std::string lower{host};
+  for (auto& each : lower)
+    each = static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
+  return lower;
+}
+
+std::optional<endpoint> broker_pattern_in(std::string_view text) {
+  const bool is_ipv6 = text.starts_with('[');
+  const auto host_end = text.find(is_ipv6 ? ']' : ':');
+  if (is_ipv6 && host_end == std::string_view::npos)
+    return std::nullopt;
+  endpoint pattern{
+      lower_case_host(is_ipv6 ? text.substr(1, host_end - 1) : text.substr(0, host_end)), 0};
+  if (pattern.host.empty() || pattern.host.find_first_not_of(
+                                  "abcdefghijklmnopqrstuvwxyz0123456789-_.:*") != std::string::npos)
+    return std::nullopt;
+  const auto port = text.substr(pattern.host.size() + (is_ipv6 ? 2U : 0U));
+  if (port.empty())
+    return pattern;
+  const auto* const end = port.data() + port.size();
+  if (port.front() != ':' || std::from_chars(port.data() + 1, end, pattern.port).ptr != end ||
+      pattern.port == 0)
+    return std::nullopt;
+  return pattern;
+}
+
+// Returns an empty list if an element is invalid.
+std::vector<endpoint> broker_patterns_in(std::string_view list) {
+  constexpr std::string_view separators = ", ";
+  std::vector<endpoint> patterns;
+  for (auto begin = list.find_first_not_of(separators); begin != std::string_view::npos;) {
+    const auto end = list.find_first_of(separators, begin);
+    auto pattern = broker_pattern_in(list.substr(begin, end - begin));
+    if (!pattern)
+      return {};
+    patterns.push_back(*std::move(pattern));
+    begin = list.find_first_not_of(separators, end);
+  }
+  return patterns;
+}
+
+// With as many dots on both sides, no `*` can stand for one. A pattern for addresses must not fit a
+// name: `10.1.*.*` is not meant for the owner of the domain in `10.1.example.com`.
+bool broker_fits(const endpoint& pattern, const endpoint& where) {
+  const auto is_numeric = [](const std::string& text) {
+    return text.find_first_not_of("0123456789.*") == std::string::npos;
+  };
+  const auto host = lower_case_host(where.host);
+  return (pattern.port == 0 || pattern.port == where.port) &&
+         std::ranges::count(pattern.host, '.') == std::ranges::count(host, '.') &&
+         (!is_numeric(pattern.host) || is_numeric(host)) &&
+         wire::matches_patterns({&pattern.host, 1}, host);
+}
+
 outcome<> check_complete(const credentials& read) {
   const bool logs_in = read.mechanism != sasl_mechanism::none;
   if (logs_in && (read.user.empty() || read.password.empty()))
@@ -69,15 +126,17 @@ outcome<credentials> parse_credentials(std::string_view text, const std::string&
   credentials read;
   tls_options tls;
   std::string mechanism;
+  std::string brokers;
   std::optional<bool> wants_tls;
-  const std::array<std::pair<std::string_view, std::string*>, 7> texts{
+  const std::array<std::pair<std::string_view, std::string*>, 8> texts{
       {{"mechanism", &mechanism},
        {"user", &read.user},
        {"password", &read.password},
        {"ca", &tls.ca},
        {"cert", &tls.cert},
        {"key", &tls.key},
-       {"server_name", &tls.server_name}}};
+       {"server_name", &tls.server_name},
+       {"brokers", &brokers}}};
   for (const auto& [key, node] : *table) {
     const std::string name{key.str()};
     const std::size_t line = node.source().begin.line;
@@ -90,15 +149,19 @@ outcome<credentials> parse_credentials(std::string_view text, const std::string&
     const auto* const known =
         std::ranges::find_if(texts, [&](const auto& each) { return each.first == name; });
     if (known == texts.end()) // A misplaced password may stand here, so the error omits the key.
-      return flaw_in_line(line, "the keys are mechanism, user, password, tls, ca, cert, key and "
-                                "server_name");
+      return flaw_in_line(line, "the keys are mechanism, user, password, tls, ca, cert, key, "
+                                "server_name and brokers");
     auto value = node.value_exact<std::string>();
     if (!value || value->empty() || value->find('\0') != std::string::npos)
       return flaw_in_line(line, "the key " + name + " needs a text in quotes");
     if (name == "mechanism" && !mechanism_named(*value))
       return flaw_in_line(line, "the key mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+    if (name == "brokers" && broker_patterns_in(*value).empty())
+      return flaw_in_line(line, "the key brokers is a list of HOST or HOST:PORT, such as "
+                                "kafka-*.example.com:9092,10.1.*.*");
     *known->second = *std::move(value);
   }
+  read.brokers = broker_patterns_in(brokers);
   read.mechanism = mechanism_named(mechanism).value_or(sasl_mechanism::none);
   bool implies_tls = !tls.server_name.empty();
   for (auto* path : {&tls.ca, &tls.cert, &tls.key}) {
@@ -130,6 +193,18 @@ outcome<credentials> read_credentials(const std::string& directory, const std::s
   if (!read)
     read.error().sentence.insert(0, path + ": ");
   return read;
+}
+
+dialer dialer_for(const credentials& login, const dialer& plain) {
+  return [brokers = login.brokers, dial = login.tls ? secure_dialer(*login.tls, plain) : plain](
+             const endpoint& where, deadline until) -> outcome<std::unique_ptr<transport>> {
+    const auto fits = [&](const endpoint& each) { return broker_fits(each, where); };
+    if (!brokers.empty() && std::ranges::none_of(brokers, fits))
+      return refuse(errc::bad_config,
+                    "the key brokers of the credentials does not list this address",
+                    to_text(where));
+    return dial(where, until);
+  };
 }
 
 } // namespace lance::client::kafka

@@ -6,7 +6,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "client/net/connector.hpp"
 #include "client/net/failure.hpp"
 #include "client/net/secure_transport.hpp"
 
@@ -21,14 +23,20 @@ struct credentials {
   std::string user{};
   std::string password{};
   std::optional<tls_options> tls{};
+  /// The credentials are for these addresses, or for any if the list is empty. In a host `*` stands
+  /// for any text without a dot, and the port 0 stands for any port.
+  std::vector<endpoint> brokers{};
 };
 
-/// The keys are `mechanism`, `user`, `password`, `tls`, `ca`, `cert`, `key` and `server_name`.
-/// Relative paths begin at `directory`. Errors: bad_config, with the key and the line.
+/// The keys are `mechanism`, `user`, `password`, `tls`, `ca`, `cert`, `key`, `server_name` and
+/// `brokers`. Relative paths begin at `directory`. Errors: bad_config, with the key and the line.
 [[nodiscard]] outcome<credentials> parse_credentials(std::string_view text,
                                                      const std::string& directory);
 /// Reads at most 64 KiB. Blocks. Errors: bad_config.
 [[nodiscard]] outcome<credentials> read_credentials(const std::string& directory,
                                                     const std::string& name);
+/// Returns a dialer that adds the credentials' TLS. The dialer refuses an address that the
+/// credentials are not for with bad_config, before it connects.
+[[nodiscard]] dialer dialer_for(const credentials& login, const dialer& plain);
 
 } // namespace lance::client::kafka

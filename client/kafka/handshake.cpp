@@ -135,7 +135,7 @@ class handshake {
 
 outcome<opened_line> open_line(const endpoint& where, const credentials& login, const dialer& plain,
                                deadline until, std::chrono::milliseconds timeout) {
-  auto stream = login.tls ? secure_dialer(*login.tls, plain)(where, until) : plain(where, until);
+  auto stream = dialer_for(login, plain)(where, until);
   if (!stream)
     return tl::unexpected{stream.error()};
   auto line = std::make_unique<broker_line>(std::move(*stream), where, timeout);

@@ -35,6 +35,10 @@ TEST_CASE("kafka credentials: an error names the flaw and never a value") {
       {"password = \"hunter2\"", "need the key mechanism"},
       {"mechanism = \"PLAIN\"\npassword = \"hunter2\"", "needs the keys user and password"},
       {"key = \"hunter2\"", "need each other"},
+      {"brokers = \"hunter2:0\"", "the key brokers is a list"},
+      {"brokers = \"a,[hunter2\"", "the key brokers is a list"},
+      {"brokers = \"!hunter2\"", "the key brokers is a list"},
+      {"brokers = \",\"", "the key brokers is a list"},
       {"tls = false\nca = \"hunter2\"", "tls = false excludes"},
       {"\n" + std::string(5000, 'a'), "line 2: a line has at most"}};
   for (const auto& each : cases) {
@@ -43,6 +47,26 @@ TEST_CASE("kafka credentials: an error names the flaw and never a value") {
     CHECK(read.error().code == errc::bad_config);
     CHECK_THAT(read.error().sentence, Catch::Contains(each.second) && !Catch::Contains("hunter2"));
   }
+}
+
+TEST_CASE("kafka credentials: only the listed brokers are dialled") {
+  const auto login =
+      parse_credentials("brokers = 'Kafka-*.example.com:9092, 10.1.*.*,[::1]:7'", "/d");
+  REQUIRE(login);
+  const auto dial =
+      dialer_for(*login, [](const endpoint&, deadline) -> outcome<std::unique_ptr<transport>> {
+        return refuse(errc::closed, "the test's dialer connects to nothing");
+      });
+  const auto is_dialled = [&](const char* host, std::uint16_t port) {
+    return dial({host, port}, deadline::never()).error().code == errc::closed;
+  };
+  CHECK(is_dialled("kafka-1.EXAMPLE.com", 9092));
+  CHECK(is_dialled("10.1.2.3", 1));
+  CHECK(is_dialled("::1", 7));
+  CHECK_FALSE(is_dialled("kafka-1.example.com", 9093));
+  CHECK_FALSE(is_dialled("kafka-1.other.example.com", 9092));
+  CHECK_FALSE(is_dialled("10.1.example.com", 1));
+  CHECK_FALSE(is_dialled("10.2.2.3", 1));
 }
 
 TEST_CASE("kafka credentials: a name is no path, and needs a directory") {
