@@ -67,7 +67,8 @@ mirror_result<> missing_drop_repeated(std::vector<fetched_batch>& batches, mirro
 }
 
 // Below the fork the log has each batch, so only those are missing that the fail-over has aborted.
-// Where retention or compaction has removed a batch here, the row's list of aborts decides.
+// Where retention or compaction has removed a batch here, the row's list of aborts decides. A list
+// that was cut at its bound proves nothing, so the batch then counts as missing.
 mirror_result<> missing_drop_kept(std::vector<fetched_batch>& batches, mirror_site& site,
                                   const wire::mirror_topic& row, std::uint32_t partition,
                                   log_id log, std::int64_t fork, const site_extent& extent) {
@@ -96,6 +97,8 @@ mirror_result<> missing_drop_kept(std::vector<fetched_batch>& batches, mirror_si
       return false;
     if (const auto known = aborted_here.find(each.head.base_offset); known != aborted_here.end())
       return !known->second;
+    if (row.aborted_count > row.aborted.size())
+      return false;
     return std::ranges::none_of(row.aborted, [&](const wire::mirror_open_transaction& open) {
       return open.partition == partition && open.producer == each.head.producer &&
              open.first_offset <= each.head.base_offset;
@@ -131,9 +134,11 @@ mirror_result<wire::missing_page> find_missing(const wire::ask_mirror_request& a
   if (asked.partition >= there->partitions.size())
     return wire::missing_page{.next = 0, .end = 0};
   const auto start = source.offsets({&at, 1}, source_position::start, 0).front();
+  const auto end = source.offsets({&at, 1}, source_position::watermark, 0).front();
   const auto stable = source.offsets({&at, 1}, source_position::stable, 0).front();
-  if (!start || !stable)
-    return tl::unexpected{start ? stable.error() : start.error()};
+  for (const auto* each : {&start, &end, &stable})
+    if (!*each)
+      return tl::unexpected{each->error()};
 
   const auto place = fork_of_partition(*row, asked.partition);
   // After a recopy `parted` is about the former topic. Otherwise a truncation has set it.
@@ -142,10 +147,13 @@ mirror_result<wire::missing_page> find_missing(const wire::ask_mirror_request& a
                         : place.fork;
   const auto first = place.stable < 0 ? fork : std::min(fork, place.stable);
   wire::missing_page page{.next = std::max({asked.from, first, *start}),
-                          .end = place.return_base < 0 ? *stable
-                                                       : std::min(*stable, place.return_base)};
+                          .end = place.return_base < 0 ? *end : std::min(*end, place.return_base)};
   if (page.next >= page.end)
     return wire::missing_page{.next = page.end, .end = page.end};
+  // Acknowledged records may lie behind an open transaction. The page then stays below its end, so
+  // that the operator does not take the list for complete.
+  if (page.next >= *stable)
+    return page;
   auto batches = read_source_batches(source, *there, asked.partition, page.next,
                                      {0, missing_page_bytes, missing_page_bytes, true});
   if (!batches)

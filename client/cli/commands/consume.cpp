@@ -382,42 +382,10 @@ void add_options(CLI::App& command, consume_options& options) {
       ->excludes("--raw");
 }
 
-void add_decode_options(CLI::App& command, consume_options& options,
-                        schemas::registry_options& registry) {
-  command
-      .add_flag("--decode", options.decode,
-                "print and search Avro, Protobuf and JSON Schema as JSON; needs --registry")
-      ->excludes("--hex", "--raw");
-  const auto add = [&](const char* flag, std::string& into, const char* variable, const char* type,
-                       const char* help) {
-    command.add_option(flag, into, help)->envname(variable)->type_name(type);
-  };
-  add("--registry", registry.url, "LANCE_REGISTRY_URL", "URL", "address of the schema registry");
-  add("--registry-user", registry.user, "LANCE_REGISTRY_USER", "NAME", "user of the registry");
-  add("--registry-password-file", registry.password_file, "LANCE_REGISTRY_PASSWORD_FILE", "FILE",
-      "file with the password of --registry-user");
-  add("--registry-ca", registry.ca_file, "LANCE_REGISTRY_CA", "FILE",
-      "CA certificates of the registry (PEM); default: those of the system");
-}
-
 exit_code consume_records(context& shared, const consume_options& options) {
   if (!options.group.empty())
     return consume_in_group(shared, options);
   return consume_command{shared, options}.run();
-}
-
-exit_code consume_decoded(context& shared, consume_options options,
-                          const schemas::registry_options& registry) {
-  if (registry.url.empty())
-    return shared.wrong_usage("--decode needs the address of a schema registry: --registry URL");
-  if (!runtime::is_base_url(registry.url))
-    return shared.wrong_usage("--registry " + std::string{runtime::base_url_rule});
-  if (registry.user.empty() != registry.password_file.empty())
-    return shared.wrong_usage("--registry-user and --registry-password-file need each other");
-  consume_decoder decoder{shared, registry,
-                          shared.json || options.format || !options.filter.takes_all()};
-  options.decoder = &decoder;
-  return decoder.finish(consume_records(shared, options));
 }
 
 // The members join the object whose line ends the text. The line keeps the record's own bytes.
@@ -435,6 +403,38 @@ void append_decoded_members(std::string& to, std::string_view name,
 }
 
 } // namespace
+
+void add_decode_options(CLI::App& command, const char* flag_help, bool& decode,
+                        schemas::registry_options& registry) {
+  command.add_flag("--decode", decode, flag_help)->excludes("--hex", "--raw");
+  const auto add = [&](const char* flag, std::string& into, const char* variable, const char* type,
+                       const char* help) {
+    command.add_option(flag, into, help)->envname(variable)->type_name(type);
+  };
+  add("--registry", registry.url, "LANCE_REGISTRY_URL", "URL", "address of the schema registry");
+  add("--registry-user", registry.user, "LANCE_REGISTRY_USER", "NAME", "user of the registry");
+  add("--registry-password-file", registry.password_file, "LANCE_REGISTRY_PASSWORD_FILE", "FILE",
+      "file with the password of --registry-user");
+  add("--registry-ca", registry.ca_file, "LANCE_REGISTRY_CA", "FILE",
+      "CA certificates of the registry (PEM); default: those of the system");
+}
+
+exit_code with_decoder(context& shared, consume_options options,
+                       const schemas::registry_options& registry,
+                       const std::function<exit_code(const consume_options&)>& print) {
+  if (!options.decode)
+    return print(options);
+  if (registry.url.empty())
+    return shared.wrong_usage("--decode needs the address of a schema registry: --registry URL");
+  if (!runtime::is_base_url(registry.url))
+    return shared.wrong_usage("--registry " + std::string{runtime::base_url_rule});
+  if (registry.user.empty() != registry.password_file.empty())
+    return shared.wrong_usage("--registry-user and --registry-password-file need each other");
+  consume_decoder decoder{shared, registry,
+                          shared.json || options.format || !options.filter.takes_all()};
+  options.decoder = &decoder;
+  return decoder.finish(print(options));
+}
 
 void append_record(std::string& to, const context& shared, const consume_options& options,
                    std::uint32_t partition, const record& one, const decoded_record& decoded,
@@ -513,7 +513,9 @@ void add_consume(CLI::App& app, context& shared) {
   auto options = std::make_shared<consume_options>();
   add_options(*command, *options);
   auto registry = std::make_shared<schemas::registry_options>();
-  add_decode_options(*command, *options, *registry);
+  add_decode_options(*command,
+                     "print and search Avro, Protobuf and JSON Schema as JSON; needs --registry",
+                     options->decode, *registry);
   command->callback([&shared, options, registry] {
     shared.action = [&shared, options, registry] {
       if (shared.json && (options->hex || options->raw))
@@ -527,8 +529,9 @@ void add_consume(CLI::App& app, context& shared) {
           return shared.wrong_usage("--format: " + format.error().sentence);
         options->format = std::move(*format);
       }
-      return options->decode ? consume_decoded(shared, *options, *registry)
-                             : consume_records(shared, *options);
+      return with_decoder(shared, *options, *registry, [&](const consume_options& complete) {
+        return consume_records(shared, complete);
+      });
     };
   });
 }

@@ -18,6 +18,14 @@
 #include "client/records/decoded_record.hpp"
 #include "client/records/record_filter.hpp"
 
+namespace CLI {
+class App;
+}
+
+namespace lance::client::schemas {
+struct registry_options;
+}
+
 namespace lance::client::cli {
 
 class consume_decoder;
@@ -52,6 +60,14 @@ inline constexpr std::chrono::milliseconds consume_slice{200};
 void append_record(std::string& to, const context& shared, const consume_options& options,
                    std::uint32_t partition, const record& one, const decoded_record& decoded,
                    const std::function<void()>& drain);
+
+/// Adds --decode with this help, and the options of the registry. The command has --hex and --raw.
+void add_decode_options(CLI::App& command, const char* flag_help, bool& decode,
+                        schemas::registry_options& registry);
+/// Calls `print` with options that have a decoder if they ask for one, and returns the exit code.
+[[nodiscard]] exit_code with_decoder(context& shared, consume_options options,
+                                     const schemas::registry_options& registry,
+                                     const std::function<exit_code(const consume_options&)>& print);
 
 /// A topic may have more partitions than a shell lets a program have connections by default.
 void allow_connections(std::size_t count);

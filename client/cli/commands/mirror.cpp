@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "client/cli/commands/commands.hpp"
+#include "client/cli/commands/consume.hpp"
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/losses.hpp"
@@ -362,6 +363,8 @@ void add_mirror_missing(CLI::App& mirror, context& shared) {
   command->add_flag("--hex", options->hex, "print values as hexadecimal digits");
   command->add_flag("--raw", options->raw, "print values without line ends")
       ->excludes("--hex", "--format");
+  add_decode_options(*command, "print Avro, Protobuf and JSON Schema as JSON; needs --registry",
+                     options->decode, options->registry);
   on_mirror_command(*command, shared,
                     [&shared, options] { return print_missing(shared, *options); });
 }

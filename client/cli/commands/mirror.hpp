@@ -11,6 +11,7 @@
 
 #include "client/admin/mirrors.hpp"
 #include "client/cli/output/context.hpp"
+#include "client/schemas/registry.hpp"
 
 namespace lance::client::cli {
 
@@ -33,6 +34,8 @@ struct missing_options {
   std::optional<std::string> format;
   bool hex = false;
   bool raw = false;
+  bool decode = false;
+  schemas::registry_options registry;
 };
 
 // The next functions are in mirror_status.cpp.

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "client/cli/commands/consume.hpp"
+#include "client/cli/commands/consume_decoder.hpp"
 #include "client/cli/commands/mirror.hpp"
 #include "client/records/record_batch_walker.hpp"
 
@@ -31,6 +32,8 @@ class missing_printer {
       if (partition == options_.partition.value_or(partition))
         if (const auto printed = print_partition(partition); !printed)
           return shared_.give_up(printed.error());
+    if (is_incomplete_)
+      return exit_code::unavailable;
     if (printed_ == 0 && wants_more())
       shared_.notice("no committed record of the source is missing");
     return exit_code::done;
@@ -39,7 +42,7 @@ class missing_printer {
  private:
   [[nodiscard]] bool wants_more() const {
     return printed_ < options_.count.value_or(std::numeric_limits<std::uint64_t>::max()) &&
-           shared_.io.out.good();
+           shared_.io.out.good() && !registry_failed_;
   }
 
   // The first page sets the end, because a producer may still write to the source.
@@ -60,10 +63,15 @@ class missing_printer {
         asked.from = page->next;
         stuck_until = deadline::after(shared_.patience());
       } else if (page->next < end) {
-        if (stuck_until.passed())
-          return refuse(errc::timed_out, "the source sends no records of partition " +
-                                             std::to_string(partition) + " from offset " +
-                                             std::to_string(asked.from));
+        // A transaction often spans all partitions, so the command waits only at the first one.
+        if (is_incomplete_ || stuck_until.passed()) {
+          is_incomplete_ = true;
+          shared_.complain("partition " + std::to_string(partition) +
+                           " is not printed from offset " + std::to_string(page->next) +
+                           " on, because a transaction is open at the source: repeat the command "
+                           "when it has ended");
+          break;
+        }
         std::this_thread::sleep_for(consume_slice);
       }
       if (page->next >= end)
@@ -111,7 +119,15 @@ class missing_printer {
       const auto one = walker_.next();
       if (!one || !*one)
         return one.has_value();
-      append_record(out.buffer(), shared_, style_, partition, **one, {}, drain);
+      const auto decoded =
+          style_.decoder != nullptr ? style_.decoder->decode(**one) : decoded_record{};
+      if (!decoded) {
+        registry_failed_ = true;
+        break;
+      }
+      if (style_.decoder != nullptr)
+        style_.decoder->report(partition, **one, *decoded);
+      append_record(out.buffer(), shared_, style_, partition, **one, *decoded, drain);
       out.settle();
     }
     return true;
@@ -123,6 +139,8 @@ class missing_printer {
   admin server_;
   record_batch_walker walker_;
   std::uint64_t printed_ = 0;
+  bool is_incomplete_ = false;
+  bool registry_failed_ = false; ///< The decoder reports the failure at the end.
 };
 
 } // namespace
@@ -134,6 +152,7 @@ exit_code print_missing(context& shared, const missing_options& options) {
   style.topic = options.topic;
   style.hex = options.hex;
   style.raw = options.raw;
+  style.decode = options.decode;
   if (options.format) {
     auto format =
         record_format::parse(*options.format, {options.hex, shared.io.output_is_terminal()});
@@ -141,7 +160,10 @@ exit_code print_missing(context& shared, const missing_options& options) {
       return shared.wrong_usage("--format: " + format.error().sentence);
     style.format = std::move(*format);
   }
-  return missing_printer{shared, options, std::move(style)}.run();
+  return with_decoder(shared, std::move(style), options.registry,
+                      [&](const consume_options& complete) {
+                        return missing_printer{shared, options, complete}.run();
+                      });
 }
 
 } // namespace lance::client::cli
