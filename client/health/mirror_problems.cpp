@@ -50,7 +50,7 @@ class link_advisor {
     auto trouble = status_.facts.trouble;
     std::string topic;
     for (const auto* each : topics_) {
-      if (!each->row.is_fetched() || each->row.trouble.is_set() || !each->trouble.is_set())
+      if (!each->row.is_fetched() || !each->trouble.is_set() || each->trouble == each->row.trouble)
         continue;
       made.topics.names.push_back(each->row.name);
       if (!trouble.is_set()) {

@@ -101,6 +101,7 @@ wire::mirror_topic_status mirror_reports::status_of(const wire::mirror_topic& ro
                                                     const metadata& topics, bool partitions,
                                                     std::uint64_t now_ns) const {
   wire::mirror_topic_status status{.row = row, .trouble = row.trouble};
+  wire::mirror_trouble of_partition;
   if (!partitions)
     status.row.partitions.clear();
   const auto* known = row.deleted ? nullptr : topics.find(row.name);
@@ -133,11 +134,15 @@ wire::mirror_topic_status mirror_reports::status_of(const wire::mirror_topic& ro
     // A partition that was added after the fork has nothing of the source.
     if (!row.is_forked() || partition == 0 || partition < row.partitions.size())
       status.complete_ms = std::min(status.complete_ms, progress.complete_ms);
-    if (!status.trouble.is_set())
-      status.trouble = progress.trouble;
+    if (!of_partition.is_set())
+      of_partition = progress.trouble;
     if (partitions)
       status.partitions.push_back(std::move(progress));
   }
+  // Only a fetched topic has troubles of partitions. The trouble in its row is that of a failed
+  // operation, and stays until the next one, so it must not hide why the copy waits now.
+  if (of_partition.is_set())
+    status.trouble = std::move(of_partition);
   if (has_lag)
     status.lag = lag;
   return status;

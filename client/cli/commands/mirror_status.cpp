@@ -100,10 +100,13 @@ watch_mirrors(context& shared, admin& server, const wire::describe_mirrors_reque
 
 void complain_of_mirror(const context& shared, const wire::mirror_topic_status& topic) {
   const auto state = "topic '" + topic.row.name + "' is " + show_mirror_state(topic.row);
-  if (!topic.trouble.is_set())
+  // The row says why an operation has failed, or why the topic is stopped.
+  const auto& row = topic.row;
+  const auto& why = row.trouble.is_set() ? row.trouble : topic.trouble;
+  if (!why.is_set())
     return shared.complain(printable_in_line(state));
-  shared.complain(printable_in_line(state + ": " + mirror_trouble_text(topic.trouble)));
-  shared.complain(printable_in_line("  " + mirror_topic_remedy(topic)));
+  shared.complain(printable_in_line(state + ": " + mirror_trouble_text(why)));
+  shared.complain(printable_in_line("  " + wire::mirror_remedy(why.cause, row.link, row.name)));
 }
 
 exit_code show_mirror_status(context& shared, const mirror_options& options) {

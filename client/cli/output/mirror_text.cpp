@@ -95,10 +95,15 @@ std::string mirror_remarks(const wire::mirror_topic_status& topic) {
   const auto say = [&](const std::string& remark) {
     text += printable_in_line(row.name + ": " + remark) + "\n";
   };
-  if (topic.trouble.is_set()) {
-    say(mirror_trouble_text(topic.trouble));
-    text += "  " + printable_in_line(mirror_topic_remedy(topic)) + "\n";
-  }
+  const auto explain = [&](const char* label, const wire::mirror_trouble& trouble) {
+    say(label + mirror_trouble_text(trouble));
+    text += "  " + printable_in_line(wire::mirror_remedy(trouble.cause, row.link, row.name)) + "\n";
+  };
+  const bool has_failed = row.trouble.is_set() && (row.is_fetched() || row.is_forked());
+  if (topic.trouble.is_set() && (!has_failed || topic.trouble != row.trouble))
+    explain("", topic.trouble);
+  if (has_failed)
+    explain("the last operation failed with ", row.trouble);
   for (const auto& gap : row.gaps)
     say("the source deleted offsets " + std::to_string(gap.from) + " to " +
         std::to_string(gap.to - 1) + " of partition " + std::to_string(gap.partition) +

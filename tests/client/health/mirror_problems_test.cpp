@@ -72,6 +72,8 @@ TEST_CASE("mirror problems: a failed cut-over is no trouble of the source") {
   CHECK(mirror_kinds(list) == "mirror_source ");
   list.topics[0].row.trouble = list.topics[0].trouble;
   CHECK(mirror_kinds(list).empty());
+  list.topics[0].trouble = {wire::mirror_cause::not_authorized, "no Read"};
+  CHECK(mirror_kinds(list) == "mirror_source ");
 }
 
 TEST_CASE("mirror problems: a gap is named for a day") {
