@@ -274,10 +274,11 @@ mirror_result<std::vector<std::string>> coordinators::groups() {
   const auto listed = ask_all_brokers<protocol::list_groups_response>(
       source_, protocol::list_groups_request{}, "ListGroups",
       [&](std::int32_t, const protocol::list_groups_response& response) -> mirror_result<> {
+        // A name that is too long stays so, because the callers report the names that are invalid.
         for (const auto& each : response.groups)
-          if (!each.group_id.empty() && each.group_id.size() <= source_group_bytes_max &&
-              each.protocol_type != "share" && each.protocol_type != "connect")
-            names.emplace(each.group_id);
+          if (!each.group_id.empty() && each.protocol_type != "share" &&
+              each.protocol_type != "connect")
+            names.emplace(each.group_id.substr(0, source_group_bytes_max + 1));
         if (names.size() > listed_elements_max)
           return troubled(mirror_cause::bad_answer, "the source lists over 1,000,000 groups");
         return {};

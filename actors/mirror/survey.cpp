@@ -8,7 +8,10 @@
 #include "cluster/mirror/catalog_acls.hpp"
 #include "cluster/mirror/catalog_settings.hpp"
 #include "cluster/mirror/catalog_topics.hpp"
+#include "cluster/mirror/takeover_source.hpp"
 #include "cluster/security/acl_flaws.hpp"
+#include "wire/group_commands.hpp"
+#include "wire/kafka/error_code.hpp"
 
 namespace lance::actors::from_kafka {
 
@@ -55,6 +58,7 @@ class surveyor {
     survey_users();
     survey_sizes();
     survey_rights();
+    survey_transactions();
     for (const auto& [name, why] : refused_)
       note("topic " + name, why);
     survey_settings();
@@ -84,6 +88,7 @@ class surveyor {
   }
 
   void select_topics(const cluster::source_catalog& catalog) {
+    bool lacks_epochs = false;
     for (const auto& topic : catalog.topics) {
       if (!wire::matches_patterns(link_.topics, topic.name))
         continue;
@@ -96,9 +101,13 @@ class surveyor {
         refused_.emplace_back(topic.name, std::move(why));
         continue;
       }
+      lacks_epochs = lacks_epochs || cluster::lacks_epochs(topic);
       names_.push_back(topic.name);
       found_.topics.push_back({topic.name, static_cast<std::uint32_t>(topic.partitions.size())});
     }
+    if (lacks_epochs)
+      remark("source", "the source tells no leader epochs, as a LANCE behind one address does, so "
+                       "a cut-over needs stopped producers and --fence none");
     if (names_.empty() && refused_.empty())
       remark("topics", "no topic matches; the source lists only topics on which the credentials "
                        "have the right Describe");
@@ -110,9 +119,17 @@ class surveyor {
     const auto groups = coordinators{source_}.groups();
     if (!groups)
       return note("groups", groups.error());
-    for (const auto& each : *groups)
-      if (wire::matches_patterns(link_.groups, each))
+    for (const auto& each : *groups) {
+      if (!wire::matches_patterns(link_.groups, each))
+        continue;
+      if (wire::valid_group_name(each))
         ++found_.groups;
+      else
+        remark("group " + each, "the name is not valid here, so the group is not copied");
+    }
+    if (found_.groups == 0)
+      remark("groups", "no group matches; the source lists only groups on which the credentials "
+                       "have the right Describe");
   }
 
   void survey_acls() {
@@ -149,6 +166,9 @@ class surveyor {
       remark("acls", "ACLs on the cluster, on users and on delegation tokens are not copied: the "
                      "source has " +
                          std::to_string(others));
+    if (const auto touched = own_topics_under(copied.acls); !touched.empty())
+      remark("acls", "copied ACLs also apply to topics that the link does not copy: " +
+                         some_names(touched));
     std::set<std::string> flaws;
     for (const auto& each : copied.acls) {
       if (auto flaw = cluster::why_never_matches(each);
@@ -161,6 +181,26 @@ class surveyor {
     }
     for (const auto& each : flaws)
       remark("acls", each);
+  }
+
+  [[nodiscard]] std::vector<std::string>
+  own_topics_under(const std::vector<wire::acl>& acls) const {
+    auto others = own_topics_;
+    for (const auto& name : names_)
+      others.erase(name);
+    std::vector<std::string> touched;
+    for (const auto& each : acls) {
+      if (each.resource != wire::acl_resource::topic)
+        continue;
+      const bool is_prefix = each.pattern == wire::acl_pattern::prefixed;
+      const bool is_any = !is_prefix && each.name == "*";
+      for (auto at = is_any ? others.begin() : others.lower_bound(each.name);
+           at != others.end() &&
+           (is_any || (is_prefix ? at->starts_with(each.name) : *at == each.name));
+           at = others.erase(at))
+        touched.push_back(*at);
+    }
+    return touched;
   }
 
   void survey_users() {
@@ -222,10 +262,12 @@ class surveyor {
       return remark("sizes", "the free space here is unknown: " + storage.error().sentence);
     const auto needed = static_cast<std::uint64_t>(std::min(total * replicas_ / nodes_, 1e18));
     if (needed > storage->free_bytes)
-      note("sizes", {mirror_cause::disk_full,
-                     "each node needs about " + client::show_bytes(needed) + ", and this one has " +
-                         client::show_bytes(storage->free_bytes) +
-                         " free: add disk space, or leave history out with --since"});
+      note("sizes",
+           {mirror_cause::disk_full,
+            "each node needs about " + client::show_bytes(needed) + ", and this one has " +
+                client::show_bytes(storage->free_bytes) +
+                (link_.since_ms > 0 ? " free; the sizes include the records before --since"
+                                    : " free: add disk space, or leave history out with --since")});
   }
 
   void survey_rights() {
@@ -250,6 +292,21 @@ class surveyor {
       remark("rights", "the fence of a cut-over needs Alter on the cluster");
     if (!source_.pool().offers(protocol::list_transactions_request::api))
       remark("source", "a cut-over needs ListTransactions, which Kafka has from version 3.0 on");
+  }
+
+  // ListTransactions leaves out the ids that the credentials may not see, and reports no error. A
+  // broker checks the right before it looks an id up, so any id shows whether the right is general.
+  void survey_transactions() {
+    const auto asked =
+        exchange_of(protocol::describe_transactions_request{{"lance-mirror-survey"}});
+    source_.ask_any(asked);
+    const auto told = decoded<protocol::describe_transactions_response>(*asked);
+    if (told && !told->transaction_states.empty() &&
+        static_cast<protocol::error_code>(told->transaction_states.front().error_code) ==
+            protocol::error_code::transactional_id_authorization_failed)
+      remark("rights",
+             "the credentials lack Describe on all transactional ids: a cut-over stores only the "
+             "outcomes of those that they may describe, and a restored Flink job needs its own");
   }
 
   void survey_settings() {

@@ -133,7 +133,12 @@ void takeover_round::cut_over(std::vector<takeover_topic>& topics) {
     topic.there = find_source_topic(catalog, topic.row);
   look(topics);
   for (auto& topic : topics) {
-    const auto done = topic.there.and_then([&](const source_topic* there) {
+    const auto done = topic.there.and_then([&](const source_topic* there) -> mirror_result<> {
+      if (topic.row.order.fence && lacks_epochs(*there))
+        return tl::unexpected{wire::mirror_trouble{
+            wire::mirror_cause::no_fence,
+            "the source tells no leader epochs, as a LANCE behind one address does, so no fence is "
+            "certain: stop its producers, and use --fence none"}};
       switch (topic.row.step) {
       case mirror_step::quieting:
         return quiet(topic, *there);

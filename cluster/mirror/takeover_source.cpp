@@ -98,7 +98,8 @@ offsets_by_topic source_offsets_of(mirror_source& source, source_topics topics,
 }
 
 offsets_by_topic source_ends_of(mirror_source& source, source_topics topics) {
-  if (topics.empty() || runtime::planted(runtime::plant::mirror_watermark_as_end))
+  if (std::ranges::all_of(topics, [](const auto* each) { return lacks_epochs(*each); }) ||
+      runtime::planted(runtime::plant::mirror_watermark_as_end))
     return source_offsets_of(source, topics, source_position::watermark);
   std::vector<source_epoch> epochs;
   for (const auto* topic : topics)
@@ -187,6 +188,11 @@ imports_of(const std::vector<source_transaction>& transactions) {
         {each.id, each.producer, each.epoch, committed || aborted, committed, each.timeout_ms});
   }
   return imports;
+}
+
+bool lacks_epochs(const source_topic& topic) noexcept {
+  return std::ranges::all_of(topic.partitions,
+                             [](const source_leader& each) { return each.epoch < 0; });
 }
 
 } // namespace lance::cluster

@@ -47,4 +47,9 @@ using source_sequences = std::map<std::pair<std::int64_t, std::uint32_t>, std::i
 [[nodiscard]] std::vector<wire::imported_transaction>
 imports_of(const std::vector<source_transaction>& transactions);
 
+/// A LANCE behind one address tells no leader epochs, since each connection may reach another node.
+/// The ends of such a topic are its high watermarks, and no answer shows that all nodes have a
+/// fence.
+[[nodiscard]] bool lacks_epochs(const source_topic& topic) noexcept;
+
 } // namespace lance::cluster
