@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "actors/groups/classic_requests.hpp"
+#include "actors/groups/consumer_members.hpp"
 #include "actors/groups/group_log.hpp"
 #include "actors/groups/kafka_messages.hpp"
 #include "actors/messages/mirror_view.hpp"
@@ -48,6 +50,15 @@ std::optional<cluster::group_access> mirrored_access_of(const control_request& r
   return std::nullopt;
 }
 
+// A refusal would reach Kafka's client as NOT_COORDINATOR, and the client would look for another
+// coordinator at each attempt. A join therefore gets a whole response.
+std::vector<std::byte> mirrored_join_response(const wire::classic_group_request& asked,
+                                              std::string_view why) {
+  constexpr auto code = cluster::error_code::coordinator_load_in_progress;
+  return speaks_consumer_protocol(asked) ? refusal_of(code, why)
+                                         : response_of(form_of(asked), {.error = code});
+}
+
 // Returns nothing while this node knows another topic by one of the names than the sender does.
 std::optional<std::vector<cluster::partition_offset>>
 mirrored_offsets_of(const wire::mirror_group_change& change, const topic_directory& topics) {
@@ -91,12 +102,17 @@ bool group_log::hold_for_mirror(const control_request& request, std::string_view
                : "a mirror still copies the consumer group: it moves here when it has no members "
                  "at the source, and the copy has reached its offsets; try again, and see lnc "
                  "mirror status";
-  if (request.code == command::commit_classic_group ||
-      request.code == command::commit_in_transaction)
+  const auto join = request.code == command::classic_group
+                        ? wire::decode_classic_group(request.payload)
+                        : fail(errc::invalid_request);
+  if (join)
+    host_.reply(request.from, command::group_reply, mirrored_join_response(*join, why));
+  else if (request.code == command::commit_classic_group ||
+           request.code == command::commit_in_transaction)
     reply_code(request.from, cluster::error_code::coordinator_load_in_progress);
   else if (request.code == command::classic_group || request.code == command::get_group_positions ||
            request.code == command::delete_group_positions)
-    host_.refuse(request.from, errc::log_opening, why); // Kafka's clients get 14 for this code.
+    host_.refuse(request.from, errc::log_opening, why);
   else
     host_.refuse(request.from, errc::rebalancing, why);
   return true;
