@@ -1,5 +1,6 @@
 """Flink and Kafka Streams count on Kafka, and continue on LANCE. All counts must be exact."""
 
+import contextlib
 import glob
 import os
 import pathlib
@@ -11,6 +12,14 @@ import mirror_kafka
 import tools
 from frameworks_exactly_once import PARTITIONS, ExactlyOnce, ExactStreams, Flink
 from mirror_sites import HANG_SECONDS, Site, until
+from raw_transactions import PRODUCER_FENCED, Producer
+
+# With these settings Flink logs each transaction that it takes from a checkpoint.
+FLINK_LOG = tools.LOG4J.replace("error", "warn", 1) + """logger.sink.level = info
+logger.sink.name = org.apache.flink.connector.kafka.sink.internal.FlinkKafkaInternalProducer
+"""
+RESUMED = re.compile(r"resume transaction (\S+) with producerId (\d+) and epoch (\d+)")
+FENCED = re.compile(r"Unable to commit .*transactionalId='([^']+)'.* is already fenced")
 
 
 class Moving(ExactlyOnce):
@@ -65,6 +74,15 @@ class MovingStreams(Moving, ExactStreams):
 
 
 class MovingFlink(Moving, Flink):
+    answers: dict[str, int]  # The judge stores LANCE's error code for each repeated commit.
+
+    def start(self, words: list[str], **environment: str) -> None:
+        """Each start has a new log, so the judge reads only what has happened on LANCE."""
+        pathlib.Path(self.path("log")).unlink(missing_ok=True)
+        settings = pathlib.Path(self.path("log4j2.properties"))
+        settings.write_text(FLINK_LOG, encoding="ascii")
+        super().start(words, LOG4J_CONFIGURATION_FILE=str(settings), **environment)
+
     def leave_kafka(self) -> None:
         """The job commits all its output before it is killed, as when it stops with a savepoint.
         The checkpoints behind the last one with transactions are removed, so the restored sink
@@ -79,17 +97,37 @@ class MovingFlink(Moving, Flink):
             os.remove(checkpoints.pop())
         assert checkpoints, "no checkpoint has a transaction"
 
+    def answer_of_kafka(self, name: str, producer_id: int, epoch: int) -> int:
+        """A restored sink commits in the older protocol, because it skips InitProducerId."""
+        with contextlib.closing(Producer(self.kafka.servers, name, protocol=1,
+                                         seconds=HANG_SECONDS)) as producer:
+            producer.producer_id, producer.epoch = producer_id, epoch
+            return producer.commit()
+
     def judge(self) -> None:
-        """Flink only logs a repeated commit that fails, and continues."""
+        """Kafka starts again, and gets the commits that the sink has repeated on LANCE. Kafka 3.9
+        accepts them. Kafka 4 has raised the epoch with the first commit, and answers
+        PRODUCER_FENCED, which Flink only logs."""
         super().judge()
+        self.kill()
         log = pathlib.Path(self.path("log")).read_text(encoding="utf-8", errors="replace")
-        failed = re.findall(r".*(?:Unable to commit|encountered error).*", log)
-        assert not failed, f"commits have failed: {failed[:3]}"
+        repeated = RESUMED.findall(log)
+        assert repeated, f"the restored sink has repeated no commit:\n{self.log_tail()}"
+        failures = re.findall(r".*(?:Unable to commit|encountered error).*", log)
+        assert all(map(FENCED.search, failures)), f"commits have failed: {failures[:3]}"
+        fenced = set(FENCED.findall(log))
+        self.answers = {name: PRODUCER_FENCED if name in fenced else 0 for name, _, _ in repeated}
+        assert fenced <= set(self.answers), f"new commits were fenced: {fenced}"
+        self.kafka.brokers[0].start()
+        expected = {name: self.answer_of_kafka(name, int(producer_id), int(epoch))
+                    for name, producer_id, epoch in repeated}
+        assert self.answers == expected, f"LANCE answers {self.answers}, and Kafka {expected}"
 
 
 def flink(kafka: mirror_kafka.Kafka, site: Site) -> str:
-    MovingFlink(kafka, site).run()
-    return "all counts are exact"
+    job = MovingFlink(kafka, site)
+    job.run()
+    return f"all counts are exact, and the repeated commits get Kafka's error codes: {job.answers}"
 
 
 def streams(kafka: mirror_kafka.Kafka, site: Site) -> str:
