@@ -2,9 +2,6 @@
 # wire/frame, tests/storage/log/reader_test.cpp tests storage/log/reader.
 include(Catch)
 set(CMAKE_UNITY_BUILD ON)
-if(LANCE_PRECOMPILE) # Smaller units cost little more there, and a changed test compiles sooner.
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 10)
-endif()
 
 add_library(lance_catch_main STATIC catch_main.cpp)
 target_link_libraries(lance_catch_main PUBLIC Catch2::Catch2 lance_strict)

@@ -1,6 +1,6 @@
-# LANCE_PRECOMPILE: clang reads the headers of other libraries once, and instantiates their templates
-# once. A header of ours is never among them, because its change would rebuild everything. With g++
-# precompiled headers gain nothing.
+# LANCE_PRECOMPILE: clang reads headers once for many units, and instantiates their templates once.
+# Half of a unit's time would otherwise go into our own headers. A change to a precompiled header
+# rebuilds all targets that use it, so the lists below have only headers that many units include.
 
 # Targets share a precompiled header only if they agree on these options. Such a build makes no shared
 # library.
@@ -15,16 +15,38 @@ if(LANCE_CCACHE)
   add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
 endif()
 
-# Makes the target precompiled_<name> from the standard library's headers and the given ones.
+# Each list stands for the headers that it includes, too.
+set(lance_headers_std <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <cstdint>
+  <cstring> <deque> <filesystem> <functional> <map> <memory> <mutex> <optional> <random> <set> <span>
+  <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector> <tl/expected.hpp>)
+set(lance_headers_catch <catch2/catch.hpp>)
+set(lance_headers_storage storage/log/appender.hpp storage/log/log.hpp storage/log/reader.hpp
+  runtime/log.hpp)
+set(lance_headers_cluster ${lance_headers_storage} cluster/groups/group_table.hpp
+  cluster/metadata/topology.hpp cluster/mirror/mirrors.hpp cluster/raft/raft.hpp
+  wire/kafka/record_batch.hpp)
+set(lance_headers_client tests/precompiled_json.hpp <future> client/admin/groups.hpp
+  client/consumer/group_consumer.hpp client/producer/producer.hpp wire/mirror_commands.hpp)
+set(lance_headers_cli ${lance_headers_client} <CLI/CLI.hpp>)
+set(lance_headers_actors ${lance_headers_cluster} tests/precompiled_json.hpp
+  <caf/actor_system.hpp> <caf/event_based_actor.hpp> <caf/send.hpp> actors/auth/gate.hpp
+  actors/messages/messages.hpp actors/messages/mirror_view.hpp actors/messages/state_messages.hpp
+  actors/messages/topic_directory.hpp client/admin/groups.hpp runtime/metrics.hpp
+  wire/kafka/messages.hpp)
+
+# Makes the target precompiled_<name> from the lists of headers that the arguments name.
 function(lance_precompiled_header name)
-  set(headers algorithm array atomic charconv chrono condition_variable cstdint cstring deque
-    filesystem functional map memory mutex optional random set span string string_view thread
-    unordered_map utility variant vector tl/expected.hpp ${ARGN})
-  list(TRANSFORM headers REPLACE ".+" "<\\0>")
+  set(headers)
+  foreach(list std ${ARGN})
+    list(APPEND headers ${lance_headers_${list}})
+  endforeach()
+  # Clang remembers where it has read a header. Absolute paths keep the compiler cache from giving
+  # the result to a clone in another place.
+  list(TRANSFORM headers PREPEND "${PROJECT_SOURCE_DIR}/" REGEX "^[^<]")
   file(CONFIGURE OUTPUT "${CMAKE_BINARY_DIR}/precompiled.cpp" CONTENT "")
   add_library(precompiled_${name} OBJECT EXCLUDE_FROM_ALL "${CMAKE_BINARY_DIR}/precompiled.cpp")
   target_precompile_headers(precompiled_${name} PRIVATE ${headers})
-  target_link_libraries(precompiled_${name} PRIVATE tl::expected)
+  target_link_libraries(precompiled_${name} PRIVATE lance_strict tl::expected)
 endfunction()
 
 # Gives each target in a directory, and below it, the precompiled header that fits what it links.
@@ -36,22 +58,28 @@ function(lance_precompile_directory directory)
     if(NOT type MATCHES "^(EXECUTABLE|STATIC_LIBRARY)$")
       continue()
     endif()
-    set(name std)
-    set(headers)
-    if(target MATCHES "^(lance|test)_actors$")
-      string(APPEND name _caf)
-      list(APPEND headers caf/actor_system.hpp caf/event_based_actor.hpp caf/send.hpp)
+    set(subject ${target})
+    if(target MATCHES "^fuzz_") # A fuzz target is compiled like the library that it tests.
+      list(GET libraries 1 subject)
     endif()
-    if(target MATCHES "^(lance_cli|test_client)$")
-      string(APPEND name _cli)
-      list(APPEND headers CLI/CLI.hpp nlohmann/json.hpp)
+    set(lists)
+    if(subject MATCHES "[_:](actors|doctor)$")
+      set(lists actors)
+    elseif(subject MATCHES "[_:]cluster$|_sim$")
+      set(lists cluster)
+    elseif(subject MATCHES "[_:]storage$")
+      set(lists storage)
+    elseif(subject MATCHES "[_:]cli$|^test_client$")
+      set(lists cli)
+    elseif(subject MATCHES "[_:](client|schemas)$")
+      set(lists client)
     endif()
     if(lance_catch_main IN_LIST libraries AND Catch2_VERSION VERSION_LESS 3)
-      string(APPEND name _catch)
-      list(APPEND headers catch2/catch.hpp)
+      list(APPEND lists catch)
     endif()
+    string(JOIN _ name std ${lists})
     if(NOT TARGET precompiled_${name})
-      lance_precompiled_header(${name} ${headers})
+      lance_precompiled_header(${name} ${lists})
     endif()
     target_precompile_headers(${target} REUSE_FROM precompiled_${name})
   endforeach()
