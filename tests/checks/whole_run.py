@@ -27,17 +27,18 @@ class Stage:
 
 
 STAGES = [
-    Stage([("checks and linters", "./dev check")]),
-    Stage([("release build", "./dev build release")],
+    # Several checks use one CPU only, and the downloads of clients wait for the network.
+    Stage([("checks and linters", "./dev check"),
+           ("release build", "./dev build release")],
           [("clients of the tests", "python3 -B tests/prepare_clients.py")]),
     # Tests of the real programs mostly wait, so the compilers take what CPU they leave.
     Stage([("system and fault tests", "./dev test programs"),
            ("tests that run alone", "./dev test alone")],
           [("ASan build", "nice -n 19 ./dev build asan unit_tests"),
            ("TSan build", "nice -n 19 ./dev build tsan unit_tests")]),
-    Stage([("unit tests under ASan", "./dev test unit asan"),
-           ("unit tests under TSan", "./dev test unit tsan")],
-          [("simulators, allocations", "./dev test optimized")]),
+    Stage([("unit tests under ASan", "./dev test unit asan")],
+          [("simulators, allocations", "./dev test optimized"),
+           ("unit tests under TSan", "./dev test unit tsan")]),
 ]
 
 
