@@ -11,14 +11,17 @@ read    The member of the consumer group NAME prints each value, and commits wha
 import collections
 import concurrent.futures
 import contextlib
+import functools
 import os
 import subprocess
 import tempfile
 import threading
+import time
 from collections.abc import Callable, Iterator
 
 import mirror_kafka
 import tools
+from mirror_records import committed
 from mirror_sites import HANG_SECONDS, Endpoint, Site, until
 
 TOPIC, PARTITIONS = "orders", 6
@@ -31,11 +34,18 @@ LIBRARIES: dict[str, Callable[[], tools.Call]] = {
 }
 
 
+@functools.cache
+def call_of(library: str) -> tools.Call:
+    """Go takes seconds to find that a program is built, so each library is asked only once."""
+    return LIBRARIES[library]()
+
+
 class Program:
     def __init__(self, library: str, role: str, servers: str, name: str, rate: int) -> None:
-        words, environment = LIBRARIES[library]()
+        words, environment = call_of(library)
         self.library, self.role, self.name = library, role, name
         self.lines: list[str] = []
+        self.longest_pause = 0.0  # The pause is between two lines, in seconds.
         self._errors = tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace")
         self.process = subprocess.Popen(
             [*words, role, servers, TOPIC, name, str(rate)], env=os.environ | environment,
@@ -44,8 +54,11 @@ class Program:
         self._collector.start()
 
     def _collect(self) -> None:
+        last = None
         for line in self.process.stdout:
             self.lines.append(line.strip())
+            now = time.monotonic()
+            self.longest_pause, last = max(self.longest_pause, now - (last or now)), now
 
     def __str__(self) -> str:
         self._errors.seek(0)
@@ -106,10 +119,10 @@ class Move:
                 f"{library} has read all", lambda name=library: values <= set(self.read_by(name)))
 
     def wait_for_work(self) -> None:
-        for library in LIBRARIES:
-            writer = self.running[library, "write"]
-            goal = len(writer.lines) + 3 * self.rate
-            writer.wait(f"{library} writes", lambda each=writer, goal=goal: len(each.lines) >= goal)
+        writers = [self.running[library, "write"] for library in LIBRARIES]
+        for writer, goal in [(each, len(each.lines) + 3 * self.rate) for each in writers]:
+            writer.wait(f"{writer.library} writes",
+                        lambda each=writer, goal=goal: len(each.lines) >= goal)
         self.wait_until_read(self.written())
 
     def restart_one_by_one(self) -> None:
@@ -131,7 +144,7 @@ class Move:
         self.wait_for_work()
         for library in LIBRARIES:
             self.running[library, "write"].end()
-        partitions = [[value.decode() for value in self.site.values(TOPIC, partition)]
+        partitions = [[value.decode() for _, _, value in committed(self.site, TOPIC, partition)]
                       for partition in range(PARTITIONS)]
         stored = collections.Counter(value for values in partitions for value in values)
         assert not (lost := self.written() - stored.keys()), f"lost: {sorted(lost)[:20]}"
@@ -149,7 +162,9 @@ class Move:
             repeated[library] = (collections.Counter(self.read_by(library)) - stored).total()
         assert not reads_once or not any(repeated.values()), f"read again: {repeated}"
         self.require_the_source_below_the_fork()
-        return f"{stored.total()} records; read again: {repeated}"
+        pauses = ", ".join(f"{each.library} {each.role} {each.longest_pause:.1f} s"
+                           for each in self.running.values())
+        return f"{stored.total()} records; read again: {repeated}; longest pauses: {pauses}"
 
     def require_the_source_below_the_fork(self) -> None:
         (status,) = self.site.status("old", TOPIC)["topics"]

@@ -1,9 +1,11 @@
 """A mirror copies trimmed, transactional and compacted topics of Apache Kafka in all codecs, while
 nodes on both sides are killed. Each batch must equal the source's, except for its leader epoch."""
 
+import functools
 import random
 import sys
 import time
+import types
 
 import mirror_kafka
 import harness
@@ -22,12 +24,35 @@ KINDS = {"trimmed": {}, "transactions": {}, "table": COMPACTED,
          "live": COMPACTED | {"delete.retention.ms": str(DAY_MS)}}
 
 
+@functools.cache
+def librdkafka() -> types.ModuleType:
+    sys.path.insert(0, tools.python_packages())
+    import confluent_kafka
+
+    return confluent_kafka
+
+
+def committed(side: Endpoint, topic: str, partition: int) -> list[tuple]:
+    """Returns offset, key and value of each committed record. librdkafka knows all codecs."""
+    library = librdkafka()
+    consumer = library.Consumer({
+        "bootstrap.servers": side.servers, "group.id": "unused", "enable.auto.commit": False,
+        "enable.partition.eof": True, "check.crcs": True, "fetch.wait.max.ms": 20, "log_level": 0})
+    consumer.assign([library.TopicPartition(topic, partition, library.OFFSET_BEGINNING)])
+    found = []
+    try:
+        while (record := consumer.poll(HANG_SECONDS)) is not None and not record.error():
+            found.append((record.offset(), record.key(), record.value()))
+        assert record is not None and record.error().code() == library.KafkaError._PARTITION_EOF, (
+            f"{topic}/{partition} is not read to its end: {record and record.error()}")
+        return found
+    finally:
+        consumer.close()
+
+
 class Trial:
     def __init__(self, kafka: mirror_kafka.Kafka, site: Site) -> None:
-        sys.path.insert(0, tools.python_packages())
-        import confluent_kafka
-
-        self.library, self.kafka, self.site = confluent_kafka, kafka, site
+        self.kafka, self.site = kafka, site
         self.random = random.Random(harness.seed())
         self.serial = 0
 
@@ -35,7 +60,7 @@ class Trial:
         """The first producer of a new Kafka has the id 0."""
         topic, transactional = f"{kind}-{codec}", kind != "trimmed"
         failures = []
-        producer = self.library.Producer(
+        producer = librdkafka().Producer(
             {"bootstrap.servers": self.kafka.servers, "enable.idempotence": True, "log_level": 0,
              "compression.type": codec, "batch.num.messages": 40, "linger.ms": 20} |
             ({"transactional.id": topic} if transactional else {}))
@@ -56,25 +81,6 @@ class Trial:
                 end = producer.commit_transaction if commit else producer.abort_transaction
                 end(HANG_SECONDS)
 
-    def committed(self, side: Endpoint, topic: str, partition: int) -> list[tuple]:
-        """librdkafka decodes the batches and leaves out the aborted ones."""
-        consumer = self.library.Consumer({
-            "bootstrap.servers": side.servers, "group.id": "unused", "enable.auto.commit": False,
-            "enable.partition.eof": True, "check.crcs": True, "fetch.wait.max.ms": 20,
-            "log_level": 0})
-        consumer.assign([self.library.TopicPartition(topic, partition,
-                                                     self.library.OFFSET_BEGINNING)])
-        found = []
-        try:
-            while (record := consumer.poll(HANG_SECONDS)) is not None and not record.error():
-                found.append((record.offset(), record.key(), record.value()))
-            assert record is not None and (
-                record.error().code() == self.library.KafkaError._PARTITION_EOF), (
-                f"{topic}/{partition} is not read to its end: {record and record.error()}")
-            return found
-        finally:
-            consumer.close()
-
     def compact_tables(self) -> None:
         """The cleaner removes early tombstones and markers, and marks later ones for removal."""
         topics = [f"table-{codec}" for codec in CODECS]
@@ -84,7 +90,7 @@ class Trial:
             time.sleep(2)
         for topic in topics:
             until(f"Kafka has compacted {topic}",
-                  lambda topic=topic: self.committed(self.kafka, topic, 0)[0][0] > 0)
+                  lambda topic=topic: committed(self.kafka, topic, 0)[0][0] > 0)
             for name in ("min.compaction.lag.ms", "delete.retention.ms"):
                 assert topic_requests.alter_setting(self.kafka.brokers[0].direct, topic, name,
                                                     str(DAY_MS)) == 0
@@ -122,8 +128,7 @@ class Trial:
         topic, batches = f"{kind}-{codec}", 0
         assert self.site.describe(topic)[1] == self.kafka.describe(topic)[1], f"the id of {topic}"
         for partition in range(PARTITIONS):
-            theirs, ours = (self.committed(side, topic, partition)
-                            for side in (self.kafka, self.site))
+            theirs, ours = (committed(side, topic, partition) for side in (self.kafka, self.site))
             if kind == "live":
                 theirs, ours = keyed_topic.table_of(theirs), keyed_topic.table_of(ours)
             else:

@@ -59,20 +59,30 @@ func readWithFranz(j job) {
 	client.Close()
 }
 
+// Each call of kafka-go waits for its acknowledgements, so it takes all values that are due.
 // kafka-go gives a batch up after ten attempts, so the application sends it again.
 func writeWithKafkaGo(j job) {
-	writer := &kafka.Writer{Addr: kafka.TCP(j.servers...), Topic: j.topic, BatchSize: 1,
-		RequiredAcks: kafka.RequireAll}
-	j.eachValue(func(value []byte) {
-		send := func() error {
-			return writer.WriteMessages(context.Background(), kafka.Message{Value: value})
+	writer := &kafka.Writer{Addr: kafka.TCP(j.servers...), Topic: j.topic,
+		BatchTimeout: time.Millisecond, RequiredAcks: kafka.RequireAll}
+	due := make(chan []byte, 100)
+	go func() {
+		defer close(due)
+		j.eachValue(func(value []byte) { due <- value })
+	}()
+	for first := range due {
+		messages := []kafka.Message{{Value: first}}
+		for waiting := len(due); waiting > 0; waiting-- {
+			messages = append(messages, kafka.Message{Value: <-due})
 		}
+		send := func() error { return writer.WriteMessages(context.Background(), messages...) }
 		for err := send(); err != nil; err = send() {
 			log.Print(err)
 			time.Sleep(100 * time.Millisecond)
 		}
-		fmt.Println(string(value))
-	})
+		for _, each := range messages {
+			fmt.Println(string(each.Value))
+		}
+	}
 	story.Must(writer.Close())
 }
 
