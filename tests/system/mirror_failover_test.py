@@ -7,16 +7,17 @@ LANCE_CYCLES (1) repeats the story. From the second time on, nodes of the mirror
 import concurrent.futures
 import contextlib
 import os
-import signal
 import threading
 import time
 
 import harness
-import mirror_pair  # noqa: F401  (This module adds the path of the next one.)
+import mirror_pair  # noqa: F401  (This module adds the path of the next two.)
+import raw_line
 from mirror_sites import TOPIC_REFUSED, Site, fence, require_same, until
 
 TOPIC, PARTITIONS = "orders", 2
 CYCLES = int(os.environ.get("LANCE_CYCLES", "1"))
+NO_READS = raw_line.acl("*", "Read", raw_line.TOPIC, TOPIC, permission=raw_line.DENY)
 
 
 class Writer:
@@ -36,7 +37,7 @@ class Writer:
 
     def run(self, ending):
         self.producer.seconds = 0
-        while not ending.wait(0.02):
+        while not ending.wait(0.05):
             with contextlib.suppress(OSError):
                 self.write_one()
 
@@ -55,12 +56,32 @@ class Failover(harness.Test):
                 self.second.kill()
 
     def wait_for_writes(self, records):
-        for writer in self.writers:
-            goal = len(writer.acknowledged) + records
-            until("records are written", lambda w=writer, goal=goal: len(w.acknowledged) >= goal)
+        goals = {writer: len(writer.acknowledged) + records for writer in self.writers}
+        until("records are written",
+              lambda: all(len(writer.acknowledged) >= goal for writer, goal in goals.items()))
+
+    def wait_for_acl(self, entry, present):
+        """A node of the first site lists an ACL when it applies it."""
+        def all_agree():
+            for node in self.first.cluster:
+                with contextlib.closing(self.first.connect(node.client_address)) as line:
+                    if (entry in line.acls()) != present:
+                        return False
+            return True
+
+        until(f"each node {'has' if present else 'lacks'} {entry}", all_agree)
+
+    def stop_the_copy(self):
+        """The source denies the fetches. A frozen mirror would not do: a long freeze replaces its
+        leaders, and their successors do not know up to which time the copy is complete."""
+        self.first.grant(NO_READS)
+        self.wait_for_acl(NO_READS, present=True)
+        self.second.wait_topic("old", TOPIC, lambda status: all(
+            each.get("trouble", {}).get("cause") == "not_authorized"
+            for each in status["partitions"]))
 
     def lose_the_first_site(self, kills):
-        """The mirror stands still at the end, so it certainly lacks acknowledged records."""
+        """The copy stops before the end, so it certainly lacks acknowledged records."""
         first, second = self.first.start(), self.second.start()
         first.create(TOPIC, PARTITIONS)
         second.follow("old", first, TOPIC, "--groups", "*")
@@ -79,18 +100,14 @@ class Failover(harness.Test):
                 first.join("readers", TOPIC)
                 self.copied_ms = time.time() * 1000
                 second.wait_copied("old")
-                for node in second.cluster:
-                    harness.freeze(node.process)
-                self.wait_for_writes(40)
+                self.stop_the_copy()
+                self.wait_for_writes(10)
                 self.assertEqual(job.commit(), 0)
                 first.cluster.kill()
             finally:
                 ending.set()
             for each in running:
                 each.result()
-        for node in second.cluster:
-            node.process.send_signal(signal.SIGCONT)
-        second.cluster.wait_healthy()
 
     def take_over(self):
         row = self.second.operate("failover", "old", TOPIC)["row"]
@@ -114,8 +131,10 @@ class Failover(harness.Test):
 
     def count_the_loss(self):
         first = self.first.start()
-        until("the link fences the source", lambda: fence(TOPIC) in first.acls())
-        until("the source refuses writes", lambda: first.refusal(TOPIC) == TOPIC_REFUSED)
+        self.wait_for_acl(fence(TOPIC), present=True)
+        self.assertEqual(first.refusal(TOPIC), TOPIC_REFUSED)
+        first.revoke(NO_READS)
+        self.wait_for_acl(NO_READS, present=False)
         expected = []
         for writer in self.writers:
             first.wait_stable(TOPIC, writer.partition)
