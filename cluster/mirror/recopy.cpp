@@ -230,9 +230,11 @@ mirror_result<> recopy_restore(const wire::mirror_topic& row, mirror_source& sou
     if (const auto sent = send_group_changes(row.link, site, std::move(changes)); !sent)
       return tl::unexpected{sent.error()};
   if (!behind.empty() && !gives_up) {
+    // The logs get no more batches of a topic that the source has deleted and created again.
     const auto source_ends =
         describe_source_topic(source, row.name).and_then([&](const source_topic& there) {
-          return recopy_source_ends(source, there);
+          return there.uuid == row.uuid ? recopy_source_ends(source, there)
+                                        : std::vector<std::int64_t>{};
         });
     if (!source_ends)
       return tl::unexpected{source_ends.error()};

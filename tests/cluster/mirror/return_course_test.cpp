@@ -168,6 +168,22 @@ TEST_CASE_METHOD(sides, "recopy: lowers own groups to where the logs part") {
   CHECK(near.groups["billing"].offset == (recreated ? 0 : 2));
 }
 
+TEST_CASE_METHOD(sides, "recopy: ends if the source's topic gets a new id meanwhile") {
+  near.groups["billing"] = {{.own = true}, 3};
+  near.change_row([](wire::mirror_topic& row) {
+    row.state = wire::mirror_state::stopped;
+    row.step = wire::mirror_step::saving;
+  });
+  return_course course{"old", far, near};
+  near.run(course, 10);
+  REQUIRE(near.row().step == wire::mirror_step::restoring);
+  far.uuid = "second";
+  near.run(course, 3);
+  CHECK(near.row().step == wire::mirror_step::none);
+  CHECK_FALSE(group_waits(near.known.table, "billing", near.groups["billing"].origin,
+                          group_access::commit));
+}
+
 TEST_CASE_METHOD(sides, "missing: has what the source committed and this side lacks") {
   const wire::ask_mirror_request asked{.link = {.name = "old"}, .topic = "orders"};
   CHECK_FALSE(find_missing(asked, far, near));
