@@ -26,6 +26,7 @@ read_part part_of(const read_reply& reply) {
                 : later    ? read_part::outcome::nothing
                            : read_part::outcome::refused;
   part.refusal = reply.refusal;
+  part.beyond_end = !reply.done && reply.catching_up;
   part.compacted = reply.compacted;
   part.next = reply.next;
   part.end = reply.end;

@@ -374,6 +374,7 @@ bool log_readers::refuse(const read_request& request, errc why) {
   reply->kind = request.reply_kind();
   reply->done = false;
   reply->refusal = why;
+  reply->catching_up = lies_beyond_end(request, why);
   reply->received_ns = request.received_ns;
   finished_.push_back(std::move(reply));
   return true;
@@ -417,6 +418,8 @@ void log_readers::fetched(fetcher& by) {
     reads_.push(by.request());
     by.reply().reset();
   } else {
+    if (!reply.done)
+      reply.catching_up = lies_beyond_end(by.request(), reply.refusal);
     finished_.push_back(std::move(by.reply()));
   }
   read_ended(*log);
