@@ -115,11 +115,17 @@ class catalog_planner {
     const auto updated = site.update(changes_);
     if (!updated)
       return tl::unexpected{updated.error()};
+    // The refusal of a row also refuses the topic's shape, without a cause. Only a refusal that has
+    // no cause at all means that the row has changed meanwhile, so that another round helps.
+    std::set<std::string_view> explained;
+    for (const auto& each : updated->refused)
+      if (each.trouble.is_set())
+        explained.insert(each.subject);
     for (const auto& each : updated->refused) {
       guessed_.erase(each.subject);
       if (each.trouble.is_set())
         note(each.subject, each.trouble);
-      else
+      else if (!explained.contains(each.subject))
         round_.incomplete = true;
     }
     // The next round knows the replicas of the new topics, and judges min.insync.replicas by them.

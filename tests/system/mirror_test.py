@@ -13,12 +13,14 @@ from mirror_pair import Pair, numbered
 
 import raw  # The module mirror_pair has added the path of these modules.
 import topic_requests
-from mirror_sites import (BEYOND_THE_COPY, LOADING, NOT_READY, NOT_STORED, TOPIC_EXISTS, Site,
-                          require_same, until)
+from mirror_sites import (BEYOND_THE_COPY, LOADING, NOT_READY, NOT_STORED, PATIENCE, TOPIC_EXISTS,
+                          Site, require_same, until)
+from raw_line import after, pack
 from raw_transactions import GZIP
 
 EPOCH_MARGIN = 1 << 20
 DAY_MS = 86_400_000
+OUT_OF_RANGE = 1
 
 
 class Records(Pair):
@@ -145,17 +147,17 @@ class Records(Pair):
         self.assertEqual(self.site.values(self.name), numbered(10, 3))
 
     def test_a_rate_limits_the_copy_until_it_is_lifted(self):
-        """The copy needs more than an hour at this rate, so a slow machine changes nothing."""
+        """The copy needs half an hour at this rate, so a slow machine changes nothing."""
         self.source.create(self.name)
-        for _ in range(5):
-            self.source.lnc("produce", "-t", self.name, stdin=(b"x" * 999 + b"\n") * 4000)
+        for _ in range(3):
+            self.source.lnc("produce", "-t", self.name, stdin=(b"x" * 999 + b"\n") * 1000)
         self.site.follow(self.name, self.source, self.name, "--rate", "1KiB")
         self.site.wait_topic(self.name, self.name, lambda each: each.get("lag", 0) > 0 and
                              each["partitions"][0]["end"] > 0)
         self.site.refused("mirror", "status", self.name, "--wait", "--timeout", "3s")
         self.site.lnc("mirror", "set", self.name, "--rate", "0")
         self.site.wait_copied(self.name)
-        self.assertEqual(self.site.end(self.name), 20_000)
+        self.assertEqual(self.site.end(self.name), 3000)
 
 
 class Topics(Pair):
@@ -194,9 +196,22 @@ class Topics(Pair):
             self.site.trim(self.name, 5)
         self.assertRegex(self.site.refused("mirror", "delete", self.name, "--yes"),
                          "(?s)cutover.*failover")
-        self.assertEqual(raw.fetch(self.site.cluster[1].client_address, self.name, 11)[0],
-                         BEYOND_THE_COPY)
         self.assert_same()
+
+    def test_a_consumer_that_is_ahead_of_the_copy_keeps_its_offset(self):
+        """A node reads the only partition of a Fetch in another way than one of several."""
+        self.source.create(self.name, 2)
+        self.source.write(self.name, numbered(0, 10))
+        self.source.trim(self.name, 2)
+        self.follow()
+        self.assert_same()
+        for count in (1, 2):
+            for offset, error in ((11, BEYOND_THE_COPY), (1, OUT_OF_RANGE)):
+                wanted = [pack("iqi", each, offset, 1 << 20) for each in range(count)]
+                body = (pack("iiii?", -1, 0, 1, 1 << 20, False) +
+                        raw.listed([raw.text(self.name) + raw.listed(wanted)]))
+                with self.subTest(count=count, offset=offset), self.site.line() as line:
+                    self.assertEqual(after(line.ask(1, 4, body), "iisii"), error)
 
     def test_a_link_claims_its_names(self):
         self.fill()
@@ -230,6 +245,9 @@ class Topics(Pair):
             taken in note["subject"] and note["trouble"]["cause"] == "name_exists"
             for note in each["facts"]["notes"]))
         self.site.wait_problem("mirror_incomplete")
+        self.site.wait_copied(self.name, self.name)
+        told = self.site.lnc("mirror", "status", self.name, "--wait", *PATIENCE, code=1)
+        self.assertIn(f"not copied: topic {taken}: name_exists", told.errors)
         self.assertEqual(self.site.values(taken), [b"local"])
 
         self.site.lnc("topic", "delete", taken, "--yes")

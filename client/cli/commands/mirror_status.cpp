@@ -14,6 +14,28 @@ namespace {
 /// Producers wait during a cut-over, so a script should learn of its end soon.
 constexpr std::chrono::milliseconds mirror_poll_interval{100};
 
+// Names the selected topics of the source that a link cannot create here. Such a topic has no row,
+// and only a note of its link tells of it. Returns true if there is one.
+bool complain_of_uncopied(const context& shared, const wire::mirror_list& list,
+                          const mirror_catch_up& catch_up) {
+  constexpr std::string_view of_topic = "topic ";
+  bool any = false;
+  for (const auto& status : list.links)
+    for (const auto& note : status.facts.notes) {
+      if (!note.trouble.is_set() || !note.subject.starts_with(of_topic))
+        continue;
+      const auto name = note.subject.substr(of_topic.size());
+      const auto is_its_row = [&](const wire::mirror_topic_status& each) {
+        return each.row.name == name && each.row.link == status.link.name;
+      };
+      if (!catch_up.selects({.name = name}) || std::ranges::any_of(list.topics, is_its_row))
+        continue;
+      shared.complain("not copied: " + mirror_note_line(note, status.link.name));
+      any = true;
+    }
+  return any;
+}
+
 // The wait lists all topics of the links, because only the source knows which of them exist.
 exit_code await_mirrors(context& shared, admin& server, const mirror_options& options) {
   const wire::describe_mirrors_request asked{.link = options.link};
@@ -48,6 +70,8 @@ exit_code await_mirrors(context& shared, admin& server, const mirror_options& op
       complain_of_mirror(shared, each);
       end = exit_code::failed;
     }
+  if (pending.empty() && complain_of_uncopied(shared, *last, catch_up))
+    end = exit_code::failed;
   if (end != exit_code::done || pending.empty())
     return end;
   shared.complain(printable_in_line(
