@@ -120,11 +120,15 @@ std::string mirror_text(std::string_view text, std::size_t bytes_max) {
   return plain;
 }
 
+// A link that is about to be created has no name here, and its options are those of that command.
 std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string_view topic) {
   const auto name = link.empty() ? std::string{"LINK"} : std::string{link};
   const auto call_of = [&](const char* verb) {
     return "lnc mirror " + std::string{verb} + " " + name + " " +
            std::string{topic.empty() ? "TOPIC" : topic};
+  };
+  const auto option = [&](const char* words) {
+    return link.empty() ? std::string{words} : "lnc mirror set " + name + " " + words;
   };
   auto copy_or_keep = "copy the topic again with " + call_of("recopy") +
                       ", which deletes its records here, or keep them with " + call_of("failover");
@@ -132,9 +136,9 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
   case mirror_cause::none:
     break;
   case mirror_cause::unreachable:
-    return "check that each node reaches the source's brokers; change the addresses with lnc "
-           "mirror set " +
-           name + " --from HOST:PORT. If the source is lost, run " + call_of("failover");
+    return "check that each node reaches the source's brokers; change the addresses with " +
+           option("--from HOST:PORT") +
+           (link.empty() ? "" : ". If the source is lost, run " + call_of("failover"));
   case mirror_cause::login_refused:
     return "correct user, password, mechanism or certificate in the link's file in "
            "mirror.credentials_dir on each node; the next connection reads it";
@@ -143,18 +147,17 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
            "--dry-run names all that it needs";
   case mirror_cause::bad_credentials:
     return "put a valid file NAME.toml into mirror.credentials_dir on each node, or name another "
-           "one with lnc mirror set " +
-           name + " --credentials NAME";
+           "one with " +
+           option("--credentials NAME");
   case mirror_cause::address_refused:
     return "add the source's brokers to mirror.targets on each node";
   case mirror_cause::throttled:
-    return "raise the quota of the link's user at the source, or lower the rate with lnc mirror "
-           "set " +
-           name + " --rate";
+    return "raise the quota of the link's user at the source, or lower the rate with " +
+           option("--rate");
   case mirror_cause::disk_full:
     return "free disk space, or add a node; the copy resumes below disk.warn";
   case mirror_cause::other_cluster:
-    return "name brokers of the original source with lnc mirror set " + name + " --from HOST:PORT";
+    return "name brokers of the link's source with " + option("--from HOST:PORT");
   case mirror_cause::not_listed:
     return "check that the source has the topic, and that the link's user may describe it. If it "
            "was deleted there, keep the copy with " +
@@ -168,20 +171,25 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
   case mirror_cause::compaction_overtook:
     return "raise delete.retention.ms at the source above the time that a whole copy takes; then " +
            copy_or_keep;
-  case mirror_cause::corrupt_batch:
   case mirror_cause::bad_answer:
+    if (topic.empty())
+      return "check that the addresses are ports for Kafka's clients, and that the credentials ask "
+             "for TLS if these ports do; change the addresses with " +
+             option("--from HOST:PORT");
+    [[fallthrough]];
+  case mirror_cause::corrupt_batch:
     return "check the partition at the source; then " + copy_or_keep;
   case mirror_cause::batch_too_large:
   case mirror_cause::old_format:
     return "wait until the source has deleted the batch; then " + copy_or_keep;
   case mirror_cause::too_many_partitions:
     return "a topic has at most 1,024 partitions: leave it out with a pattern that begins with ! "
-           "in lnc mirror set " +
-           name + " --topics";
+           "in " +
+           option("--topics");
   case mirror_cause::name_exists:
     return "delete the topic of this cluster with lnc topic delete, or leave the name out with a "
-           "pattern that begins with ! in lnc mirror set " +
-           name + " --topics";
+           "pattern that begins with ! in " +
+           option("--topics");
   case mirror_cause::still_written:
     return "move these producers to this cluster, or stop them; " + call_of("cutover") +
            " --force makes them fail at the source";

@@ -21,6 +21,10 @@ wire::mirror_link_facts link_facts_of(const link_results& results) {
   auto facts = results.groups;
   if (results.catalog.trouble.is_set())
     facts.trouble = results.catalog.trouble;
+  if (facts.trouble.is_set()) // A source that fails the link fails its groups too.
+    std::erase_if(facts.notes, [&](const wire::mirror_note& each) {
+      return each.subject == "groups" && each.trouble.cause == facts.trouble.cause;
+    });
   facts.topics_ms = results.catalog.topics_ms;
   facts.access_ms = results.catalog.access_ms;
   facts.notes.insert(facts.notes.begin(), results.catalog.notes.begin(),

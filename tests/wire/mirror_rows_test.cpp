@@ -51,6 +51,13 @@ TEST_CASE("mirror remedies: each cause has one") {
              Catch::Contains("lnc mirror recopy old orders"));
 }
 
+TEST_CASE("mirror remedies: a link that does not exist yet gets no command that needs one") {
+  using enum wire::mirror_cause;
+  const auto cause = GENERATE(unreachable, bad_credentials, other_cluster, bad_answer, name_exists);
+  CHECK_THAT(wire::mirror_remedy(cause, "old", ""), Catch::Contains("lnc mirror set old --"));
+  CHECK_THAT(wire::mirror_remedy(cause, "", ""), !Catch::Contains("lnc mirror"));
+}
+
 TEST_CASE("mirror commands: signed numbers survive, and bad ones are refused") {
   wire::mirror_list list;
   auto& row = list.topics.emplace_back().row;

@@ -101,11 +101,12 @@ exit_code create_link(context& shared, const link_options& options) {
       survey_mirror(server, {.question = wire::mirror_question::survey, .link = link});
   if (!survey)
     return shared.give_up(survey.error());
+  // The remedies get no name of a link, because they must not suggest `lnc mirror set`.
   if (options.dry_run)
-    return show_mirror_survey(shared, *survey, link.name);
+    return show_mirror_survey(shared, *survey, {});
   for (const auto& each : survey->notes)
     if (each.blocks || !shared.quiet)
-      shared.complain(mirror_note_line(each, link.name));
+      shared.complain(mirror_note_line(each, {}));
   if (std::ranges::any_of(survey->notes, &wire::mirror_note::blocks))
     return shared.give_up(trouble{exit_code::failed, "link '" + link.name + "' was not created"});
   const auto end = store_link(shared, server, wire::mirror_verb::create, link,
