@@ -28,7 +28,8 @@ def follow(site: Site, link: str, source: Site, topic: str) -> None:
 
 
 def wait_copied(site: Site, link: str, topic: Topic) -> None:
-    """A mirror that is more than delete.retention.ms behind may stop, and then needs a recopy."""
+    """A mirror that is more than delete.retention.ms behind may stop, and then needs a recopy. On a
+    slow machine the recopy may fail for the same reason, which the next attempt finds."""
     def attempt() -> bool:
         waited = site.lnc("mirror", "status", link, "--wait", *PATIENCE, codes=range(7))
         if waited.code == 0:
@@ -37,7 +38,8 @@ def wait_copied(site: Site, link: str, topic: Topic) -> None:
             if (status["row"]["name"], status["row"]["state"]) == (topic.name, "stopped"):
                 if not topic.compacted or status["trouble"]["cause"] != "compaction_overtook":
                     raise AssertionError(f"the mirror has stopped: {status}")
-                site.insist("mirror", "recopy", link, topic.name, "--yes", *PATIENCE)
+                site.insist("mirror", "recopy", link, topic.name, "--yes", *PATIENCE,
+                            codes=(0, FAILED))
         raise NotYet(waited)
 
     until(f"{link} has copied {topic.name}", attempt)
@@ -96,6 +98,7 @@ def move_a_topic_here(stage: Stage) -> None:
         write(stage, producer, log)
         follow(stage, name, stage.spare, name)
         wait_copied(stage, name, topic)
+        stage.require_settings(name, topic)
         if len(stage.lance.numbers) in node_steps.WITH_A_FREE_NODE:
             nodes = ",".join(map(str, stage.random.sample(stage.lance.numbers, 3)))
             stage.insist("cluster", "move", log, nodes, again=(FAILED,))
