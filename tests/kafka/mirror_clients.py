@@ -9,7 +9,6 @@ read    The member of the consumer group NAME prints each value, and commits wha
 """
 
 import collections
-import concurrent.futures
 import contextlib
 import functools
 import os
@@ -17,12 +16,13 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import mirror_kafka
 import tools
+from mirror_leaders import LeaderChanges
 from mirror_records import committed
-from mirror_sites import HANG_SECONDS, Endpoint, Site, until
+from mirror_sites import HANG_SECONDS, Site, until
 
 TOPIC, PARTITIONS = "orders", 6
 NOT_IDEMPOTENT = "kafka-go"
@@ -126,14 +126,12 @@ class Move:
         self.wait_until_read(self.written())
 
     def restart_one_by_one(self) -> None:
-        self.begin(self.kafka.servers)
         self.site.operate("forward", "old", TOPIC)
         for library in LIBRARIES:
             for role in ("write", "read"):
                 self.running[library, role].end()
                 self.start(library, role, self.site.servers)
             self.wait_for_work()
-        self.site.operate("cutover", "old", TOPIC)
 
     def switch_the_address(self) -> None:
         self.begin(self.kafka.relayed)
@@ -175,37 +173,11 @@ class Move:
             assert ours == self.kafka.batches(TOPIC, partition), f"partition {partition} differs"
 
 
-@contextlib.contextmanager
-def changing_leaders(kafka: mirror_kafka.Kafka) -> Iterator[None]:
-    """The brokers without the controller restart in turns, each when it leads again."""
-    ending = threading.Event()
-    watcher = Endpoint(kafka.servers)
-
-    def restart() -> int:
-        restarts = 0
-        while not ending.wait(5):
-            broker = kafka.brokers[1 + restarts % 2]
-            until("the broker leads a partition", lambda broker=broker: any(
-                watcher.committed.find_leader(TOPIC, partition) == (0, broker.direct)
-                for partition in range(PARTITIONS)))
-            broker.stop()
-            broker.start()
-            restarts += 1
-        return restarts
-
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        restarts = pool.submit(restart)
-        try:
-            yield
-        finally:
-            ending.set()
-        assert restarts.result() >= 2, "the leaders have not changed"
-    watcher.disconnect()
-
-
 def restarted(kafka: mirror_kafka.Kafka, site: Site) -> str:
     with contextlib.closing(Move(kafka, site, 400)) as move:
+        move.begin(kafka.servers)
         move.restart_one_by_one()
+        site.operate("cutover", "old", TOPIC)
         return move.judge(reads_once=True)
 
 
@@ -219,6 +191,9 @@ def switched(kafka: mirror_kafka.Kafka, site: Site) -> str:
 def with_changing_leaders(kafka: mirror_kafka.Kafka, site: Site) -> str:
     """A group may repeat records when its coordinator in Kafka changes."""
     with contextlib.closing(Move(kafka, site, 100)) as move:
-        with changing_leaders(kafka):
+        move.begin(kafka.servers)
+        with contextlib.closing(LeaderChanges(kafka, TOPIC, PARTITIONS)) as leaders:
             move.restart_one_by_one()
-        return move.judge(reads_once=False)
+            leaders.wait_for(changes=20, restarts=2)
+            site.operate("cutover", "old", TOPIC)
+        return f"{leaders}; {move.judge(reads_once=False)}"
