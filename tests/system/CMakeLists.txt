@@ -115,6 +115,7 @@ lance_system_test("mirrors, faults of the source" SCRIPT mirror_faults_test.py)
 lance_system_test("mirrors, cut-over" SCRIPT mirror_move_test.py ARGS Cutover Manual)
 lance_system_test("mirrors, forward and return" SCRIPT mirror_move_test.py
   ARGS Forward Return WithoutAuthorizer)
+lance_system_test("mirrors, rarer paths" SCRIPT mirror_edges_test.py)
 lance_system_test("mirrors, a lost site" SCRIPT mirror_failover_test.py ARGS OneNode)
 lance_system_test("mirrors, a lost site of three nodes" SCRIPT mirror_failover_test.py
   ARGS ThreeNodes)
