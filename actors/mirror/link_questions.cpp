@@ -33,6 +33,36 @@ cluster::mirror_result<wire::mirror_survey> question_has_topic(cluster::mirror_s
   return survey;
 }
 
+// Returns true if the client should repeat its question. A partition may be changing its leader
+// while the source still answers, and that must not end a long output of `missing`.
+bool question_may_succeed_soon(const wire::ask_mirror_request& asked, wire::mirror_cause cause,
+                               cluster::mirror_source& source) {
+  using wire::mirror_cause;
+  if (cause == mirror_cause::local_failure)
+    return true;
+  if (asked.question != wire::mirror_question::missing)
+    return false;
+  return cause == mirror_cause::throttled || cause == mirror_cause::open_transactions ||
+         (cause == mirror_cause::unreachable && source.catalog({&asked.topic, 1}).has_value());
+}
+
+std::string question_refusal(const wire::ask_mirror_request& asked,
+                             const wire::mirror_trouble& trouble) {
+  using wire::mirror_cause;
+  auto text = wire::mirror_text(trouble.detail, wire::error_text_bytes_max / 2);
+  // The usual remedy for open transactions belongs to a cut-over.
+  if (!trouble.is_set() || trouble.cause == mirror_cause::open_transactions)
+    return text;
+  text += " (" + std::string{wire::to_text(trouble.cause)} + "); ";
+  // The topic of `missing` is own already, so a fail-over is no remedy.
+  if (asked.question == wire::mirror_question::missing &&
+      trouble.cause == mirror_cause::unreachable)
+    return text + "repeat the command when the source answers, or change its addresses with " +
+           "lnc mirror set " + asked.link.name + " --from HOST:PORT";
+  const bool has_link = asked.question != wire::mirror_question::survey;
+  return text + wire::mirror_remedy(trouble.cause, has_link ? asked.link.name : "", asked.topic);
+}
+
 } // namespace
 
 link_questions::link_questions(const link_means& means, std::function<void(control_reply)> reply)
@@ -102,11 +132,9 @@ void link_questions::work_on(link_thread& thread, const question& what) const {
                     "the source of a mirror may have this topic, and cannot be asked (" +
                         std::string{wire::to_text(trouble.cause)} + "); try again");
     refuse(what.from,
-           trouble.cause == wire::mirror_cause::local_failure ? errc::forward_failed
-                                                              : errc::invalid_request,
-           wire::mirror_text(trouble.detail, wire::error_text_bytes_max / 2) + " (" +
-               std::string{wire::to_text(trouble.cause)} + "); " +
-               wire::mirror_remedy(trouble.cause, asked.link.name, asked.topic));
+           question_may_succeed_soon(asked, trouble.cause, thread.source()) ? errc::forward_failed
+                                                                            : errc::invalid_request,
+           question_refusal(asked, trouble));
   };
   auto& site = thread.site();
   if (asked.question == mirror_question::survey)

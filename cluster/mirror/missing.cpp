@@ -116,12 +116,13 @@ mirror_result<wire::missing_page> find_missing(const wire::ask_mirror_request& a
   const auto* row = tables->table.find_topic(asked.topic);
   const auto here = tables->topics.find(asked.topic);
   const source_partition at{asked.topic, asked.partition};
+  // The next two refusals have no cause, because they judge the question, and no retry cures them.
   if (row == nullptr || row->link != asked.link.name || here == tables->topics.end() ||
       asked.partition >= here->second.logs.size())
-    return return_trouble(mirror_cause::local_failure,
+    return return_trouble(mirror_cause::none,
                           "link " + asked.link.name + " has no " + partition_text(at));
   if (!row->is_forked())
-    return return_trouble(mirror_cause::local_failure,
+    return return_trouble(mirror_cause::none,
                           "topic " + row->name + " is " + std::string{wire::to_text(row->state)} +
                               ", and has a fork only after a cut-over or a fail-over");
   const auto there = describe_source_topic(source, asked.topic);
