@@ -33,8 +33,13 @@ outcome<Answer> ask_about_mirrors(admin& cluster, wire::command code, const Requ
 
 outcome<wire::mirror_changed> change_mirror(admin& cluster,
                                             const wire::change_mirror_request& asked) {
-  const bool repeatable =
-      asked.verb == wire::mirror_verb::forward || asked.verb == wire::mirror_verb::follow;
+  // The cluster ignores these verbs for a topic that has their state or is on its way to it. The
+  // client may therefore repeat them when a leader has died before its answer.
+  using wire::mirror_verb;
+  const bool repeatable = asked.verb == mirror_verb::forward || asked.verb == mirror_verb::follow ||
+                          asked.verb == mirror_verb::cutover ||
+                          asked.verb == mirror_verb::failover ||
+                          asked.verb == mirror_verb::give_back;
   return ask_about_mirrors(cluster, wire::command::change_mirror, asked,
                            wire::decode_mirror_changed,
                            repeatable ? admin::effect::sets : admin::effect::changes);

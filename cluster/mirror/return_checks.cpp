@@ -123,7 +123,7 @@ mirror_result<bool> return_scan::advance(mirror_site& site, const return_target&
       if (const auto why = why_renumbered(each, next); !why.empty() && !renumber_)
         return return_trouble(wire::mirror_cause::needs_renumber,
                               where + " has " + std::string{why} + " at offset " +
-                                  std::to_string(next) + ", behind its fork");
+                                  std::to_string(next) + ", beyond its fork");
       if (each.bytes.size() > target.batch_bytes_max)
         return return_trouble(wire::mirror_cause::refused_by_source,
                               where + " has a batch of " + std::to_string(each.bytes.size()) +
@@ -154,11 +154,9 @@ mirror_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& a
   };
   const auto remark = [&](const std::string& text) { note({.detail = text}, false); };
   if (!row->is_forked()) {
-    const bool is_back = row->state == wire::mirror_state::forwarding;
-    note({is_back ? mirror_cause::none : mirror_cause::local_failure,
-          "the topic is " + std::string{wire::to_text(row->state)} +
-              ", and only an own topic has records to return"},
-         !is_back);
+    note({.detail = "the topic is " + std::string{wire::to_text(row->state)} +
+                    ", and only an own topic has records to return"},
+         row->state != wire::mirror_state::forwarding);
     return plan;
   }
   const auto target = find_return_target(source, *row, logs.size());
@@ -166,8 +164,10 @@ mirror_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& a
     note(target.error(), true);
     return plan;
   }
-  if (const auto ends = judge_source_ends(*row, *target); !ends)
-    note(ends.error(), !asked.renumber);
+  if (const auto ends = judge_source_ends(*row, *target); !ends && asked.renumber)
+    remark(ends.error().detail);
+  else if (!ends)
+    note(ends.error(), true);
   return_scan scan{*row, logs, asked.renumber};
   const auto until_ns = site.steady_ns() + return_plan_ns;
   mirror_result<bool> done{false};
@@ -177,10 +177,11 @@ mirror_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& a
   if (!done)
     note(done.error(), true);
   else
-    remark(std::to_string(scan.offsets()) + " offsets lie behind the forks" +
+    remark(std::to_string(scan.offsets()) +
+           (scan.offsets() == 1 ? " offset lies" : " offsets lie") + " beyond the forks" +
            (*done ? "" : "; the return checks the remaining ones before it sends any"));
   if (asked.renumber)
-    remark("the committed records behind the forks get new offsets, the offsets of groups are "
+    remark("the committed records beyond the forks get new offsets, the offsets of groups are "
            "translated, and the topic here is deleted and copied again");
   if (target->sets_times || scan.has_append_times())
     remark("the times of the returned records change, because of LogAppendTime");

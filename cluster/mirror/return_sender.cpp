@@ -107,7 +107,7 @@ mirror_result<> return_sender::fill(partition_state& one, const site_extent& goa
     if (const auto why = why_renumbered(each, one.next_read); !why.empty() && !renumber_)
       return return_trouble(wire::mirror_cause::needs_renumber,
                             partition_text(one.at) + " has " + std::string{why} + " at offset " +
-                                std::to_string(one.next_read) + ", behind its fork");
+                                std::to_string(one.next_read) + ", beyond its fork");
     auto made = batch_to_return(each, renumber_, expander_);
     if (!made)
       return tl::unexpected{made.error()};

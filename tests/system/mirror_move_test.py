@@ -52,8 +52,8 @@ class Move(Pair):
         def attempt():
             self.site.refused("mirror", "cutover", self.name, self.name, "--yes", "--timeout",
                               f"{next(limits)}s")
-            status = self.site.wait_state(self.name, self.name, "following")
-            return status["trouble"]["cause"] == cause and status["trouble"]
+            trouble = self.site.wait_state(self.name, self.name, "following")["row"]["trouble"]
+            return trouble["cause"] == cause and trouble
 
         return until(f"a cut-over fails with {cause}", attempt, lambda: self.site.status(self.name))
 
@@ -106,9 +106,10 @@ class Cutover(Move):
             each["row"]["step"] == "none" and each["row"]["ordered_ms"] > 0))
         if status["row"]["state"] != "own":
             self.assertNotEqual(cutover.result().code, 0)
-            self.assertIn(status["row"]["trouble"]["cause"], ("still_written", "timed_out"))
-            if status["trouble"]["cause"] == "still_written":
-                self.assertIn(str(producer.producer_id), status["trouble"]["detail"])
+            trouble = status["row"]["trouble"]
+            self.assertIn(trouble["cause"], ("still_written", "timed_out"))
+            if trouble["cause"] == "still_written":
+                self.assertIn(str(producer.producer_id), trouble["detail"])
             self.assertNotIn(fence(self.name), self.source.acls())
             self.operate("cutover", "--force")
         self.assertEqual(self.site.values(self.name), acknowledged)
@@ -202,7 +203,8 @@ class Return(Move):
         self.cut_over()
         self.site.write(self.name, numbered(10, 5), keys=[b"k"] * 5)
         self.site.commit(self.group, self.name, 12)
-        self.site.lnc("mirror", "return", self.name, self.name, "--dry-run")
+        plan = self.site.lnc("mirror", "return", self.name, self.name, "--dry-run")
+        self.assertEqual(plan.lines(), [f"note: topic {self.name}: 5 offsets lie beyond the forks"])
         self.assertEqual(self.source.end(self.name), 10)
 
         self.assertEqual(self.operate("return")["row"]["state"], "forwarding")
@@ -243,6 +245,8 @@ class WithoutAuthorizer(Pair):
         self.follow()
         self.assertIn("--fence none", self.site.refused("mirror", "cutover", self.name, self.name))
         self.site.wait_state(self.name, self.name, "following")
+        early = self.site.lnc("mirror", "missing", self.name, self.name, code=1)
+        self.assertIn("only after a cut-over", early.errors)
         self.operate("cutover", "--fence", "none")
         self.site.write(self.name, [b"here"])
         self.source.write(self.name, [b"late", b"later"])

@@ -17,6 +17,12 @@ using wire::mirror_verb;
 /// The losses of further topics are only counted, so that the question stays on the screen.
 constexpr std::size_t mirror_losses_shown_max = 20;
 
+exit_code end_mirror_dry_run(const context& shared, const wire::mirror_survey& survey) {
+  const bool blocked = std::ranges::any_of(survey.notes, &wire::mirror_note::blocks);
+  shared.notice(blocked ? "the command would fail; nothing was changed" : "nothing was changed");
+  return blocked ? exit_code::failed : exit_code::done;
+}
+
 class mirror_operation {
  public:
   mirror_operation(context& shared, mirror_verb verb, const mirror_options& options)
@@ -31,7 +37,7 @@ class mirror_operation {
       if (!plan)
         return shared_.give_up(plan.error());
       if (options_.dry_run)
-        return show_mirror_survey(shared_, *plan, options_.link);
+        return show_plan(*plan);
       // The cluster repeats the checks, and then names what blocks.
       for (const auto& each : plan->notes)
         if (!each.blocks)
@@ -64,6 +70,16 @@ class mirror_operation {
       std::ranges::move(part->notes, std::back_inserter(plan.notes));
     }
     return plan;
+  }
+
+  // The table and the counts of a survey describe a new link, so the text has only the notes.
+  exit_code show_plan(const wire::mirror_survey& plan) {
+    if (shared_.json)
+      return show_mirror_survey(shared_, plan, options_.link);
+    for (const auto& each : plan.notes)
+      shared_.io.out.put((each.blocks ? "blocks: " : "note: ") +
+                         mirror_note_line(each, options_.link) + "\n");
+    return end_mirror_dry_run(shared_, plan);
   }
 
   void warn_of(const wire::mirror_topic_status& topic) const {
@@ -136,6 +152,9 @@ class mirror_operation {
     auto end = exit_code::done;
     for (const auto& each : list.topics)
       if (!has_mirror_goal(verb_, each.row)) {
+        if (each.row.step == wire::mirror_step::none)
+          shared_.complain("mirror " + std::string{wire::to_text(verb_)} + " failed for topic '" +
+                           printable_in_line(each.row.name) + "'");
         complain_of_mirror(shared_, each);
         end = exit_code::failed;
       } else if (!shared_.json) {
@@ -166,9 +185,7 @@ exit_code show_mirror_survey(context& shared, const wire::mirror_survey& survey,
                              const std::string& link) {
   shared.io.out.put(shared.json ? printable_json(wire::encode(survey)) + "\n"
                                 : mirror_survey_text(survey, link));
-  const bool blocked = std::ranges::any_of(survey.notes, &wire::mirror_note::blocks);
-  shared.notice(blocked ? "the command would fail; nothing was changed" : "nothing was changed");
-  return blocked ? exit_code::failed : exit_code::done;
+  return end_mirror_dry_run(shared, survey);
 }
 
 exit_code operate_mirror(context& shared, wire::mirror_verb verb, const mirror_options& options) {

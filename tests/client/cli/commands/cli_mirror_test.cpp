@@ -27,6 +27,7 @@ struct mirror_script {
   std::vector<wire::missing_page> pages{};
   std::vector<wire::change_mirror_request> changes{};
   std::size_t lists_after_change = 0;
+  bool loses_first_outcome = false;
 
   run_result run(std::vector<std::string> words) {
     std::mutex lock;
@@ -43,7 +44,10 @@ struct mirror_script {
   void answer(peer& to, const seen_frame& asked) {
     if (asked.command() == command::change_mirror) {
       changes.push_back(wire::decode_change_mirror(asked.payload).value());
-      to.reply(command::topic_response, wire::encode(wire::mirror_changed{{"orders"}}));
+      if (loses_first_outcome && changes.size() == 1)
+        to.refuse("OUTCOME_UNKNOWN: the change could not be saved");
+      else
+        to.reply(command::topic_response, wire::encode(wire::mirror_changed{{"orders"}}));
     } else if (asked.command() == command::describe_mirrors) {
       auto list = changes.empty() ? before : after;
       if (!changes.empty() && lists_after_change++ == 0)
@@ -108,10 +112,17 @@ TEST_CASE("lnc mirror cutover: waits for the last step, and succeeds only with a
     CHECK(done.out == "orders: own\n");
     CHECK(script.changes.at(0).order == wire::mirror_order{.fence = false, .timeout_ms = 120'000});
   }
+  SECTION("the outcome of the first request is unknown") {
+    topic.row.state = wire::mirror_state::own;
+    script.loses_first_outcome = true;
+    CHECK(script.run({"cutover", "old", "orders"}).code == exit_code::done);
+    CHECK(script.changes.size() == 2);
+  }
   SECTION("the cut-over is undone") {
     topic.trouble = {wire::mirror_cause::still_written, "producer 4"};
     const auto failed = script.run({"cutover", "old", "orders", "--json"});
     CHECK(failed.code == exit_code::failed);
+    CHECK_THAT(failed.errors, Catch::Contains("mirror cutover failed for topic 'orders'"));
     CHECK_THAT(failed.errors, Catch::Contains("still_written: producer 4"));
     CHECK(nlohmann::json::parse(failed.out)["topics"][0].contains("remedy"));
   }
