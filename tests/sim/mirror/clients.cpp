@@ -24,7 +24,8 @@ wire::kafka::batch_head first_stamp_of(std::int64_t producer) {
 clients::clients(environment& world, model_source& source, model_cluster& home)
     : world_(world), source_(source), home_(home),
       stray_ticks_(world.random.pick<std::uint64_t>({15, 60, 150, 100'000})),
-      transactions_end_ms_(world.at_source == hazard::truncation ? 0 : world.in_ms(0, 30'000)) {
+      transactions_end_ms_(world.at_source == hazard::truncation ? 0 : world.in_ms(0, 30'000)),
+      fails_over_(world.one_in(3)) {
   may_lose_ = world.at_source == hazard::truncation || world.at_source == hazard::recreation;
   source.link_passes_fence = world.random.coin();
   source.groups = {{moving_group, {.members = 1}}, {idle_group, {}}};
@@ -37,7 +38,7 @@ clients::clients(environment& world, model_source& source, model_cluster& home)
   const auto backlog = world.at_source == hazard::crowd ? 250 : world.random.between(1, 12);
   for (std::uint64_t at = 0; at < backlog; ++at)
     write_at_source(0, next_batch(first_stamp_of(100 + static_cast<std::int64_t>(at))), false);
-  source.groups[idle_group].offsets[0] = source.find(main_topic)->logs[0].watermark;
+  source.groups[idle_group].offsets[0] = source.main_logs()[0].watermark;
   for (std::uint32_t partition = 0; partition < partition_count; ++partition)
     producers_.push_back({first_stamp_of(partition), partition, world.in_ms(500, 15'000)});
   const bool created = home.change({wire::mirror_verb::create,
@@ -130,6 +131,7 @@ void clients::deliver_forwarded() {
 void clients::settle(producer& from, error_code answer) {
   if (world_.fault(10))
     return; // The answer is lost, and the producer sends the batch again.
+  world_.note("answered: batch, producer, error", id_of(from.batch), from.stamp.producer, answer);
   if (answer == error_code::none) {
     acknowledged_.insert(id_of(from.batch));
     from.stamp.first_sequence += head_of(from.batch).records;
@@ -159,7 +161,8 @@ void clients::write_without_moving() {
   }
   if (world_.one_in(100)) {
     const bool commit = world_.random.coin();
-    for (auto& log : source_.find(main_topic)->logs)
+    world_.note("source: transaction ended, committed", commit);
+    for (auto& log : source_.main_logs())
       log.end_transaction(transactional_producer, commit, world_.now_ms);
   }
 }
@@ -175,8 +178,11 @@ void clients::check_ledger() {
       if (each.bytes.empty() || each.end() <= log.original().start)
         copies.try_emplace(each.id, 1);
   }
-  for (const auto id : acknowledged_)
-    world_.require(may_lose_ || copies[id] == 1, "an acknowledged batch is not here once", id);
+  for (const auto id : acknowledged_) {
+    world_.require(may_lose_ || copies[id] > 0, "an acknowledged batch is lost", id);
+    // A renumbering return appends behind the source's tail, which may have the same batch.
+    world_.require(has_renumbered_ || copies[id] <= 1, "an acknowledged batch is here twice", id);
+  }
 }
 
 // -- consumers -------------------------------------------------------------------------------
@@ -186,7 +192,7 @@ void clients::consume() {
   auto& here = home_.groups[moving_group];
   const auto partition = static_cast<std::uint32_t>(world_.random.below(partition_count));
   if (there.members > 0 && world_.one_in(10))
-    there.offsets[partition] = source_.find(main_topic)->logs[partition].watermark;
+    there.offsets[partition] = source_.main_logs()[partition].watermark;
   if (world_.one_in(400)) // An old instance may start at the source after the group has moved.
     there.members = here.origin.own && there.members == 0 ? 1 : 0;
   if (!world_.one_in(here.wanted_ms == 0 ? 300 : 25))
@@ -202,7 +208,7 @@ void clients::ask_for_end() {
   const auto* log = home_.log_of(0);
   if (log == nullptr || !row->is_fetched() || world_.at_source == hazard::truncation)
     return question_.reset();
-  const auto id = home_.tables()->topics.find(main_topic)->second.logs.front();
+  const auto id = log->id();
   if (!question_ || question_->log != id)
     question_ = end_question{id, world_.now_ns(), log->original().watermark};
   for (const auto& each : home_.nodes[log->leader].fetched) {
@@ -253,7 +259,7 @@ void clients::check_fence() {
 }
 
 void clients::create_late_topic() {
-  if (source_.find(late_topic) != nullptr || !world_.one_in(200))
+  if (!world_.one_in(200) || source_.find(late_topic) != nullptr)
     return;
   source_.create_topic(late_topic);
   world_.require((home_.row() != nullptr && home_.row()->state == wire::mirror_state::own) ||
@@ -274,9 +280,9 @@ void clients::order(wire::mirror_verb verb) {
   verbs_.insert(verb);
   fence_since_ =
       verb == wire::mirror_verb::cutover ? std::optional{source_.fences_lifted} : std::nullopt;
-  may_lose_ = may_lose_ || verb == wire::mirror_verb::failover ||
-              verb == wire::mirror_verb::recopy ||
-              (verb == wire::mirror_verb::give_back && options.renumber);
+  has_renumbered_ = has_renumbered_ || (verb == wire::mirror_verb::give_back && options.renumber);
+  may_lose_ = may_lose_ || has_renumbered_ || verb == wire::mirror_verb::failover ||
+              verb == wire::mirror_verb::recopy;
 }
 
 // The table refuses the verbs that do not fit. After the faults the operator only takes over.
@@ -286,7 +292,7 @@ void clients::operate() {
   if (row == nullptr || !world_.one_in(50))
     return;
   if (world_.has_faults)
-    order(world_.one_in(25)
+    order(fails_over_ && world_.one_in(12)
               ? verb::failover
               : world_.random.pick<verb>({verb::forward, verb::forward, verb::follow, verb::cutover,
                                           verb::cutover, verb::give_back, verb::recopy}));

@@ -69,6 +69,7 @@ class clients {
   // A producer with acks=1 writes at the source once in this number of ticks.
   std::uint64_t stray_ticks_;
   std::int64_t transactions_end_ms_;
+  bool fails_over_; // A fail-over excuses losses, so most operators order one only for a stop.
   std::uint64_t last_id_ = 0;
   std::set<std::uint64_t> acknowledged_;
   std::optional<end_question> question_;
@@ -76,6 +77,7 @@ class clients {
   /// A cut-over was ordered when the source had lifted this number of fences. Other verbs reset it.
   std::optional<std::uint64_t> fence_since_;
   std::set<wire::mirror_verb> verbs_;
+  bool has_renumbered_ = false;
   bool may_lose_ = false; // The sides may differ, as after a fail-over or a lifted fence.
 };
 

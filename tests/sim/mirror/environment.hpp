@@ -41,8 +41,10 @@ class environment {
   }
   void count(counted what) noexcept { ++report.counts[static_cast<std::size_t>(what)]; }
   void require(bool holds, std::string_view otherwise, auto which) {
-    if (!holds && !is_broken())
-      report.violation = std::string{otherwise} + " (" + std::to_string(which) + ")";
+    if (holds || is_broken())
+      return;
+    report.violation = std::string{otherwise} + " (" + std::to_string(which) + ")";
+    note("broken: " + report.violation);
   }
   [[nodiscard]] bool is_broken() const noexcept { return !report.violation.empty(); }
 

@@ -18,6 +18,7 @@ namespace lance::sim::mirror {
 namespace {
 
 constexpr std::int64_t mirror_tick_ms = 20;
+constexpr std::int64_t fetcher_sleep_ms = 160;
 /// After the faults an operation may still run into its limit of a minute without progress.
 constexpr std::int64_t mirror_settle_ms = 180'000;
 constexpr std::int64_t never_ms = std::numeric_limits<std::int64_t>::max();
@@ -70,15 +71,21 @@ class mirror_history {
         std::make_shared<course_thread>(world_, source_, home_, node, is_takeover));
   }
 
+  // A fetcher without work sleeps, and so notices new tables and leaderships late.
   void start_fetcher(std::size_t node) {
     auto& thread = add_thread(node);
-    thread.step = [this, &thread,
-                   course = std::make_shared<cluster::fetch_course>(
-                       link_name, thread.source, thread.site, cluster::source_fetch_limits{})] {
-      course->step(0);
-      if (thread.is_alive)
-        home_.nodes[thread.node].fetched = course->logs();
-    };
+    thread.step =
+        [this, &thread, due_ms = std::int64_t{0},
+         course = std::make_shared<cluster::fetch_course>(
+             link_name, thread.source, thread.site, cluster::source_fetch_limits{})]() mutable {
+          if (world_.now_ms < due_ms && !thread.site.has_appends() &&
+              (home_.nodes[thread.node].fetched.empty() || thread.source.awaits_records()))
+            return;
+          course->step(0);
+          due_ms = world_.now_ms + fetcher_sleep_ms;
+          if (thread.is_alive)
+            home_.nodes[thread.node].fetched = course->logs();
+        };
   }
 
   // A thread wakes when its course is due, or when its node has new tables.
@@ -89,9 +96,11 @@ class mirror_history {
     thread.leads_meta = true;
     thread.step = [this, &thread, course, due_ns = std::uint64_t{0},
                    seen = std::shared_ptr<const cluster::mirror_tables>{}]() mutable {
-      if (std::exchange(seen, thread.site.tables()) != thread.site.tables() ||
-          world_.now_ns() >= due_ns)
-        due_ns = course->step();
+      const auto& tables = home_.nodes[thread.node].tables;
+      if (seen == tables && world_.now_ns() < due_ns)
+        return;
+      seen = tables;
+      due_ns = course->step();
     };
     return course;
   }
@@ -208,7 +217,7 @@ class mirror_history {
         ids.insert(id_of(left.first(size)));
         left = left.subspan(size);
       }
-      if (page->next >= page->end)
+      if (page->next >= page->end || page->next == asked.from)
         break;
       asked.from = page->next;
     }

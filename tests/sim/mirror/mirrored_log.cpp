@@ -35,10 +35,10 @@ std::int64_t end_offset_of(const stored_batch& batch) {
 
 } // namespace
 
-mirrored_log::mirrored_log(environment& world, log_id id, std::uint32_t partition,
+mirrored_log::mirrored_log(environment& world, log_id log, std::uint32_t partition,
                            const source_log& original)
     : world_(world), partition_(partition), original_(original),
-      appender_(empty_log(id), storage::options{}, mirror_buffers(), {node_id{1}, 0}) {}
+      appender_(empty_log(log), storage::options{}, mirror_buffers(), {node_id{1}, 0}) {}
 
 void mirrored_log::elect(std::size_t node) {
   leader = node;
@@ -65,10 +65,9 @@ void mirrored_log::keep(const storage::sealed_batch& sealed, batch_bytes bytes) 
   outcomes_.appended(sealed.header);
   if (bytes.empty())
     return;
-  const auto id = id_of(bytes);
-  batches_.push_back({sealed.header, std::move(bytes), id});
-  world_.note("stored: log, batch, end, flags", appender_.log().value, id, end(),
-              sealed.header.flags);
+  const auto batch = id_of(bytes);
+  batches_.push_back({sealed.header, std::move(bytes), batch});
+  world_.note("stored: log, batch, end, flags", id().value, batch, end(), sealed.header.flags);
 }
 
 result<> mirrored_log::copy(const cluster::mirror_frame& frame, const wire::mirror_topic& row) {

@@ -21,7 +21,7 @@ struct stored_batch {
 class mirrored_log {
  public:
   /// The world and the source's log outlive this one.
-  mirrored_log(environment& world, log_id id, std::uint32_t partition, const source_log& original);
+  mirrored_log(environment& world, log_id log, std::uint32_t partition, const source_log& original);
 
   void elect(std::size_t node);
   /// `row` is the newest one, which has the reported gaps.
@@ -31,6 +31,7 @@ class mirrored_log {
   [[nodiscard]] bool store(const batch_bytes& batch, const wire::mirror_topic* row);
   void abort_open_transactions();
 
+  [[nodiscard]] log_id id() const noexcept { return appender_.log(); }
   [[nodiscard]] std::int64_t end() const noexcept {
     return static_cast<std::int64_t>(appender_.end_record().value);
   }

@@ -14,6 +14,15 @@ constexpr std::array<node_id, model_cluster::node_count> model_node_ids{node_id{
                                                                         node_id{3}};
 constexpr std::int64_t wanted_lasts_ms = 5'000;
 
+std::string text_of(const wire::mirror_topic& row) {
+  auto text = "row: " + row.name + " " + std::string{wire::to_text(row.state)} + "/" +
+              std::string{wire::to_text(row.step)} + (row.fenced ? ", fenced" : "");
+  for (const auto& each : row.partitions)
+    text += ", fork " + std::to_string(each.fork) + " parted " + std::to_string(each.parted) +
+            " returned " + std::to_string(each.returned);
+  return text + (row.trouble.is_set() ? ", " + row.trouble.detail : "") + ", revision";
+}
+
 } // namespace
 
 model_cluster::model_cluster(environment& world, model_source& source)
@@ -21,11 +30,6 @@ model_cluster::model_cluster(environment& world, model_source& source)
   publish();
   for (auto& node : nodes)
     node.tables = tables_;
-}
-
-mirrored_log* model_cluster::log_of(std::uint32_t partition) {
-  const auto found = tables_->topics.find(main_topic);
-  return found == tables_->topics.end() ? nullptr : &logs.at(found->second.logs[partition]);
 }
 
 const wire::mirror_topic* model_cluster::row_at(std::size_t node) const {
@@ -46,13 +50,16 @@ void model_cluster::publish() {
   tables_ = std::make_shared<const cluster::mirror_tables>(
       cluster::mirror_tables_of(table_, topics_, places_));
   nodes[meta_leader].tables = tables_;
+  row_ = tables_->table.find_topic(main_topic);
+  const auto topic = tables_->topics.find(main_topic);
+  for (std::uint32_t at = 0; at < partition_count; ++at)
+    main_logs_[at] = topic == tables_->topics.end() ? nullptr : &logs.at(topic->second.logs[at]);
 }
 
 void model_cluster::apply(const cluster::mirror_entry& entry) {
   if (const auto* kept = std::get_if<cluster::mirror_topic_kept>(&entry)) {
     const auto& next = kept->row;
-    world_.note("row: revision, state, step, cause", next.revision, next.state, next.step,
-                next.trouble.cause);
+    world_.note(text_of(next), next.revision);
     if (next.name == main_topic && row() != nullptr)
       check_transition(*row(), next);
   }
@@ -98,7 +105,8 @@ bool model_cluster::change(const wire::change_mirror_request& asked) {
   const auto planned = table_.plan_change(asked, topics_, world_.now_ms);
   if (!planned || planned->entries.empty())
     return false;
-  world_.note("operator: verb", asked.verb);
+  world_.note("operator: " + std::string{wire::to_text(asked.verb)} + ", with groups, renumber",
+              asked.order.with_groups, asked.order.renumber);
   for (const auto& each : planned->entries)
     apply(each);
   return true;
@@ -264,13 +272,17 @@ void model_cluster::tick() {
     if (!node.is_up || (at != meta_leader && world_.now_ms < node.frozen_until_ms))
       continue;
     node.current_ms = world_.now_ms;
-    if (std::exchange(node.tables, tables_) != tables_ || world_.one_in(15))
-      report(at);
+    if (node.tables == tables_ && !world_.one_in(15))
+      continue;
+    node.tables = tables_;
+    report(at);
   }
   for (std::uint32_t partition = 0; partition < partition_count; ++partition) {
     auto* log = log_of(partition);
-    const auto* known = log != nullptr && nodes[log->leader].is_up ? row_at(log->leader) : nullptr;
-    if (known == nullptr || !log->has_open_transactions() || !cluster::checks_transactions(known) ||
+    if (log == nullptr || !log->has_open_transactions() || !nodes[log->leader].is_up)
+      continue;
+    const auto* known = row_at(log->leader);
+    if (known == nullptr || !cluster::checks_transactions(known) ||
         known->step == wire::mirror_step::holding) // A held log takes no marker.
       continue;
     world_.require(row()->is_forked(), "a transaction of the source was aborted here", partition);

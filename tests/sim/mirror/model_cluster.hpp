@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "cluster/metadata/topology.hpp"
 #include "cluster/mirror/fetch_course.hpp"
 #include "cluster/mirror/group_gate.hpp"
 #include "cluster/mirror/mirrors_reports.hpp"
@@ -62,10 +63,8 @@ class model_cluster {
     return tables_;
   }
   /// Both functions are about the main topic, and return null while it lacks a row or its logs.
-  [[nodiscard]] const wire::mirror_topic* row() const noexcept {
-    return table_.find_topic(main_topic);
-  }
-  [[nodiscard]] mirrored_log* log_of(std::uint32_t partition);
+  [[nodiscard]] const wire::mirror_topic* row() const noexcept { return row_; }
+  [[nodiscard]] mirrored_log* log_of(std::uint32_t partition) { return main_logs_[partition]; }
   /// Returns the main topic's row as the node knows it, if the node knows the present topic.
   [[nodiscard]] const wire::mirror_topic* row_at(std::size_t node) const;
 
@@ -91,6 +90,8 @@ class model_cluster {
   cluster::topology places_;
   cluster::mirror_reports reports_;
   std::shared_ptr<const cluster::mirror_tables> tables_;
+  const wire::mirror_topic* row_ = nullptr;
+  std::array<mirrored_log*, partition_count> main_logs_{};
   std::array<std::int64_t, partition_count> replaced_ends_{}; // Earlier topics had these ends.
 };
 

@@ -111,9 +111,11 @@ void model_source::create_topic(const std::string& name) {
   id[0] = static_cast<std::byte>(all_.size() + 1);
   all_.push_back({name, wire::topic_uuid_text(id)});
   topics_[name] = &all_.back();
-  if (name == main_topic)
+  if (name == main_topic) {
+    main_ = &all_.back();
     for (auto& [its_name, group] : groups)
       group.offsets.fill(-1);
+  }
   world_.note("source: topic created", all_.size());
 }
 
@@ -167,9 +169,11 @@ void model_source::elect(source_log& log) {
 void model_source::harm(source_log& log, bool may_lose) {
   if (world_.fault(400))
     elect(log);
-  if (world_.fault(400))
+  if (world_.fault(400)) {
     log.stalled_until_ms = world_.in_ms(200, 6'000);
-  if (!world_.has_faults || log.batches.empty())
+    world_.note("source: watermark stalled at, until", log.watermark, log.stalled_until_ms);
+  }
+  if (!world_.has_faults || log.batches.empty() || world_.at_source == hazard::none)
     return;
   if (world_.at_source == hazard::compaction && world_.one_in(60))
     log.compact(world_);
@@ -183,6 +187,7 @@ void model_source::harm(source_log& log, bool may_lose) {
   }
   if (world_.at_source == hazard::truncation && may_lose && world_.one_in(600)) {
     log.truncate(some);
+    world_.note("source: truncated to", log.end());
     elect(log);
   }
 }
@@ -201,7 +206,7 @@ void model_source::tick(bool may_lose) {
       broker_acls_[broker] = acls_;
       acls_due_ms_[broker] = 0;
     }
-  for (auto& log : find(main_topic)->logs) {
+  for (auto& log : main_logs()) {
     harm(log, may_lose);
     log.replicate(world_.now_ms);
   }

@@ -88,6 +88,10 @@ class model_source {
   /// A topic with the same name is deleted.
   void create_topic(const std::string& name);
   [[nodiscard]] source_topic_model* find(const std::string& name);
+  /// Returns the logs of the present main topic.
+  [[nodiscard]] std::array<source_log, partition_count>& main_logs() noexcept {
+    return main_->logs;
+  }
   /// Finds also a deleted topic. The pointer stays valid.
   [[nodiscard]] const source_topic_model& with_id(const std::string& uuid) const;
   [[nodiscard]] const std::map<std::string, source_topic_model*>& topics() const noexcept {
@@ -117,6 +121,7 @@ class model_source {
   environment& world_;
   std::deque<source_topic_model> all_;
   std::map<std::string, source_topic_model*> topics_;
+  source_topic_model* main_ = nullptr;
   std::set<wire::acl> acls_;
   std::array<std::set<wire::acl>, 2> broker_acls_;
   std::array<std::int64_t, 2> acls_due_ms_{};

@@ -17,6 +17,8 @@ class node_site final : public cluster::mirror_site {
             bool is_takeover)
       : world_(world), home_(home), node_(node), is_alive_(is_alive), is_takeover_(is_takeover) {}
 
+  [[nodiscard]] bool has_appends() const noexcept { return !appends_.empty(); }
+
   node_id self() const noexcept override { return node_id{static_cast<std::uint16_t>(node_ + 1)}; }
   std::uint64_t steady_ns() const noexcept override { return world_.now_ns(); }
   std::int64_t wall_ms() const noexcept override { return world_.now_ms; }

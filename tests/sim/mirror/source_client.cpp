@@ -114,10 +114,23 @@ auto source_client::epoch_ends(std::span<const cluster::source_epoch> epochs)
 
 void source_client::start_fetch(std::int32_t broker, std::span<const cluster::source_offset> from,
                                 const cluster::source_fetch_limits& limits) {
-  open_fetch fetch{broker, {}, limits};
+  open_fetch fetch{broker, {}, limits, world_.now_ms};
   for (const auto& each : from)
     fetch.from.emplace_back(each, route_of(each.at));
   fetches_.push_back(std::move(fetch));
+}
+
+bool source_client::is_held(const open_fetch& fetch) {
+  return world_.now_ms < fetch.sent_ms + fetch.limits.wait_ms &&
+         std::ranges::all_of(fetch.from, [this](const auto& each) {
+           const auto log = log_at(each.first.at, each.second);
+           return log && each.first.offset == (*log)->watermark;
+         });
+}
+
+bool source_client::awaits_records() {
+  return !fetches_.empty() &&
+         std::ranges::all_of(fetches_, [this](const auto& each) { return is_held(each); });
 }
 
 cluster::source_records source_client::read(const cluster::source_offset& from, const route& known,
@@ -151,6 +164,9 @@ cluster::source_records source_client::read(const cluster::source_offset& from, 
   }
   if (!bytes.empty() && world_.fault(100))
     bytes[wire::kafka::batch_head_bytes - 1] ^= std::byte{4};
+  if (!bytes.empty())
+    world_.note("source: fetched partition, from, bytes", from.at.partition, from.offset,
+                bytes.size());
   answer.batches = bytes;
   return answer;
 }
@@ -160,7 +176,13 @@ std::vector<cluster::source_fetched> source_client::finish_fetches(std::uint64_t
   std::vector<cluster::source_fetched> ended;
   if (source_.is_slow() && !world_.one_in(12))
     return ended;
-  for (const auto& fetch : std::exchange(fetches_, {})) {
+  for (auto at = fetches_.begin(); at != fetches_.end();) {
+    if (is_held(*at)) {
+      ++at;
+      continue;
+    }
+    const auto fetch = std::move(*at);
+    at = fetches_.erase(at);
     const auto records = call<std::vector<cluster::source_records>>([&] {
       std::vector<cluster::source_records> all;
       all.reserve(fetch.from.size());
@@ -239,7 +261,7 @@ auto source_client::producers(partitions asked) -> many<std::vector<cluster::sou
 
 auto source_client::transactions() -> one<std::vector<cluster::source_transaction>> {
   return call<std::vector<cluster::source_transaction>>([&] {
-    const bool is_open = std::ranges::any_of(source_.find(main_topic)->logs,
+    const bool is_open = std::ranges::any_of(source_.main_logs(),
                                              [](const auto& log) { return log.open_from >= 0; });
     return std::vector<cluster::source_transaction>{{transactional_id,
                                                      is_open ? "Ongoing" : "Empty",
@@ -252,7 +274,7 @@ auto source_client::transactions() -> one<std::vector<cluster::source_transactio
 
 auto source_client::abort_transaction(const std::string&) -> one<> {
   return call<void>([&] {
-    for (auto& log : source_.find(main_topic)->logs)
+    for (auto& log : source_.main_logs())
       log.end_transaction(transactional_producer, false, world_.now_ms);
     return one<>{};
   });

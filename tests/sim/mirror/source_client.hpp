@@ -24,6 +24,9 @@ class source_client final : public cluster::mirror_source {
   source_client(environment& world, model_source& source, const bool& is_alive)
       : world_(world), source_(source), is_alive_(is_alive) {}
 
+  /// Returns whether fetches are under way, and the brokers hold all of them.
+  [[nodiscard]] bool awaits_records();
+
   one<cluster::source_catalog> catalog(names topics) override;
   many<wire::topic_settings> settings(names topics) override;
   many<std::uint64_t> sizes(names topics) override;
@@ -58,6 +61,7 @@ class source_client final : public cluster::mirror_source {
     std::int32_t broker = -1;
     std::vector<std::pair<cluster::source_offset, route>> from;
     cluster::source_fetch_limits limits;
+    std::int64_t sent_ms = 0;
   };
   struct open_produce {
     std::uint64_t cookie = 0;
@@ -75,6 +79,8 @@ class source_client final : public cluster::mirror_source {
   [[nodiscard]] tl::expected<source_log*, error_code> log_at(const cluster::source_partition& at,
                                                              const route& known);
   [[nodiscard]] one<source_log*> log_at(const cluster::source_partition& at);
+  /// A broker holds a Fetch until it has records or an error, at most for the Fetch's waiting time.
+  [[nodiscard]] bool is_held(const open_fetch& fetch);
   [[nodiscard]] cluster::source_records read(const cluster::source_offset& from, const route& known,
                                              const cluster::source_fetch_limits& limits);
 
