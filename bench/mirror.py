@@ -17,7 +17,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from broker import Broker
+from broker import Broker, Metrics
 from machine import machine
 from partition_load import Load, Loader, Target, build_load, kafka_node
 from partitions import ROOM_BYTES, positive, setting
@@ -32,6 +32,8 @@ AGE = 'lance_mirror_age_seconds{link="old"}'
 RECORD_BYTES = 1024
 HANG_SECONDS = 600
 OF_CONSUMER, OF_PRODUCER = 0.7, 0.8
+# Producers write small batches to 1,000 partitions, and slowly, so that backlog is smaller.
+BACKLOG_DIVISORS = {1: 1, 1000: 3}
 STEADY_MB_S = {16: 12, 1000: 2}  # Each number of partitions has its load.
 AGE_SECONDS_MAX, SEALING_SECONDS_MAX, IDLE_PERCENT_MAX = 1.0, 5.0, 5.0
 PARTS = ("backlog", "steady", "idle")
@@ -54,6 +56,10 @@ class Figure:
 
 def target_of(lance: Broker) -> Target:
     return Target(lance.facts["lwp"], (lance.process.pid,))
+
+
+def metric(lance: Broker, name: str) -> float:
+    return Metrics(lance.scrape("/metrics")).value(name)
 
 
 class Bench:
@@ -84,28 +90,31 @@ class Bench:
     def wait_copied(lance: Broker) -> None:
         lance.lnc("mirror", "status", "old", "--wait", "--timeout", f"{HANG_SECONDS}s")
 
-    def copy_mb_s(self, name: str, values_bytes: int) -> float:
-        """The rate is that between the first and the last sample of the counter during the copy,
-        so it leaves out the creation of the topic. The rate counts only the bytes of values."""
+    def copy(self, name: str, values_bytes: int) -> tuple[float, float, float]:
+        """Returns the seconds until the first batch is stored, and MB/s and CPU seconds per GB from
+        then on. The rate counts only the bytes of values, as that of the clients does."""
         with self.lance() as lance:
+            created = time.monotonic()
             self.follow(lance, name)
-            samples, deadline = [(0.0, 0.0)], time.monotonic() + HANG_SECONDS
-            while (copied := lance.metrics().value(COPIED)) < values_bytes:
-                if copied > samples[-1][1]:
-                    samples.append((time.monotonic(), copied))
-                if time.monotonic() > deadline:
+            samples: list[tuple[float, float, float]] = []
+            while (copied := metric(lance, COPIED)) < values_bytes:
+                if copied > 0:
+                    samples.append((time.monotonic(), copied, lance.cpu_seconds()))
+                if time.monotonic() > created + HANG_SECONDS:
                     sys.exit(f"the copy stays at {copied:.0f} bytes:\n{lance.log_tail()}")
-                time.sleep(0.25)
+                time.sleep(0.2)
             self.wait_copied(lance)
-            share_of_values = values_bytes / lance.metrics().value(COPIED)
+            share_of_values = values_bytes / metric(lance, COPIED)
         if len(samples) < 3:
             sys.exit("the copy was too short to be measured: raise --gib")
-        (began, first), (ended, last) = samples[1], samples[-1]
-        return (last - first) * share_of_values / 1e6 / (ended - began)
+        seconds, copied, cpu = (last - first
+                                for first, last in zip(samples[0], samples[-1], strict=True))
+        copied *= share_of_values
+        return samples[0][0] - created, copied / 1e6 / seconds, cpu / copied * 1e9
 
     def backlog(self) -> Iterator[Figure]:
-        records = (self.chosen.gib << 30) // RECORD_BYTES
-        for partitions in (1, 1000):
+        for partitions, divisor in BACKLOG_DIVISORS.items():
+            records = (self.chosen.gib << 30) // RECORD_BYTES // divisor
             load, rounds = Load(partitions=partitions), []
             replay = dataclasses.replace(load, replay=1)
             with self.loader.filled(load, self.kafka, records) as name:
@@ -113,42 +122,61 @@ class Bench:
                 for _ in range(self.rounds):
                     read = self.loader.measure(replay, self.kafka, name)["mb_s"]
                     with self.lance() as lance:
-                        taken = self.loader.measure(load, target_of(lance))["mb_s"]
-                    rounds.append((read, taken, self.copy_mb_s(name, records * RECORD_BYTES)))
-            read, taken, copied = map(statistics.median, zip(*rounds, strict=True))
+                        produced = self.loader.measure(load, target_of(lance))
+                    rounds.append((read, produced["mb_s"], produced["cpu_s_per_gb"],
+                                   *self.copy(name, records * RECORD_BYTES)))
+            read, taken, taken_cpu, start, copied, copied_cpu = map(
+                statistics.median, zip(*rounds, strict=True))
             yield Figure(f"{partitions} partitions: a consumer reads from Kafka, MB/s", read)
             yield Figure("  LANCE takes from producers, MB/s", taken)
+            yield Figure("    CPU seconds per GB", taken_cpu)
             yield Figure("  the mirror copies, MB/s", copied,
                          least=min(OF_CONSUMER * read, OF_PRODUCER * taken))
+            yield Figure("    CPU seconds per GB", copied_cpu)
+            yield Figure("    from lnc mirror create to the first batch, s", start)
 
-    def steady_round(self, name: str, load: Load) -> tuple[float, float]:
-        """Returns the median age, and the time of a cut-over that begins when the producers end."""
+    def median_age(self, lance: Broker, name: str, load: Load) -> float:
         ages = []
-        with self.lance() as lance:
-            with self.loader.started(load, self.kafka, name) as next_line:
-                next_line()
-                self.follow(lance, name)
-                self.wait_copied(lance)
-                deadline = time.monotonic() + self.seconds
-                while time.monotonic() < deadline:
-                    time.sleep(0.37)  # The samples fall on all phases of the fetches.
-                    ages.append(lance.metrics().series[AGE])
+        endless = dataclasses.replace(load, seconds=2 * HANG_SECONDS)
+        with self.loader.started(endless, self.kafka, name) as next_line:
+            next_line()
+            self.follow(lance, name)
+            self.wait_copied(lance)
+            deadline = time.monotonic() + self.seconds
+            while time.monotonic() < deadline:
+                time.sleep(0.37)  # The samples fall on all phases of the fetches.
+                ages.append(Metrics(lance.scrape("/metrics")).series[AGE])
+        return statistics.median(ages)
+
+    def cutover_seconds(self, lance: Broker, name: str, load: Load) -> float:
+        """The producers write through LANCE, and run through the cut-over. The time is that of the
+        command, which includes the state `sealing`."""
+        lance.lnc("mirror", "forward", "old", f"{name}-*")
+        moved = dataclasses.replace(load, existing=True, seconds=SEALING_SECONDS_MAX)
+        with self.loader.started(moved, target_of(lance), name) as next_line:
+            next_line()
             began = time.monotonic()
             lance.lnc("mirror", "cutover", "old", f"{name}-*", "--timeout", f"{HANG_SECONDS}s")
-            sealing = time.monotonic() - began
+            seconds = time.monotonic() - began
+            next_line(), next_line()  # The load fails unless each record is acknowledged.
+        return seconds
+
+    def steady_round(self, name: str, load: Load) -> tuple[float, float]:
+        with self.lance() as lance:
+            figures = self.median_age(lance, name, load), self.cutover_seconds(lance, name, load)
         self.loader.delete(load, self.kafka, name)
-        return statistics.median(ages), sealing
+        return figures
 
     def steady(self) -> Iterator[Figure]:
         for partitions, mb_s in STEADY_MB_S.items():
-            load = Load(partitions=partitions, rate=mb_s * 1_000_000 // RECORD_BYTES, warm_up=5,
-                        seconds=2 * HANG_SECONDS)
+            load = Load(partitions=partitions, rate=mb_s * 1_000_000 // RECORD_BYTES, warm_up=3)
             rounds = [self.steady_round(f"steady{partitions}r{number}", load)
                       for number in range(self.rounds)]
             age, sealing = map(statistics.median, zip(*rounds, strict=True))
             yield Figure(f"{mb_s} MB/s in {partitions} partitions: median age, s", age,
                          below=AGE_SECONDS_MAX)
-            yield Figure("  lnc mirror cutover, s", sealing, below=SEALING_SECONDS_MAX)
+            yield Figure("  lnc mirror cutover under that load, s", sealing,
+                         below=SEALING_SECONDS_MAX)
 
     def idle_percent(self, lance: Broker) -> float:
         time.sleep(10)  # The node first writes what it has deferred.
@@ -178,7 +206,7 @@ def arguments() -> argparse.Namespace:
     add("--only", choices=["mirror"], help=argparse.SUPPRESS)
     add("--quick", action="store_true", help="one short round instead of three")
     add("--rounds", type=positive)
-    add("--gib", type=positive, default=3, help="the size of the backlog (3)")
+    add("--gib", type=positive, default=3, help="the backlog of one partition (3)")
     add("--parts", type=lambda text: text.split(","), default=list(PARTS), metavar="PART,PART",
         help=f"default: {','.join(PARTS)}")
     add("--set", type=setting, action="append", default=[], metavar="KEY=VALUE",

@@ -77,6 +77,7 @@ class Load:
     groups: int = 1  # The consumers are divided among so many consumer groups.
     codec: str = "none"
     replay: int = 0  # So many consumers each read the topics that Loader.filled() has written.
+    existing: bool = False  # The topics exist already, and are not deleted.
 
     def topic_names(self, name: str) -> list[str]:
         return [f"{name}-{number}" for number in range(self.topics)]
@@ -87,6 +88,7 @@ class Load:
                  "size": self.record_bytes, "skew": self.skew, "producers": self.producers,
                  "consumers": self.consumers, "rate": self.rate, "groups": self.groups,
                  "codec": self.codec, "replay": self.replay, "ca": target.ca,
+                 "existing": self.existing,
                  "window": min(WINDOW_BYTES // self.record_bytes, WINDOW_RECORDS_MAX),
                  "warm-up": f"{self.warm_up}s", "duration": f"{self.seconds}s"}
         return [f"-{flag}={value}" for flag, value in named.items()] + (

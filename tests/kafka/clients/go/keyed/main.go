@@ -42,6 +42,7 @@ var (
 	duration   = flag.Duration("duration", 6*time.Second, "measured")
 	impatient  = flag.Bool("impatient", false, "producers give up on a silent node within 0.5 s")
 	keep       = flag.Bool("keep", false, "do not delete the topics")
+	existing   = flag.Bool("existing", false, "neither create nor delete the topics")
 	groups     = flag.Int("groups", 1, "consumer groups among which the consumers are divided")
 	codec      = flag.String("codec", "none", "none, lz4 or zstd; with a codec the values are text")
 	authority  = flag.String("ca", "", "use TLS, and trust the certificates of this PEM file")
@@ -148,7 +149,9 @@ func main() {
 		replayTopics(admin, topics)
 		return
 	}
-	createTopics(admin, topics)
+	if !*existing {
+		createTopics(admin, topics)
+	}
 	awaitReplicas(admin, topics)
 
 	run := newLoad(topics)
@@ -169,7 +172,7 @@ func main() {
 	say(map[string]any{"seconds": time.Since(began).Seconds(), "records": run.acks.count.Load()})
 
 	run.finish()
-	if !*keep {
+	if !*keep && !*existing {
 		deleteTopics(admin, topics)
 	}
 	say(run.figures())
