@@ -25,6 +25,7 @@ from raw_transactions import GROUP_KEY, Producer, Reader, compact
 
 HANG_SECONDS = 180
 EARLIEST = -2
+CONTROL = 0x20  # This attribute of a batch makes it a marker.
 UNKNOWN_TOPIC, LOADING, NOT_STORED, TOPIC_REFUSED, TOPIC_EXISTS = 3, 14, 19, 29, 36
 BEYOND_THE_COPY = 78
 # These errors only say that the client has not found a ready leader or coordinator yet.
@@ -184,7 +185,9 @@ class Endpoint:
               lambda: self.committed.end(topic, partition) == self.end(topic, partition))
 
     def batches(self, topic: str, partition: int = 0) -> dict[int, bytes]:
-        """Returns the batches that have records, by their first offset, without leader epochs."""
+        """Returns the batches that have records, by their first offset, without leader epochs.
+        LANCE serves a batch that compaction has emptied as a marker without a producer, so such a
+        marker is left out too."""
         offset, end, found = self.start_of(topic, partition), self.end(topic, partition), {}
         deadline = time.monotonic() + HANG_SECONDS
         while offset < end:
@@ -197,7 +200,8 @@ class Endpoint:
             assert error == 0, f"Fetch of {topic}/{partition}/{offset} failed with {error}"
             answer.take("qqq"), answer.listed(lambda answer=answer: answer.take("qq"))
             for first, last, batch in split_batches(answer.read(answer.take("ii")[1])):
-                if last >= offset and any(batch[57:61]):
+                is_filler = batch[22] & CONTROL and batch[43:51] == pack("q", -1)
+                if last >= offset and any(batch[57:61]) and not is_filler:
                     found[first] = batch[:12] + batch[16:]
                 offset = max(offset, last + 1)
         return found
