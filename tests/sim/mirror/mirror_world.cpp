@@ -4,6 +4,7 @@
 #include <functional>
 #include <limits>
 #include <memory>
+#include <utility>
 
 #include "cluster/mirror/catalog_course.hpp"
 #include "cluster/mirror/group_course.hpp"
@@ -138,7 +139,17 @@ class mirror_history {
       elect_meta();
   }
 
+  // Returns true once when a step begins or ends in which the logs are sealed. The nodes have not
+  // applied that row yet.
+  [[nodiscard]] bool sealing_changes() {
+    const auto step = home_.row() == nullptr ? wire::mirror_step::none : home_.row()->step;
+    const bool seals = step == wire::mirror_step::stopping || step == wire::mirror_step::holding;
+    return std::exchange(seals_, seals) != seals;
+  }
+
   void harm() {
+    // Old tables and new leaders are most dangerous around a seal, so both are more frequent there.
+    const bool is_critical = sealing_changes();
     for (std::size_t at = 0; at < model_cluster::node_count; ++at) {
       auto& node = home_.nodes[at];
       if (!node.is_up && world_.now_ms >= node.changes_ms) {
@@ -149,7 +160,7 @@ class mirror_history {
         start_fetcher(at);
       } else if (world_.fault(1'500) && std::ranges::all_of(home_.nodes, &model_node::is_up)) {
         kill(at);
-      } else if (world_.fault(500)) {
+      } else if (world_.fault(is_critical ? 4 : 500)) {
         node.frozen_until_ms = world_.in_ms(100, 6'000);
         world_.note("tables frozen: node, until", at, node.frozen_until_ms);
       }
@@ -158,8 +169,10 @@ class mirror_history {
     const bool operates = home_.row() != nullptr && home_.row()->step != wire::mirror_step::none;
     if (world_.fault(operates ? 150 : 800))
       elect_meta();
+    const std::uint64_t term_ticks = operates ? 100 : 300;
     for (auto& [id, log] : home_.logs)
-      if (home_.nodes[log.leader].is_up ? world_.fault(operates ? 100 : 300) : world_.one_in(10))
+      if (home_.nodes[log.leader].is_up ? world_.fault(is_critical ? 2 : term_ticks)
+                                        : world_.one_in(10))
         log.elect(running_node());
     if (world_.one_in(200))
       catalog_->refresh();
@@ -249,6 +262,7 @@ class mirror_history {
   std::vector<std::shared_ptr<course_thread>> threads_;
   std::shared_ptr<cluster::catalog_course> catalog_; // The course is that of the present leader.
   int stalls_ = 0;
+  bool seals_ = false;
 };
 
 } // namespace

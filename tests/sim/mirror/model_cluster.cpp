@@ -14,6 +14,15 @@ constexpr std::array<node_id, model_cluster::node_count> model_node_ids{node_id{
                                                                         node_id{3}};
 constexpr std::int64_t wanted_lasts_ms = 5'000;
 
+// Each source corrupts answers. Any other cause of a stop needs its own hazard.
+bool explains_stop(hazard at_source, wire::mirror_cause cause) {
+  using wire::mirror_cause;
+  return cause == mirror_cause::corrupt_batch ||
+         (cause == mirror_cause::compaction_overtook && at_source == hazard::compaction) ||
+         (cause == mirror_cause::truncated && at_source == hazard::truncation) ||
+         (cause == mirror_cause::recreated && at_source == hazard::recreation);
+}
+
 std::string text_of(const wire::mirror_topic& row) {
   auto text = "row: " + row.name + " " + std::string{wire::to_text(row.state)} + "/" +
               std::string{wire::to_text(row.step)} + (row.fenced ? ", fenced" : "");
@@ -162,8 +171,7 @@ void model_cluster::check_transition(const wire::mirror_topic& before,
       check_returned(before, at);
   } else if (before.state != after.state && after.state == state::stopped) {
     world_.count(counted::stop);
-    world_.require(after.trouble.cause == wire::mirror_cause::corrupt_batch ||
-                       (world_.at_source != hazard::none && world_.at_source != hazard::crowd),
+    world_.require(explains_stop(world_.at_source, after.trouble.cause),
                    "a healthy topic was stopped: " + after.trouble.detail, after.revision);
   } else if (before.step != after.step && after.step == wire::mirror_step::restoring) {
     world_.count(counted::recopy);
