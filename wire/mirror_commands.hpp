@@ -146,7 +146,7 @@ struct mirror_topic_status {
   std::uint32_t partition_count = 0;
   std::optional<std::uint64_t> lag{}; ///< The lag, in offsets, needs all partitions' reports.
   std::int64_t complete_ms = 0;       ///< The time is the earliest of all partitions.
-  mirror_trouble trouble{};           ///< The trouble is the row's, or else a partition's first.
+  mirror_trouble trouble{};           ///< The trouble is a partition's first, or else the row's.
   std::uint64_t beyond_fork = 0;      ///< The member counts the source's offsets beyond the forks.
   std::uint64_t jumped = 0;           ///< The member counts sequences skipped after a fail-over.
   std::vector<mirror_progress> partitions{};
@@ -233,7 +233,7 @@ struct mirror_survey {
 /// The page is in bytes: `next` and `end` with 8 bytes each, little-endian, then the batches.
 struct missing_page {
   std::int64_t next = -1;
-  std::int64_t end = -1; ///< The partition is done when `next` reaches this stable end.
+  std::int64_t end = -1; ///< The partition is done when `next` reaches this high watermark.
   /// Whole record batches follow each other, with the source's offsets. All are committed there,
   /// and absent or aborted here.
   std::vector<std::byte> batches{};
