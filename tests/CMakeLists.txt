@@ -60,6 +60,18 @@ function(lance_test_files into folder pattern)
   set(${into} ${files} PARENT_SCOPE)
 endfunction()
 
+# Makes a test of ctest from all cases in each file of a program. Under AddressSanitizer the start and
+# the end of a process take longer than most cases, so `./dev test` runs these tests in their place.
+function(lance_tests_by_file folder)
+  list(TRANSFORM ARGN REPLACE "^.*/|\\.cpp$" "" OUTPUT_VARIABLE stems)
+  list(REMOVE_DUPLICATES stems)
+  foreach(stem IN LISTS stems)
+    add_test(NAME "file: ${folder}, ${stem}" COMMAND test_${folder} "-#" "[#${stem}]~[.]")
+    set_tests_properties("file: ${folder}, ${stem}" PROPERTIES LABELS file
+      TIMEOUT ${LANCE_HANG_SECONDS} FAIL_REGULAR_EXPRESSION "No.test.cases.matched")
+  endforeach()
+endfunction()
+
 function(lance_test folder)
   lance_test_files(sources ${folder} "${lance_test_pattern}")
   add_executable(test_${folder} ${sources})
@@ -69,6 +81,9 @@ function(lance_test folder)
     target_compile_options(test_${folder} PRIVATE -O1) # optimising them takes longer than they run
   endif()
   lance_discover_tests(${folder} unit ${lance_test_spec})
+  if(LANCE_SANITIZE MATCHES "address")
+    lance_tests_by_file(${folder} ${sources})
+  endif()
 endfunction()
 
 # Some tests do less under a sanitizer: they count no allocations, or flip fewer bits. Their files
