@@ -2,13 +2,15 @@
 
 Clients are anonymous, and are no super users, so the fence of a cut-over holds for them. Each
 broker has two addresses for them. `servers` has the direct ones. `relayed` has those of relays,
-which a test can lead to LANCE instead.
+which a test can lead to LANCE instead. A `secure` Kafka has a third one, `secured`, which needs
+TLS, a certificate and the login of USER.
 """
 
 import os
 import subprocess
 
 import brokers
+import certificates
 import clusters
 import mirror_sites
 import tools
@@ -21,6 +23,8 @@ log4j.appender.out.layout=org.apache.log4j.SimpleLayout
 """
 LOGIN = ("org.apache.kafka.common.security.plain.PlainLoginModule required "
          'username="broker" password="secret" user_broker="secret";')
+USER, PASSWORD = "mirror", "open, sesame"
+MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 
 
 def install_older(place: str) -> None:
@@ -36,14 +40,33 @@ def jars_of(version: str) -> str:
     return tools.installed("java-older", f"Apache Kafka {OLDER}", install_older)
 
 
+def secured_settings(made: certificates.Certificates) -> str:
+    with open(made.path("both.pem"), "w", encoding="ascii") as both:
+        for name in ("node.key", "node.crt"):
+            with open(made.path(name), encoding="ascii") as part:
+                both.write(part.read())
+    modules = "org.apache.kafka.common.security"
+    return "".join(f"listener.name.secured.{each}\n" for each in (
+        "ssl.keystore.type=PEM", f"ssl.keystore.location={made.path('both.pem')}",
+        "ssl.truststore.type=PEM", f"ssl.truststore.location={made.path('ca.crt')}",
+        "ssl.client.auth=required", f"sasl.enabled.mechanisms={','.join(MECHANISMS)}",
+        (f"plain.sasl.jaas.config={modules}.plain.PlainLoginModule required "
+         f'user_{USER}="{PASSWORD}";'),
+        *(f"{each.lower()}.sasl.jaas.config={modules}.scram.ScramLoginModule required;"
+          for each in MECHANISMS[1:])))
+
+
 class Broker(brokers.Reference):
     """The broker 1 is also the controller, at the port `controller`."""
 
-    def __init__(self, jars: str, number: int, count: int, controller: int) -> None:
-        direct, relayed, inner = clusters.free_ports(3)
+    def __init__(self, jars: str, number: int, count: int, controller: int,
+                 made: certificates.Certificates | None) -> None:
+        direct, relayed, inner, secured = clusters.free_ports(4)
+        self.secured = f"127.0.0.1:{secured}"
         self.relay, self.direct = Relay(), ("127.0.0.1", direct)
         self.relay.lead_to(("127.0.0.1", relayed))
         both = f"CLIENTS://127.0.0.1:{direct},INNER://127.0.0.1:{inner}"
+        both += f",SECURED://{self.secured}" if made else ""
         own = f",CONTROLLER://127.0.0.1:{controller}" if number == 1 else ""
         super().__init__(jars, session_ms=10_000, jvm=(
             "-XX:TieredStopAtLevel=1", f"-Dlog4j.configuration=file:{jars}/log4j.properties"),
@@ -53,7 +76,7 @@ controller.quorum.voters=1@127.0.0.1:{controller}
 listeners={both},RELAYED://127.0.0.1:{relayed}{own}
 advertised.listeners={both},RELAYED://{self.relay.address}
 listener.security.protocol.map=CLIENTS:PLAINTEXT,RELAYED:PLAINTEXT,INNER:SASL_PLAINTEXT,\
-CONTROLLER:SASL_PLAINTEXT
+CONTROLLER:SASL_PLAINTEXT,SECURED:SASL_SSL
 sasl.enabled.mechanisms=PLAIN
 sasl.mechanism.inter.broker.protocol=PLAIN
 sasl.mechanism.controller.protocol=PLAIN
@@ -71,7 +94,7 @@ transaction.state.log.num.partitions=4
 transaction.max.timeout.ms=3600000
 leader.imbalance.check.interval.seconds=5
 log.cleaner.backoff.ms=200
-""")
+{secured_settings(made) if made else ""}""")
         self._ports[0] = direct  # The start waits until this port takes connections.
 
     def stop(self) -> None:
@@ -84,10 +107,13 @@ log.cleaner.backoff.ms=200
 
 
 class Kafka(mirror_sites.Endpoint):
-    def __init__(self, version: str = tools.KAFKA, count: int = 1) -> None:
+    def __init__(self, version: str = tools.KAFKA, count: int = 1, secure: bool = False) -> None:
+        self.version = version
+        self.certificates = brokers.node_certificate() if secure else None
         (controller,) = clusters.free_ports(1)
-        self.brokers = [Broker(jars_of(version), number, count, controller)
+        self.brokers = [Broker(jars_of(version), number, count, controller, self.certificates)
                         for number in range(1, count + 1)]
+        self.secured = ",".join(each.secured for each in self.brokers)
         self.relayed = ",".join(each.relay.address for each in self.brokers)
         super().__init__(",".join("%s:%d" % each.direct for each in self.brokers))
 

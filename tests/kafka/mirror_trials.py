@@ -14,6 +14,7 @@ import harness
 import mirror_clients
 import mirror_frameworks
 import mirror_records
+import mirror_secured
 import tools
 from mirror_sites import Site
 
@@ -24,6 +25,7 @@ class Trial(typing.NamedTuple):
     play: Callable[[mirror_kafka.Kafka, Site], str]
     version: str = tools.KAFKA
     brokers: int = 1
+    secure: bool = False
 
 
 FROM_KAFKA = {
@@ -34,6 +36,8 @@ FROM_KAFKA = {
     "restarted-3.9": Trial(mirror_clients.restarted, mirror_kafka.OLDER),
     "switched-3.9": Trial(mirror_clients.switched, mirror_kafka.OLDER),
     "leaders": Trial(mirror_clients.with_changing_leaders, brokers=3),
+    "secured": Trial(mirror_secured.run, secure=True),
+    "secured-3.9": Trial(mirror_secured.run, mirror_kafka.OLDER, secure=True),
     "flink": Trial(mirror_frameworks.flink),
     "flink-3.9": Trial(mirror_frameworks.flink, mirror_kafka.OLDER),
     "streams": Trial(mirror_frameworks.streams),
@@ -42,9 +46,10 @@ ALL = (*FROM_KAFKA, SITES)
 
 
 def move_from_kafka(name: str) -> str:
-    trial, site = FROM_KAFKA[name], Site(3)
+    trial = FROM_KAFKA[name]
+    site = Site(3, trial.secure)
     try:
-        with mirror_kafka.Kafka(trial.version, trial.brokers) as kafka:
+        with mirror_kafka.Kafka(trial.version, trial.brokers, trial.secure) as kafka:
             try:
                 print(f"{name}: {trial.play(kafka, site.start())}", flush=True)
             except tools.Missing:
