@@ -135,10 +135,11 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
   switch (cause) {
   case mirror_cause::none:
     break;
-  case mirror_cause::unreachable:
+  case mirror_cause::unreachable: // Without a topic there may be nothing left to take over.
     return "check that each node reaches the source's brokers; change the addresses with " +
            option("--from HOST:PORT") +
-           (link.empty() ? "" : ". If the source is lost, run " + call_of("failover"));
+           (link.empty() || topic.empty() ? ""
+                                          : ". If the source is lost, run " + call_of("failover"));
   case mirror_cause::login_refused:
     return "correct user, password, mechanism or certificate in the link's file in "
            "mirror.credentials_dir on each node; the next connection reads it";

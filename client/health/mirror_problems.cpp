@@ -61,6 +61,11 @@ class link_advisor {
     if (!trouble.is_set())
       return;
     made.cause = mirror_sentence("the last attempt failed with " + mirror_trouble_text(trouble));
+    // The remedy suggests a fail-over only if it gets a topic, and an own topic needs none.
+    const auto awaits_source = [](const auto* each) { return !each->row.is_forked(); };
+    if (topic.empty() && trouble.cause == wire::mirror_cause::unreachable &&
+        std::ranges::any_of(topics_, awaits_source))
+      topic = "TOPIC";
     made.remedy = mirror_sentence(wire::mirror_remedy(trouble.cause, name_, topic));
     if (has_moved_all(list_, name_)) {
       made.remedy += " All topics of the link are own.";

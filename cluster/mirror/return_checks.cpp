@@ -162,6 +162,9 @@ mirror_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& a
   const auto target = find_return_target(source, *row, logs.size());
   if (!target) {
     note(target.error(), true);
+    // A note about a topic would get a fail-over as its remedy, but this topic is own already.
+    if (target.error().cause == mirror_cause::unreachable)
+      plan.notes.back().subject = "source";
     return plan;
   }
   if (const auto ends = judge_source_ends(*row, *target); !ends && asked.renumber)

@@ -76,6 +76,14 @@ TEST_CASE("mirror problems: a failed cut-over is no trouble of the source") {
   CHECK(mirror_kinds(list) == "mirror_source ");
 }
 
+TEST_CASE("mirror problems: a lost source calls for a fail-over only while a topic is not own") {
+  auto list = healthy_mirror();
+  list.links[0].facts.trouble = {wire::mirror_cause::unreachable, "no route"};
+  CHECK_THAT(client::mirror_problems(list).at(0).remedy, Catch::Contains("mirror failover old"));
+  list.topics[0].row.state = wire::mirror_state::own;
+  CHECK_THAT(client::mirror_problems(list).at(0).remedy, !Catch::Contains("failover"));
+}
+
 TEST_CASE("mirror problems: a gap is named for a day") {
   auto list = healthy_mirror();
   list.topics[0].row.gaps = {{.from = 1, .to = 9, .at_ms = mirror_now_ms - 1'000}};
