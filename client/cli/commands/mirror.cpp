@@ -118,30 +118,39 @@ exit_code create_link(context& shared, const link_options& options) {
   return end;
 }
 
-outcome<wire::mirror_link> stored_link(admin& server, const std::string& name) {
-  const auto list = find_link(server, {.link = name});
-  if (!list)
-    return tl::unexpected{list.error()};
-  if (list->links.empty())
+// The returned list has the link, and all its topics.
+outcome<wire::mirror_list> stored_link(admin& server, const std::string& name) {
+  auto list = find_link(server, {.link = name});
+  if (list && list->links.empty())
     return refuse(errc::not_authorized, "permission denied: a change of a link needs admin on *");
-  return list->links.front().link;
+  return list;
 }
 
 exit_code set_link(context& shared, const link_options& options) {
   if (options.edits.empty())
     return shared.wrong_usage("mirror set: nothing to change; see 'lnc mirror set -h'");
   admin server{shared.connection()};
-  const auto link = stored_link(server, options.name);
-  if (!link)
-    return shared.give_up(link.error());
-  return store_link(shared, server, wire::mirror_verb::set, options.applied_to(*link),
-                    "changed link " + options.name);
+  const auto list = stored_link(server, options.name);
+  if (!list)
+    return shared.give_up(list.error());
+  return store_link(shared, server, wire::mirror_verb::set,
+                    options.applied_to(list->links.front().link), "changed link " + options.name);
 }
 
 exit_code delete_link(context& shared, const link_options& options) {
   admin server{shared.connection()};
-  if (const auto link = stored_link(server, options.name); !link)
-    return shared.give_up(link.error());
+  const auto list = stored_link(server, options.name);
+  if (!list)
+    return shared.give_up(list.error());
+  // The cluster has the same rule, but its refusal would come after the warning and the question.
+  // A row without partitions has no topic, and ends with its link.
+  for (const auto& each : list->topics)
+    if (each.partition_count > 0 && each.row.state != wire::mirror_state::own)
+      return shared.give_up(trouble{
+          exit_code::failed,
+          "topic " + printable_in_line(each.row.name) + " is " + show_mirror_state(each.row) +
+              ": take the link's topics over first, with lnc mirror cutover " + options.name +
+              " '*' or lnc mirror failover " + options.name + " '*'"});
   warn_of_loss(shared, "the way back to the source of link '" + options.name +
                            "', and the list of missing records. Its topics stay, and its groups "
                            "no longer wait for the source");

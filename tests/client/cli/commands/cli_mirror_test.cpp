@@ -101,6 +101,15 @@ TEST_CASE("lnc mirror set: keeps the revision and what the command does not name
   CHECK(script.changes.at(0).link == expected);
 }
 
+TEST_CASE("lnc mirror delete: refuses a topic that is not own before it warns of the loss") {
+  mirror_script script;
+  const auto refused = script.run({"delete", "old", "--yes"});
+  CHECK(refused.code == exit_code::failed);
+  CHECK_THAT(refused.errors, Catch::Contains("lnc mirror cutover old '*'"));
+  CHECK_THAT(refused.errors, !Catch::Contains("the way back"));
+  CHECK(script.changes.empty());
+}
+
 TEST_CASE("lnc mirror cutover: waits for the last step, and succeeds only with an own topic") {
   mirror_script script;
   auto& topic = script.after.topics[0];
