@@ -19,7 +19,7 @@ from mirror_sites import (HANG_SECONDS, LOADING, NOT_READY, ROOT, TOPIC_REFUSED,
                           fence, require_same, until)
 from raw import listed, text
 from raw_line import few, pack
-from raw_transactions import GROUP_KEY, Producer, Reader, compact
+from raw_transactions import GROUP_KEY, UNSTABLE_OFFSET_COMMIT, Producer, Reader, compact
 
 sys.path.append(os.path.join(harness.source_dir(), "tests", "console"))
 from mock_registry import MockRegistry  # noqa: E402  (the path first)
@@ -72,6 +72,8 @@ class Gate(Pair):
         hasty.seconds = 0
         self.waits_until_the_source_is_empty(lambda: hasty.commit_offset(self.group, self.name, 7))
         self.assertEqual(job.commit(), 0)
+        until("the group has the marker", lambda: self.site.committed.group_offset(
+            self.group, self.name)[0] != UNSTABLE_OFFSET_COMMIT)
         self.source.commit(self.group, self.name, 5)
         self.site.wait_copied(self.name)
         self.assertEqual(self.site.committed.group_offset(self.group, self.name), (0, 7))
