@@ -28,7 +28,7 @@ EARLIEST = -2
 CONTROL = 0x20  # This attribute of a batch makes it a marker.
 UNKNOWN_TOPIC, LOADING, NOT_STORED, TOPIC_REFUSED, TOPIC_EXISTS = 3, 14, 19, 29, 36
 BEYOND_THE_COPY = 78
-# These errors only say that the client has not found a ready leader or coordinator yet.
+# A client gets one of the next errors until it has found a ready leader or coordinator.
 NOT_READY = {UNKNOWN_TOPIC, 5, 6, 15, 16}
 LOOPBACK = '[mirror]\ntargets = "127.0.0.1,localhost"\n'
 PATIENCE = ("--timeout", f"{HANG_SECONDS - 20}s")

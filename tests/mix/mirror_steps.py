@@ -1,4 +1,4 @@
-"""These steps make the stage the source of a mirror, and the mirror of the spare node."""
+"""The stage is the source of a mirror in one step, and mirrors the spare node in the other."""
 
 import contextlib
 import os
