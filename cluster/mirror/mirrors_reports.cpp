@@ -47,7 +47,7 @@ void mirror_reports::take_topic(node_id node, const wire::mirror_topic_report& r
   for (const auto& each : report.partitions) {
     if (each.partition >= known->policy.partitions)
       continue;
-    // What a former leader has committed stays true, but its successor does not know it.
+    // A former leader's committed end stays true, but its successor does not know it.
     auto& [progress, heard_ns] = heard.partitions[each.partition];
     progress.end = std::max(progress.end, each.end);
     progress.complete_ms = std::max(progress.complete_ms, each.complete_ms);
