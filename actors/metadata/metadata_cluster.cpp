@@ -263,7 +263,8 @@ void metadata_actor::cluster_part::applied(const applied_entry& what) {
 
 void metadata_actor::cluster_part::applied_to_topic(const cluster::metadata_change& change,
                                                     const std::vector<log_id>& logs) {
-  const auto& [kind, row] = change;
+  const auto kind = change.kind;
+  const auto& row = change.row;
   if (kind == change_kind::created) {
     actor_.tell_name(row.id, row.name);
     actor_.tell_topic(row.id);

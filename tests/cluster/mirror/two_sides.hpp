@@ -203,7 +203,7 @@ struct near_side final : mirror_site {
     auto next = row();
     edit(next);
     ++next.revision;
-    REQUIRE(known.table.apply(mirror_topic_kept{std::move(next)}));
+    REQUIRE(known.table.apply(mirror_topic_kept{next}));
   }
   void take_over() {
     change_row([this](wire::mirror_topic& next) {
