@@ -4,10 +4,12 @@
 
 #include <catch2/catch.hpp>
 
+#include <cstring>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -23,13 +25,21 @@ namespace lance::storage::testing {
 /// Bytes that differ from batch to batch and from place to place.
 inline std::vector<std::byte> payload_of(std::uint64_t number, std::size_t size) {
   std::vector<std::byte> bytes(size);
+  const auto words = std::make_unique_for_overwrite<std::uint64_t[]>(size / 8 + 1);
   std::uint64_t state = number * 0x9e3779b97f4a7c15 + 1;
-  for (std::size_t at = 0; at < size; at += 8) {
+  for (auto *word = words.get(), *last = word + size / 8; word <= last; ++word) {
     state = state * 6364136223846793005 + 1442695040888963407;
-    const auto word = state ^ (state >> 29);
-    std::memcpy(bytes.data() + at, &word, std::min<std::size_t>(8, size - at));
+    *word = state ^ (state >> 29);
   }
+  if (size > 0)
+    std::memcpy(bytes.data(), words.get(), size);
   return bytes;
+}
+
+/// Compares as == does, which takes a byte at a time in a build that is not optimised.
+inline bool same_payload(std::span<const std::byte> one, std::span<const std::byte> other) {
+  return one.size() == other.size() &&
+         (one.empty() || std::memcmp(one.data(), other.data(), one.size()) == 0);
 }
 
 /// Where the bench's log lies.
@@ -274,7 +284,7 @@ class log_bench final : public log_owner {
       const auto expected = payload_of(at.value, found->entry.payload_length);
       const auto got = read_bytes(found->entry.offset.value, expected.size());
       REQUIRE(got);
-      REQUIRE(*got == expected);
+      REQUIRE(same_payload(*got, expected));
     }
   }
 

@@ -169,7 +169,7 @@ class history {
     const auto& header = acknowledged_.at(number);
     const auto got = bench_.read_bytes(header.offset.value, header.payload_length);
     REQUIRE(got);
-    REQUIRE(*got == payload_of(number, header.payload_length));
+    REQUIRE(same_payload(*got, payload_of(number, header.payload_length)));
   }
 
   std::mt19937_64 random_;
