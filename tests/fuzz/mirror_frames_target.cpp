@@ -15,12 +15,21 @@ namespace lance::fuzz {
 
 namespace {
 
+// The largest gap that is allowed takes 65,536 frames, which a build with sanitizers cannot make
+// within the time limit. An offset from 2^41 on is therefore raised until its gap is refused.
+void avoid_slow_gap(byte_span batch) {
+  const auto offset = wire::kafka::load_be<std::int64_t>(batch.data());
+  if (offset >= std::int64_t{1} << 41)
+    wire::kafka::store_be(batch.data(), offset | std::int64_t{1} << 48);
+}
+
 void repair_batch_checksums(byte_span rest) {
   while (rest.size() >= wire::kafka::batch_head_bytes) {
     const auto length = wire::kafka::read_batch_head(rest.data()).length;
     const auto bytes = static_cast<std::size_t>(std::max(length, 0)) + 12;
     if (bytes < wire::kafka::batch_head_bytes || bytes > rest.size())
       return;
+    avoid_slow_gap(rest);
     wire::kafka::store_be(rest.data() + 17, wire::kafka::batch_checksum(rest.first(bytes)));
     rest = rest.subspan(bytes);
   }
@@ -28,8 +37,8 @@ void repair_batch_checksums(byte_span rest) {
 
 } // namespace
 
-// The gaps of an answer take up to 65,536 blank frames, in two lists that grow.
-const std::uint64_t allocated_bytes_max = 64 * MiB;
+// The gaps of an answer take up to 1,024 blank frames here, in two lists that grow.
+const std::uint64_t allocated_bytes_max = 4 * MiB;
 
 void one_input(byte_view input) {
   decisions choose{input};

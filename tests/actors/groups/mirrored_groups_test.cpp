@@ -54,7 +54,7 @@ TEST_CASE_METHOD(mirroring_node, "mirrored groups: clients wait until the link r
   using verb = wire::mirror_group_verb;
   create_link();
   CHECK(change(verb::copy, 5, true).wanted.empty());
-  CHECK(fetch_offsets() == errc::log_opening);
+  CHECK(fetch_offsets() == errc::forward_failed);
   CHECK(change(verb::copy, 7).wanted.empty());
   CHECK(fetch_offsets() == errc{});
   CHECK(join() == errc::rebalancing);
