@@ -235,6 +235,8 @@ void metadata_actor::mirror_part::ask(const control_request& request,
   if (asked.question == wire::mirror_question::survey) {
     auto why = cluster::flaw_of_link(asked.link);
     if (why.empty())
+      why = cluster::flaw_beside_links(actor_.contents_.mirrors, asked.link);
+    if (why.empty())
       why = why_access_is_not_copied(asked.link);
     if (!why.empty())
       return actor_.refuse(to, errc::invalid_request, why);

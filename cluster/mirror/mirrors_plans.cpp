@@ -18,8 +18,10 @@ tl::unexpected<mirror_refusal> mirror_plan_refused(std::string sentence,
   return tl::unexpected{mirror_refusal{code, std::move(sentence)}};
 }
 
-mirror_plan plan_link_row(wire::mirror_link row) {
+mirror_plan plan_link_row(const mirrors& table, wire::mirror_link row) {
   if (auto flaw = flaw_of_link(row); !flaw.empty())
+    return mirror_plan_refused(std::move(flaw));
+  if (auto flaw = flaw_beside_links(table, row); !flaw.empty())
     return mirror_plan_refused(std::move(flaw));
   mirrors::planned_change planned;
   planned.entries.emplace_back(mirror_link_kept{std::move(row)});
@@ -41,10 +43,11 @@ mirror_plan plan_new_link(const mirrors& table, wire::mirror_link row, std::int6
   row.revision = 1;
   row.source_cluster.clear();
   row.created_ms = now_ms;
-  return plan_link_row(std::move(row));
+  return plan_link_row(table, std::move(row));
 }
 
-mirror_plan plan_link_settings(const wire::mirror_link& known, wire::mirror_link row) {
+mirror_plan plan_link_settings(const mirrors& table, const wire::mirror_link& known,
+                               wire::mirror_link row) {
   const bool is_outdated = row.revision != known.revision;
   row.revision = known.revision;
   row.source_cluster = known.source_cluster;
@@ -55,7 +58,7 @@ mirror_plan plan_link_settings(const wire::mirror_link& known, wire::mirror_link
     return mirror_plan_refused("conflict: the link was changed by another request; try again",
                                errc::fenced);
   ++row.revision;
-  return plan_link_row(std::move(row));
+  return plan_link_row(table, std::move(row));
 }
 
 // A row whose topic was never created is marked as deleted, so that it ends with its link.
@@ -194,7 +197,7 @@ mirrors::plan_change(const wire::change_mirror_request& asked, const metadata& t
   if (link == nullptr)
     return tl::unexpected{unknown_link(asked.link.name)};
   if (asked.verb == wire::mirror_verb::set)
-    return plan_link_settings(*link, asked.link);
+    return plan_link_settings(*this, *link, asked.link);
   if (asked.verb == wire::mirror_verb::remove)
     return plan_link_removal(*this, link->name, topics);
   const auto selected = mirror_topics_selected(*this, asked, topics);

@@ -25,6 +25,39 @@ bool is_link_address(std::string_view address) {
          std::ranges::all_of(bracketed ? host.substr(1, host.size() - 2) : host, fits);
 }
 
+// The pattern is read as a name. Only a * of the other pattern matches its *, so the other pattern
+// then has all its names.
+bool mirror_pattern_covers(std::string_view other, std::string_view pattern) {
+  const std::string one{other};
+  return wire::matches_patterns({&one, 1}, pattern);
+}
+
+// Two patterns with a * share a name if their beginnings agree, and their ends too.
+bool mirror_patterns_meet(std::string_view one, std::string_view other) {
+  constexpr auto none = std::string_view::npos;
+  if (one.find('*') == none || other.find('*') == none)
+    return mirror_pattern_covers(one, other) || mirror_pattern_covers(other, one);
+  const auto head = [](std::string_view text) { return text.substr(0, text.find('*')); };
+  const auto tail = [](std::string_view text) { return text.substr(text.rfind('*') + 1); };
+  return (one.starts_with(head(other)) || other.starts_with(head(one))) &&
+         (one.ends_with(tail(other)) || other.ends_with(tail(one)));
+}
+
+// Returns the link's patterns of groups that select names, but for those that either link excludes.
+std::vector<std::string_view> open_group_patterns(const wire::mirror_link& link,
+                                                  const wire::mirror_link& other) {
+  std::vector<std::string_view> open;
+  for (const std::string_view pattern : link.groups) {
+    const auto excludes = [pattern](std::string_view each) {
+      return each.starts_with('!') && mirror_pattern_covers(each.substr(1), pattern);
+    };
+    if (!pattern.starts_with('!') && std::ranges::none_of(link.groups, excludes) &&
+        std::ranges::none_of(other.groups, excludes))
+      open.push_back(pattern);
+  }
+  return open;
+}
+
 std::string flaw_of_link_patterns(const std::vector<std::string>& patterns, const char* flag) {
   for (const auto& each : patterns)
     if (each.empty() || each == "!" || wire::mirror_text(each) != each)
@@ -117,6 +150,23 @@ std::string flaw_of_link(const wire::mirror_link& link) {
     return "--since lies before 1970";
   auto flaw = flaw_of_link_patterns(link.topics, "--topics");
   return flaw.empty() ? flaw_of_link_patterns(link.groups, "--groups") : flaw;
+}
+
+std::string flaw_beside_links(const mirrors& table, const wire::mirror_link& link) {
+  for (const auto& [name, other] : table.links()) {
+    if (name == link.name)
+      continue;
+    const auto theirs = open_group_patterns(*other, link);
+    for (const auto ours : open_group_patterns(link, *other))
+      for (const auto each : theirs)
+        if (mirror_patterns_meet(ours, each))
+          return "--groups '" + wire::mirror_text(ours) + "' overlaps '" + wire::mirror_text(each) +
+                 "' of the link " + name +
+                 ", and only one link copies a group: add the topics to that link, or exclude the "
+                 "groups with !, by lnc mirror set " +
+                 name;
+  }
+  return {};
 }
 
 tl::expected<std::optional<wire::mirror_topic>, std::string>

@@ -19,6 +19,9 @@ namespace lance::cluster {
 
 /// Returns why the link cannot be stored.
 [[nodiscard]] std::string flaw_of_link(const wire::mirror_link& link);
+/// Returns a refusal if another link of the table may select one of the link's consumer groups, or
+/// an empty text. Only one link copies a group, so the offsets in the other's topics would be lost.
+[[nodiscard]] std::string flaw_beside_links(const mirrors& table, const wire::mirror_link& link);
 
 /// Returns the row after a verb for topics, or nothing if the row has the goal or is on its way
 /// there. The error is a sentence. `exists` says whether a topic has the row's name.

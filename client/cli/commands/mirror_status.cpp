@@ -72,6 +72,8 @@ exit_code await_mirrors(context& shared, admin& server, const mirror_options& op
     }
   if (pending.empty() && complain_of_uncopied(shared, *last, catch_up))
     end = exit_code::failed;
+  else if (pending.empty() && last->topics.empty() && !last->links.empty())
+    shared.complain("no topic of the source matches --topics so far: see lnc mirror list");
   if (end != exit_code::done || pending.empty())
     return end;
   shared.complain(printable_in_line(

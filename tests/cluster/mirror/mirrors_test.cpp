@@ -94,6 +94,34 @@ TEST_CASE_METHOD(linked_tables, "mirrors: a link is checked, and changed only by
              Catch::Contains("--topics"));
 }
 
+TEST_CASE_METHOD(linked_tables, "mirrors: no two links select the same consumer group") {
+  using patterns = std::vector<std::string>;
+  const auto refusal = [this](const patterns& of_old, const patterns& groups) {
+    auto link = *table.find_link("old");
+    link.groups = of_old;
+    REQUIRE(ask({verb::set, link}) == "");
+    const wire::mirror_link other{
+        .name = "b", .from = {"kafka:9092"}, .topics = {"*"}, .groups = groups};
+    const auto planned = table.plan_change({verb::create, other}, topics, 1'000);
+    return planned ? std::string{} : planned.error().sentence;
+  };
+  CHECK_THAT(refusal({"*"}, {"h"}), Catch::Contains("'h' overlaps '*' of the link old"));
+  CHECK(refusal({"h"}, {"h"}) != "");
+  CHECK(refusal({"x", "pay-*"}, {"y", "*-eu"}) != "");
+  CHECK(refusal({"*", "!pay-eu"}, {"pay-*"}) != "");
+  CHECK(refusal({"*"}, {}) == "");
+  CHECK(refusal({"pay-*"}, {"ship-*", "pay"}) == "");
+  CHECK(refusal({"*-eu"}, {"*-us"}) == "");
+  CHECK(refusal({"*", "!pay-*"}, {"pay-*-eu"}) == "");
+  CHECK(refusal({"pay-*"}, {"*", "!pay-*"}) == "");
+
+  REQUIRE(ask({verb::create,
+               {.name = "b", .from = {"k:1"}, .topics = {"*"}, .groups = {"ship"}}}) == "");
+  auto link = *table.find_link("old");
+  link.groups = {"*"};
+  CHECK_THAT(ask({verb::set, link}), Catch::Contains("overlaps"));
+}
+
 TEST_CASE_METHOD(linked_tables, "mirrors: a topic becomes own only from stopping, with all forks") {
   REQUIRE(order(verb::forward) == "");
   REQUIRE(order(verb::cutover, "ord*") == "");
