@@ -25,11 +25,11 @@ bool is_link_address(std::string_view address) {
          std::ranges::all_of(bracketed ? host.substr(1, host.size() - 2) : host, fits);
 }
 
-// The pattern is read as a name. Only a * of the other pattern matches its *, so the other pattern
+// The narrow pattern is read as a name. Only a * of the wide one matches its *, so the wide pattern
 // then has all its names.
-bool mirror_pattern_covers(std::string_view other, std::string_view pattern) {
-  const std::string one{other};
-  return wire::matches_patterns({&one, 1}, pattern);
+bool mirror_pattern_covers(std::string_view wide, std::string_view narrow) {
+  const std::string pattern{wide};
+  return wire::matches_patterns({&pattern, 1}, narrow);
 }
 
 // Two patterns with a * share a name if their beginnings agree, and their ends too.
