@@ -38,6 +38,13 @@ void replicator::begin(term now, const replica_log& own, std::uint64_t now_ns) {
 void replicator::set_members(const replica_log& own, std::uint64_t now_ns) {
   const auto& members = own.members.latest().members;
   std::erase_if(views_, [&](const auto& view) { return !members.has(view.node); });
+  // A learner that is away may return with an empty disk. Its old ends must not earn it a vote, and
+  // its replica may open after the first heartbeat, as a new one may.
+  for (auto& view : views_)
+    if (view.away && members.learns(view.node)) {
+      view.added_at = own.terms.end();
+      view.round = 0;
+    }
   const auto add = [&](node_id node) {
     if (node == self_ || find(node) != nullptr)
       return;

@@ -89,6 +89,23 @@ TEST_CASE("links: a group whose messages are 20 s late keeps its leader and repe
   CHECK(group.leader().idle());
 }
 
+TEST_CASE("links: a voter that was demoted while away votes again only after it has answered") {
+  linked_trio group;
+  const node_id wiped{3};
+  group.kill(3);
+  REQUIRE(group.leader().change_members(group.at(1), membership_step::demote, wiped, group.out));
+  group.perform(1);
+  group.pass(2 * group.chosen.election_ns);
+  REQUIRE(group.leader().members().learns(wiped));
+
+  group.connect(1, 3); // The node is up, but its replica is not open and drops all messages.
+  group.pass(2 * group.chosen.heartbeat_ns);
+  CHECK_FALSE(group.leader().caught_up(wiped));
+  group.cut_off.reset();
+  group.pass(2 * group.chosen.election_ns);
+  CHECK(group.leader().caught_up(wiped));
+}
+
 TEST_CASE("links: a follower whose answers take two seconds gets no heartbeat for being late") {
   linked_trio group;
   const auto append_and_answer_late = [&group] {
