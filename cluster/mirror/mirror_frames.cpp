@@ -9,6 +9,7 @@
 
 #include "cluster/replica/control_entry.hpp"
 #include "runtime/plant.hpp"
+#include "storage/log/appender.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/marker_batch.hpp"
 #include "wire/kafka/record_batch.hpp"

@@ -12,7 +12,13 @@
 
 #include "cluster/mirror/mirror_source.hpp"
 #include "runtime/bytes.hpp"
-#include "storage/log/appender.hpp"
+
+// The courses include this header, and must not see the threads and buffers behind an appender.
+namespace lance::storage {
+class appender;
+struct append_request;
+struct sealed_batch;
+} // namespace lance::storage
 
 namespace lance::cluster {
 

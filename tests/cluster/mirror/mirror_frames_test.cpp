@@ -8,6 +8,7 @@
 
 #include "cluster/mirror/mirror_rules.hpp"
 #include "runtime/formats.hpp"
+#include "storage/log/appender.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/marker_batch.hpp"
 #include "wire/kafka/record_batch.hpp"

@@ -45,7 +45,7 @@ const std::set<std::string> on_disk{"open_replica",       "replica",           "
                                     "replica_jobs",       "replica_feed",      "cluster_notes",
                                     "replica_compaction", "replica_snapshot",  "replica_switch",
                                     "snapshot_file",      "snapshot_receiver", "snapshot_sender",
-                                    "compaction_leader",  "replica_checks"};
+                                    "compaction_leader",  "replica_checks",    "mirror_frames"};
 
 } // namespace
 

@@ -8,6 +8,7 @@
 
 #include "cluster/mirror/mirror_rules.hpp"
 #include "cluster/mirror/mirror_site.hpp"
+#include "storage/log/appender.hpp"
 #include "tests/sim/mirror/model_source.hpp"
 
 namespace lance::sim::mirror {
