@@ -65,7 +65,7 @@ struct follower_view {
   /// The follower was away or is new, and has not reached the fast path since. Its backlog is read
   /// from segments, because those reads take turns with the other logs on the link.
   bool recovering = false;
-  batch_number added_at{1}; ///< This was the committed end when this leader began to feed it.
+  batch_number added_at{1}; ///< A learner gets a vote only with its log durable up to here.
   /// Counts timeouts of large windows since the follower last took a batch. Each doubles the next
   /// timeout: a follower with a full disk answers probes, and drops all batches.
   std::uint8_t timeouts = 0;
