@@ -51,6 +51,8 @@
 //                          read_report
 //                          mirrors: their entries and commands, ingest format 7, the origins of
 //                          groups, and imported transactional ids
+//                          tiered storage: remote parts of logs, their messages, the entries and
+//                          commands of the bucket, and all objects in it
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 #pragma once
@@ -100,6 +102,7 @@ inline constexpr std::uint32_t long_transactional_ids_level = 5;
 /// Users have Kafka's names, subjects of certificates are users, and rules may name groups.
 inline constexpr std::uint32_t principals_level = 5;
 inline constexpr std::uint32_t mirrors_level = 5;
+inline constexpr std::uint32_t remote_level = 5; ///< Logs are copied to a bucket.
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9, 2b7aa40 wrote 10.
 inline constexpr unsigned directory_uuid_version = 11;

@@ -171,6 +171,21 @@ enum class plant : std::uint8_t {
   mirror_name_unclaimed,      ///< A client creates a topic between two polls.
   mirror_recopy_old_base,     ///< A recopy keeps the epoch base.
   mirror_old_producers_kept,  ///< Copied producers fill the share of own ones.
+  // The next bugs are in tiered storage.
+  remote_trim_without_head,     ///< A replica offloads a segment on its leader's word.
+  remote_upload_unstable,       ///< A segment above the stable end is uploaded.
+  remote_key_without_checksum,  ///< The segments of two histories share a key.
+  remote_sweep_uncommitted,     ///< The sweep deletes by a start that is not committed.
+  remote_missing_is_deleted,    ///< A reader takes a missing object for deleted records.
+  remote_parked_holds_buffer,   ///< A read keeps its reply buffer while it waits for a piece.
+  remote_offset_beyond_end,     ///< A restore leaves a committed offset beyond the log's end.
+  remote_foreign_owner_ignored, ///< A node writes and deletes under another cluster's owner.
+  remote_owner_made_again,      ///< A missing owner is written anew without an adoption.
+  remote_new_cluster_sweeps,    ///< A restored cluster sweeps before its adoption.
+  remote_restore_by_term,       ///< A restore prefers the higher term to the higher history.
+  remote_restore_revives,       ///< A restore ignores the first record that stays.
+  remote_list_before_files,     ///< A stored list names a compacted file that was not uploaded.
+  remote_lone_start_unreported, ///< A log that leads alone keeps its start to itself.
   count
 };
 
@@ -190,6 +205,8 @@ inline constexpr plant first_failover_plant = plant::append_ends_patience;
 inline constexpr plant first_gap_plant = plant::gap_left_out_of_snapshot;
 /// The bugs of mirrors begin here.
 inline constexpr plant first_mirror_plant = plant::mirror_end_unchecked;
+/// The bugs of tiered storage begin here.
+inline constexpr plant first_remote_plant = plant::remote_trim_without_head;
 
 #ifdef LANCE_PLANTS
 #ifndef LANCE_PLANT

@@ -8,6 +8,6 @@ int main(int count, char** words) {
                           .counted_names = sim::mirror::counted_names,
                           .default_seeds = 1'000,
                           .first_plant = runtime::first_mirror_plant,
-                          .end_plant = runtime::plant::count}
+                          .end_plant = runtime::first_remote_plant}
       .run(count, words);
 }
