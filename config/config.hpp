@@ -19,6 +19,7 @@ enum class log_level : std::uint8_t { debug, info, warning, error, off };
 enum class log_format : std::uint8_t { text, json };
 enum class tls_version : std::uint8_t { tls_1_2, tls_1_3 };
 enum class principal_meaning : std::uint8_t { automatic, kafka, legacy };
+enum class credentials_kind : std::uint8_t { file, environment, web_identity, container, instance };
 
 struct node_section {
   std::uint64_t id = 0;
@@ -213,6 +214,29 @@ struct mirror_section {
   std::uint64_t timeout_ms = 10'000;
 };
 
+/// The section names the bucket of tiered storage. No member holds a secret.
+struct remote_section {
+  std::string url;
+  std::string endpoint;
+  std::string region = "us-east-1";
+  bool path_style = true;
+  std::string ca;
+  bool allow_plaintext = false;
+  credentials_kind credentials = credentials_kind::file;
+  std::string credentials_file;
+  std::string profile = "default";
+  std::string credentials_url;
+  std::string sts_endpoint;
+  std::string token_file;
+  std::string role_arn;
+  std::uint64_t cache_bytes = 1 * GiB;
+  std::uint64_t segment_s = 3600;
+  std::uint64_t state_s = 60;
+  bool copy_all = false;
+
+  [[nodiscard]] bool enabled() const noexcept { return !url.empty(); }
+};
+
 struct config {
   node_section node;
   network_section network;
@@ -237,6 +261,7 @@ struct config {
   log_section log;
   tee_section tee;
   mirror_section mirror;
+  remote_section remote;
 };
 
 } // namespace lance::config

@@ -5,6 +5,7 @@
 #include <cctype>
 #include <set>
 
+#include "config/bucket.hpp"
 #include "config/keys.hpp"
 #include "config/peers.hpp"
 #include "config/values.hpp"
@@ -34,6 +35,7 @@ class judgement {
     encryption();
     console();
     registry();
+    remote();
     timeouts();
     replication();
   }
@@ -182,6 +184,11 @@ class judgement {
       wrong("registry.password_file", "needs registry.user");
     if (!set.user.empty() && set.url.starts_with("http://"))
       note("registry.url", "sends the password without encryption: use https://");
+  }
+
+  void remote() {
+    for (const auto& [key, sentence] : flaws_of(values_.remote))
+      wrong("remote." + std::string{key}, sentence);
   }
 
   void timeouts() {

@@ -67,6 +67,7 @@ constexpr std::array section_table{
     section{"tee", "Tees: continuous copies of topics to other topics, clusters and services."},
     section{"mirror",
             "Mirrors: copies of the topics of Kafka or another LANCE, with their offsets."},
+    section{"remote", "Tiered storage: old segments and the state of the cluster in an S3 bucket."},
 };
 
 // One key is one paragraph.
@@ -483,6 +484,61 @@ constexpr key key_table[] = {
     {"mirror", "timeout_ms", kind::duration,
      [](config& c) -> field { return &c.mirror.timeout_ms; },
      "Timeout for one request to a source; then the link retries it.", 1000, 600'000},
+
+    with_flag({"remote", "url", kind::text, [](config& c) -> field { return &c.remote.url; },
+               "Bucket and prefix of this cluster, as s3://BUCKET/PREFIX, or a folder for trials, "
+               "as file:///PATH; empty: no tiered storage."},
+              "--remote-url"),
+    {"remote", "endpoint", kind::text, [](config& c) -> field { return &c.remote.endpoint; },
+     "Address of the S3 server without the bucket, such as https://s3.example.com:9000."},
+    {"remote", "region", kind::text, [](config& c) -> field { return &c.remote.region; },
+     "Region of the bucket, for which requests are signed."},
+    {"remote", "path_style", kind::boolean, [](config& c) -> field { return &c.remote.path_style; },
+     "Name the bucket in the path of a request; false: in front of the host of remote.endpoint."},
+    {"remote", "ca", kind::path, [](config& c) -> field { return &c.remote.ca; },
+     "CA certificates of the S3 server and of the services for credentials (PEM); empty: those of "
+     "the system."},
+    {"remote", "allow_plaintext", kind::boolean,
+     [](config& c) -> field { return &c.remote.allow_plaintext; },
+     "Allow http:// in remote.endpoint and remote.sts_endpoint: records and credentials then "
+     "travel without encryption."},
+    {"remote", "credentials", kind::choice,
+     [](config& c) -> field { return choice(c.remote.credentials); },
+     "The one source of the credentials for the bucket; environment reads AWS_ACCESS_KEY_ID, "
+     "AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.",
+     0, unbounded, "file|environment|web_identity|container|instance"},
+    {"remote", "credentials_file", kind::path,
+     [](config& c) -> field { return &c.remote.credentials_file; },
+     "For file: a file with aws_access_key_id, aws_secret_access_key and perhaps "
+     "aws_session_token. Changes are reloaded without a restart."},
+    {"remote", "profile", kind::text, [](config& c) -> field { return &c.remote.profile; },
+     "For file: the section of remote.credentials_file that counts."},
+    {"remote", "credentials_url", kind::text,
+     [](config& c) -> field { return &c.remote.credentials_url; },
+     "For container and instance: address of the metadata service; it has no default."},
+    {"remote", "sts_endpoint", kind::text,
+     [](config& c) -> field { return &c.remote.sts_endpoint; },
+     "For web_identity: address of the service that exchanges the token for credentials; it has no "
+     "default."},
+    {"remote", "token_file", kind::path, [](config& c) -> field { return &c.remote.token_file; },
+     "For web_identity: the file with the token. For container: the file with the authorization "
+     "token, if the service asks for one."},
+    {"remote", "role_arn", kind::text, [](config& c) -> field { return &c.remote.role_arn; },
+     "For web_identity: the role to assume; empty: the service chooses it by the token."},
+    {"remote", "cache_bytes", kind::size, [](config& c) -> field { return &c.remote.cache_bytes; },
+     "Disk space in the data directory for records that consumers read from the bucket.", mib,
+     64 * 1024 * 1024 * mib},
+    {"remote", "segment_s", kind::duration, [](config& c) -> field { return &c.remote.segment_s; },
+     "Longest time that a record stays in an open segment of a topic that goes to the bucket; a "
+     "restore from the bucket may lack the records of this time.",
+     1, 30 * 24 * 3600},
+    {"remote", "state_s", kind::duration, [](config& c) -> field { return &c.remote.state_s; },
+     "How often changed topics, users and offsets are stored in the bucket, and its owner is "
+     "checked.",
+     1, 3600},
+    {"remote", "copy_all", kind::boolean, [](config& c) -> field { return &c.remote.copy_all; },
+     "Upload all topics, also compacted ones and those without remote.storage.enable, so that the "
+     "bucket can restore them; this frees no disk space."},
 };
 
 } // namespace
