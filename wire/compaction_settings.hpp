@@ -44,7 +44,7 @@ compaction_settings_of(const topic_settings& stored) noexcept;
 /// format level 4 has neither, and keeps all its records.
 [[nodiscard]] std::optional<bool> compaction_switch_of(const topic_settings& stored) noexcept;
 
-/// Returns whether compaction uses the setting. Nothing else does.
+/// Returns whether compaction uses the setting. Copied topics use the two of segments as well.
 [[nodiscard]] bool is_for_compaction(std::string_view name) noexcept;
 /// Returns whether compaction uses the setting, and Kafka refuses its value.
 [[nodiscard]] bool is_invalid_for_compaction(const topic_setting& setting);

@@ -6,6 +6,7 @@
 
 #include "runtime/formats.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::wire {
 
@@ -125,8 +126,6 @@ std::string flaw_of(std::string_view name, std::string_view value) {
     return {};
   if (const auto expected = expected_value(*setting, value); !expected.empty())
     return "the value has to be " + expected;
-  if (name == "remote.storage.enable" && value == "true")
-    return "tiered storage is not supported";
   return {};
 }
 
@@ -149,6 +148,8 @@ std::string bounds_flaw_of(const known_setting& setting, std::string_view value)
 std::uint32_t level_of_setting(std::string_view name, std::string_view value) noexcept {
   if (name == keep_for_setting && !value.empty())
     return runtime::kept_groups_level;
+  if (name == remote_enable_setting && value == "true")
+    return runtime::remote_level;
   // A node of level 3 would ignore LogAppendTime, take an empty cleanup policy for `delete`, and
   // leave a retention setting in place when the policy changes.
   const bool is_retention = name == retention_ms_setting || name == retention_bytes_setting;

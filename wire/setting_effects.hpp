@@ -11,6 +11,7 @@
 #include "runtime/types.hpp"
 #include "wire/control_json.hpp"
 #include "wire/known_settings.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::wire {
 
@@ -22,6 +23,7 @@ struct node_settings {
   /// The two limits hold for topics without any of their own, and 0 stands for no limit.
   std::uint64_t max_age_secs = 0;
   std::uint64_t max_bytes = 0;
+  remote_node remote{};
 };
 
 /// Returns the policy with the node's limits of age and size, if it has none of its own.
@@ -33,7 +35,8 @@ struct node_settings {
                                         const node_settings& node = {});
 
 /// Returns why the setting has no effect on a topic with this policy, or an empty text if it has.
-[[nodiscard]] std::string_view why_without_effect(std::string_view name,
-                                                  const topic_policy& policy) noexcept;
+/// Clients do not know whether the nodes have `copy_all`, so the text says where that matters.
+[[nodiscard]] std::string_view why_without_effect(std::string_view name, const topic_policy& policy,
+                                                  bool copy_all = false) noexcept;
 
 } // namespace lance::wire

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "client/records/units.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::actors::history {
 
@@ -48,7 +49,8 @@ named_values values_of_policy(const cluster::topic_policy& policy) {
       values["retention size"] = client::show_bytes(limits->max_bytes);
   }
   for (const auto& [name, value] : policy.settings)
-    if (name != wire::retention_ms_setting && name != wire::retention_bytes_setting)
+    if (name != wire::retention_ms_setting && name != wire::retention_bytes_setting &&
+        name != wire::remote_ended_setting)
       values[name] = value;
   return values;
 }

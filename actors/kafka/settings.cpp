@@ -178,7 +178,7 @@ std::vector<setting> settings_of_node(request_context& node) {
   return settings_of(broker_facts{chosen.num_partitions, chosen.retention_s, chosen.auto_create,
                                   static_cast<std::uint32_t>(node.view().nodes.list.size()),
                                   (ip6 ? "[" + host + "]" : host) + ":" + std::to_string(at.port),
-                                  chosen.group_retention_s()});
+                                  chosen.group_retention_s(), chosen.node.remote.has_bucket});
 }
 
 using described_resource = describe_configs_request::describe_configs_resource;

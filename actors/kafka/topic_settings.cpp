@@ -265,7 +265,11 @@ std::vector<setting> settings_of(const broker_facts& broker) {
       {"auto.create.topics.enable", broker.auto_create ? "true" : "false", boolean},
       {"default.replication.factor", number(replicas), integer},
       {"log.cleanup.policy", "delete", list},
+      {"log.local.retention.bytes", "-2", long_integer},
+      {"log.local.retention.ms", "-2", long_integer},
       {"log.message.timestamp.type", "CreateTime", text},
+      {"log.remote.copy.lag.bytes", "-1", long_integer},
+      {"log.remote.copy.lag.ms", "0", long_integer},
       {"log.retention.bytes", "-1", long_integer},
       {"log.retention.ms", limit_text(broker.retention_s, 1000), long_integer},
       {"message.max.bytes", "16777216", integer},
@@ -276,6 +280,7 @@ std::vector<setting> settings_of(const broker_facts& broker) {
                   ? 2'147'483'647
                   : std::min<std::uint64_t>((broker.group_retention_s + 59) / 60, 2'147'483'647)),
        integer},
+      {"remote.log.storage.system.enable", broker.has_bucket ? "true" : "false", boolean},
   };
   for (auto& each : all)
     each.source = setting_source::broker;

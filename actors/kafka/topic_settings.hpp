@@ -85,6 +85,7 @@ struct broker_facts {
   std::uint32_t nodes = 1;
   std::string address{};               ///< Clients reach the node at this address.
   std::uint64_t group_retention_s = 0; ///< With 0, consumer groups never expire.
+  bool has_bucket = false;
 };
 [[nodiscard]] std::vector<setting> settings_of(const broker_facts& broker);
 

@@ -152,7 +152,14 @@ storage::log_policy metadata_actor::policy_of(const cluster::topic& row,
   }
   policy.retention = retention_of(row);
   policy.compaction = wire::compaction_settings_of(row.policy.settings);
+  if (may_use_bucket())
+    policy.remote = wire::remote_settings_of(
+        row.policy.settings, row.policy.limits.value_or(options_.retention), options_.remote);
   return policy;
+}
+
+bool metadata_actor::may_use_bucket() const {
+  return options_.remote.has_bucket && directory_.formats().level() >= runtime::remote_level;
 }
 
 storage::retention_policy metadata_actor::retention_of(const cluster::topic& row) const {
@@ -425,6 +432,8 @@ void metadata_actor::handle(control_request& request) {
       answer.features.emplace_back(wire::idle_fetches_feature);
     if (directory_.formats().level() >= runtime::mirrors_level)
       answer.features.emplace_back(wire::mirrors_feature);
+    if (may_use_bucket())
+      answer.features.emplace_back(wire::remote_feature);
     if (options_.access != nullptr && options_.access->current()->kafka_principals)
       answer.features.emplace_back(cluster::kafka_principals_feature);
     answer.backend = options_.backend;
@@ -551,7 +560,9 @@ cluster::topic_facts metadata_actor::topic_facts() const {
           options_.member.self.id,
           options_.member.alone,
           directory_.formats().level(),
-          cluster_->room()};
+          cluster_->room(),
+          options_.remote.has_bucket,
+          options_.retention};
 }
 
 void metadata_actor::refuse_topic(const reply_address& to,

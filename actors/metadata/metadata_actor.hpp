@@ -34,6 +34,7 @@
 #include "runtime/clock.hpp"
 #include "runtime/metrics.hpp"
 #include "wire/access_commands.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::actors {
 
@@ -97,6 +98,7 @@ struct metadata_options {
   std::function<std::uint64_t()> flush_ns = [] { return std::uint64_t{0}; }; ///< shown by Hello
   wire::retention retention; ///< of topics without limits of their own
   std::uint64_t retention_grace_s = 60;
+  wire::remote_node remote{};
   /// Which topics a caller may know of, and who may come in; null: everybody, to all. Learns what
   /// the journal says about it.
   access_source* access = nullptr;
@@ -257,6 +259,8 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   void reply_json(const reply_address& to, const std::string& json);
   void refuse(const reply_address& to, errc code, const std::string& sentence);
   [[nodiscard]] storage::log_policy policy_of(const cluster::topic& row, partition_log which) const;
+  /// Returns whether this node has a bucket, and may write the formats of tiered storage.
+  [[nodiscard]] bool may_use_bucket() const;
   [[nodiscard]] storage::retention_policy retention_of(const cluster::topic& row) const;
   [[nodiscard]] std::size_t shard_of(log_id log) const noexcept {
     return log.value % routes_.storage.size();

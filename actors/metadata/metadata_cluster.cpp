@@ -319,6 +319,8 @@ void metadata_actor::cluster_part::tick() {
   state_.tell_nodes();
   state_.tick();
   replicas_.limit_copies();
+  if (journal_.complete())
+    replicas_.follow_formats();
   actor_.journal_.expire_entries(actor_.clock_.steady_ns());
   leader_.tick();
   leader_.work();

@@ -35,6 +35,14 @@ void metadata_actor::replica_part::place_all() {
     place(log);
 }
 
+void metadata_actor::replica_part::follow_formats() {
+  if (!actor_.may_use_bucket() || !std::exchange(opened_without_bucket_, false))
+    return;
+  for (const auto& [log, what] : here_)
+    if (!what.going)
+      place(log);
+}
+
 void metadata_actor::replica_part::place(log_id log, bool awaited) {
   if (is_group_log(log))
     return actor_.place_groups();
@@ -106,6 +114,7 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
   group.throttle = throttle_;
   group.listed_as_throttled = wire::lists_as_throttled(topic.policy.settings, row.partition);
   auto policy = actor_.policy_of(topic, {row.partition, log});
+  opened_without_bucket_ = opened_without_bucket_ || !actor_.may_use_bucket();
   policy.replicated = row.replicas.size() + row.leaving.size() > 1;
   std::shared_ptr<const kept_partition> kept;
   if (auto groups = wire::kept_groups(topic.policy.settings); !groups.empty())

@@ -23,6 +23,8 @@ class metadata_actor::replica_part {
   void place(log_id log, bool awaited = false);
   /// The same for all logs that the tables have, or had.
   void place_all();
+  /// Gives the open logs their policies again when the format level has begun to allow uploads.
+  void follow_formats();
   /// Gives the shards the throttles that hold now. They change with the table, and with the nodes
   /// that copy to the same receiver.
   void limit_copies();
@@ -55,6 +57,7 @@ class metadata_actor::replica_part {
   std::map<log_id, replica_here> here_;
   std::set<log_id> current_internal_logs_;
   cluster::node_start start_;
+  bool opened_without_bucket_ = false; // A log has got its policy while no bucket could be used.
   std::shared_ptr<move_throttle> throttle_ = std::make_shared<move_throttle>();
 };
 

@@ -12,7 +12,8 @@ namespace lance::actors {
           .segment_bytes = values.io.segment_bytes,
           .preallocates = values.io.preallocate > 0,
           .max_age_secs = values.retention.max_age_s,
-          .max_bytes = values.retention.max_bytes};
+          .max_bytes = values.retention.max_bytes,
+          .remote = {values.remote.enabled(), values.remote.copy_all, values.remote.segment_s}};
 }
 
 } // namespace lance::actors

@@ -4,6 +4,7 @@
 
 #include "runtime/check.hpp"
 #include "wire/compaction_settings.hpp"
+#include "wire/remote_settings.hpp"
 #include "wire/topic_names.hpp"
 
 namespace lance::cluster {
@@ -19,7 +20,8 @@ result<> in_range(const topic_policy& policy, const metadata_limits& limits) {
   return {};
 }
 
-// `base` with the members of `asked` that are there.
+} // namespace
+
 topic_policy merged(topic_policy base, const wire::topic_policy& asked) {
   base.partitions = asked.partitions.value_or(base.partitions);
   base.replicas = asked.replicas.value_or(base.replicas);
@@ -39,8 +41,6 @@ topic_policy merged(topic_policy base, const wire::topic_policy& asked) {
   return base;
 }
 
-} // namespace
-
 wire::retention limits_of(const topic_policy& policy, const wire::retention& usual) {
   return wire::has_retention(policy.settings) ? policy.limits.value_or(usual) : wire::retention{};
 }
@@ -54,8 +54,9 @@ wire::topic_info info_of(const topic& row) {
                             .max_bytes = {},
                             .settings = row.policy.settings,
                             .compact = wire::compaction_switch_of(row.policy.settings)};
-  std::erase_if(policy.settings,
-                [](const auto& each) { return each.name == wire::compaction_switch_setting; });
+  std::erase_if(policy.settings, [](const auto& each) {
+    return each.name == wire::compaction_switch_setting || each.name == wire::remote_ended_setting;
+  });
   if (row.policy.limits) {
     policy.max_age_secs = row.policy.limits->max_age_secs;
     policy.max_bytes = row.policy.limits->max_bytes;

@@ -62,6 +62,8 @@ struct topic_policy {
 };
 /// What retention leaves; `usual` are the limits of the node.
 [[nodiscard]] wire::retention limits_of(const topic_policy& policy, const wire::retention& usual);
+/// Returns `base` as the entry with the members of `asked` leaves it.
+[[nodiscard]] topic_policy merged(topic_policy base, const wire::topic_policy& asked);
 
 /// Which kind an entry with a row has. Topics whose logs do not begin at 0 have the begins, those
 /// with settings have both.

@@ -8,6 +8,7 @@
 #include "runtime/formats.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/known_settings.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::cluster {
 
@@ -96,10 +97,44 @@ topic_verdict check_compaction_settings(const wire::topic_settings& current,
   return topic_refusal{errc::invalid_request, kafka_error::invalid_config, std::move(flaw)};
 }
 
+// Kafka judges the settings as they will be, so the order of changes does not matter. A flaw that
+// the topic has already, because the limits of the nodes have changed, refuses no other change.
+topic_verdict check_tiering(const topic_facts& facts, const topic_policy& before,
+                            const topic_policy& after) {
+  const auto refuse = [](std::string why) {
+    return topic_refusal{errc::invalid_request, kafka_error::invalid_config, std::move(why)};
+  };
+  const bool was_tiered = wire::is_tiered(before.settings);
+  if (!wire::is_tiered(after.settings)) {
+    if (!was_tiered || wire::value_of(after.settings, wire::remote_delete_setting) == "true")
+      return std::nullopt;
+    return refuse("switching remote.storage.enable off deletes the records that are only in the "
+                  "bucket: confirm that with remote.log.delete.on.disable=true, or keep them and "
+                  "stop the uploads with remote.log.copy.disable=true");
+  }
+  if (!was_tiered && !facts.has_bucket)
+    return refuse("remote.storage.enable=true needs a bucket: give every node the section [remote] "
+                  "with remote.url, and restart it");
+  const auto flaw_in = [&](const topic_policy& policy) {
+    return wire::remote_flaw_of(policy.settings, policy.limits.value_or(facts.usual_limits));
+  };
+  auto flaw = flaw_in(after);
+  if (flaw.empty() || flaw == flaw_in(before))
+    return std::nullopt;
+  return refuse(std::move(flaw));
+}
+
+// Only the change that ends tiering deletes a remote part. A remote.log.delete.on.disable that is
+// merely stored must not, because a restore gives remote parts to topics that are not tiered.
 wire::topic_policy members_to_store(const topic_facts& facts, const topic_policy* current,
-                                    const wire::topic_policy& members) {
-  return facts.formats < runtime::compaction_level ? members
-                                                   : with_compaction_switch(current, members);
+                                    wire::topic_policy members) {
+  if (current != nullptr && wire::ends_tiering(current->settings, members.settings))
+    wire::set(members.settings, wire::remote_ended_setting, "true");
+  else if (current != nullptr && wire::is_tiered(members.settings))
+    wire::set(members.settings, wire::remote_ended_setting, {});
+  return facts.formats < runtime::compaction_level
+             ? members
+             : with_compaction_switch(current, std::move(members));
 }
 
 // `new_partitions` is 0 for a change that adds none.
@@ -295,6 +330,8 @@ plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& 
     if (auto refusal = check_compaction_settings({}, request.policy.settings))
       return tl::unexpected{*std::move(refusal)};
   const auto& policy = std::get<topic_created>(*planned).row.policy;
+  if (auto refusal = check_tiering(facts, {}, policy))
+    return tl::unexpected{*std::move(refusal)};
   if (auto refusal =
           check_assignments(facts, request.assignments, policy.partitions, policy.replicas))
     return tl::unexpected{*std::move(refusal)};
@@ -323,6 +360,8 @@ plan_topic_change(const topic_facts& facts, topic_id id,
   auto planned = facts.topics.plan_set_policy(id, members);
   if (!planned)
     return tl::unexpected{refusal_of_change(planned.error().code, *row, policy)};
+  if (auto refusal = check_tiering(facts, row->policy, merged(row->policy, members)))
+    return tl::unexpected{*std::move(refusal)};
   if (auto refusal =
           check_assignments(facts, request.assignments, new_partitions, row->policy.replicas))
     return tl::unexpected{*std::move(refusal)};

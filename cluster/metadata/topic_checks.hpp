@@ -39,6 +39,8 @@ struct topic_facts {
   bool alone = false;        ///< This node is no part of a cluster.
   std::uint32_t formats = 0; ///< Nodes may write formats up to this level.
   node_room room{};
+  bool has_bucket = false;
+  wire::retention usual_limits{}; ///< These limits hold for topics without any of their own.
 };
 
 /// Refuses a name with a dot while nodes may run that stop reading `__meta` at such a name.

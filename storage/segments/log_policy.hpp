@@ -19,6 +19,7 @@
 #include "storage/segments/spare_shelf.hpp"
 #include "storage/segments/tail_cache.hpp"
 #include "wire/compaction_settings.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::storage {
 
@@ -96,14 +97,28 @@ struct log_policy {
   bool read_whole = false;
   /// The log is compacted with these settings. Without them an existing compacted part stays.
   std::optional<wire::compaction_settings> compaction{};
+  /// The log is copied to the bucket with these settings. Without them a remote part stays.
+  std::optional<wire::remote_settings> remote{};
+
+  [[nodiscard]] bool uploads() const noexcept { return remote && remote->uploads; }
 };
+
+/// Returns what the disk keeps of a log. The policy has no limits unless the log frees disk.
+[[nodiscard]] inline retention_policy
+local_retention(const wire::remote_settings& remote) noexcept {
+  return {remote.local_age_ns, remote.local_bytes};
+}
 
 /// Returns the position behind which the log goes on in a new segment as soon as one is ready.
 [[nodiscard]] inline std::uint64_t roll_position(const log_policy& policy,
                                                  const options& chosen) noexcept {
-  const auto by_retention = roll_position(policy.retention, chosen);
-  return policy.compaction ? std::min(by_retention, policy.compaction->segment_bytes)
-                           : by_retention;
+  auto position = roll_position(policy.retention, chosen);
+  if (policy.compaction)
+    position = std::min(position, policy.compaction->segment_bytes);
+  if (policy.uploads())
+    position = std::min<std::uint64_t>({position, policy.remote->segment_bytes,
+                                        roll_position(local_retention(*policy.remote), chosen)});
+  return position;
 }
 
 /// What recovery found; for the log line and the metrics.
