@@ -110,6 +110,7 @@ void log_lifecycle::open(const open_log& wanted) {
     shard_.upkeep->change_retention(*log, wanted.policy.retention);
     log->replica.configure(wanted);
     shard_.compaction->configure(*log);
+    shard_.copied_segments.forget(*log); // The log gets its timer again when it is settled.
     log->next_check_ns = 0;
     shard_.changed(*log);
     if (wanted.requester)

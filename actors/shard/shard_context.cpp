@@ -65,6 +65,7 @@ void shard_context::forget(shard_log& log) {
   // Not erased: the actor may be going through the list.
   std::ranges::replace(changed_logs, &log, nullptr);
   compaction->forget(log);
+  copied_segments.forget(log);
   elections.update(log.id, cluster::campaign_stage::none, false);
   buffer_holders.erase(log.id.value);
   finder.erase(log.id);

@@ -22,6 +22,7 @@
 #include "actors/shard/move_pace.hpp"
 #include "actors/shard/peer_lines.hpp"
 #include "actors/shard/placement_pace.hpp"
+#include "actors/shard/segment_ends.hpp"
 #include "actors/shard/shard_impairment.hpp"
 #include "actors/shard/shard_log.hpp"
 #include "actors/shard/shard_wal.hpp"
@@ -134,6 +135,7 @@ struct shard_context final : private catch_up_host {
   std::unique_ptr<leader_reports> reports;
   std::unique_ptr<log_compaction> compaction;
   std::unique_ptr<move_pace> moves;
+  segment_ends copied_segments{*this};
 
  private:
   std::uint64_t backlog_queued(node_id to) override { return peers.backlog_queued(to); }

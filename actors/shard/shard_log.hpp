@@ -100,6 +100,7 @@ struct shard_log {
   bool changed = false;            ///< in this turn of the lane
   std::uint64_t due_ns = never_ns; ///< its entry in shard_context::due_times
   std::uint64_t next_check_ns = 0;
+  std::uint64_t segment_end_ns = never_ns; ///< The log has this timer in segment_ends.
 
   // -- what others know of it
   storage::log_state reported_state = storage::log_state::open;

@@ -412,6 +412,8 @@ void storage_actor::settle(shard_log& log) {
   shard_.reports->settled(log);
   if (log.compaction)
     shard_.compaction->settled(log);
+  if (log.config.policy.uploads())
+    shard_.copied_segments.settled(log);
   if (log.files != nullptr && std::exchange(log.retention.segments_closed, false))
     shard_.upkeep->enforce_retention(log);
   shard_.due(log, next_due_ns(log, shard_.recent_ns()));
@@ -515,6 +517,7 @@ void storage_actor::tick_shard(std::uint64_t now_ns) {
   shard_.lifecycle->tick(now_ns);
   shard_.upkeep->tick(now_ns);
   shard_.compaction->tick(now_ns);
+  shard_.copied_segments.tick(now_ns);
   if (became_idle ||
       cluster::copies_are_scarce(*shard_.memory.copies, shard_.options.storage.payload_bytes_max))
     make_room();

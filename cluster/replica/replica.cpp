@@ -210,6 +210,7 @@ void replica::set_policy(const storage::log_policy& policy) {
   policy_.linger_ns = policy.linger_ns;
   policy_.retention = policy.retention;
   policy_.replicated = policy.replicated;
+  policy_.remote = policy.remote;
   if (policy_.compaction != policy.compaction)
     set_compaction(policy.compaction);
   if (core_)
@@ -219,6 +220,7 @@ void replica::set_policy(const storage::log_policy& policy) {
   log_->set_level(policy.level, policy.linger_ns);
   log_->set_retention(policy.retention);
   log_->set_compaction(policy.compaction);
+  log_->set_remote(policy.remote);
   log_->set_replicated(policy.replicated);
 }
 

@@ -106,6 +106,7 @@ bool replica::let_log_go() {
 void replica::use_log(std::unique_ptr<storage::log> opened) {
   log_ = std::move(opened);
   log_->set_compaction(policy_.compaction);
+  log_->set_remote(policy_.remote);
   if (policy_.compaction || log_->compacted() != nullptr)
     compaction().new_list.reset();
   ticked_end_ = {};

@@ -204,6 +204,9 @@ void log::set_retention(const retention_policy& policy) {
 void log::set_compaction(const std::optional<wire::compaction_settings>& settings) {
   core_->writer.set_compaction(settings);
 }
+void log::set_remote(const std::optional<wire::remote_settings>& settings) {
+  core_->writer.set_remote(settings);
+}
 void log::set_replicated(bool replicated) {
   core_->writer.set_replicated(replicated);
 }
@@ -487,7 +490,7 @@ bool worth_keeping(const segment& one, const log_policy& policy, const options& 
       chosen.segment_bytes - chosen.segment_bytes / 8; // the largest batch did not fit
   const auto bytes = one.facts().file_bytes;
   return bytes >= full && bytes <= chosen.segment_bytes && policy.allocate_bytes == 0 &&
-         roll_position(policy.retention, chosen) == chosen.segment_bytes && !policy.compaction;
+         roll_position(policy, chosen) == chosen.segment_bytes && !policy.compaction;
 }
 
 } // namespace

@@ -161,6 +161,7 @@ class log {
   void set_level(durability level, std::uint64_t linger_ns); ///< from the next group on
   void set_retention(const retention_policy& policy);
   void set_compaction(const std::optional<wire::compaction_settings>& settings);
+  void set_remote(const std::optional<wire::remote_settings>& settings);
   void set_replicated(bool replicated); ///< as log_policy::replicated
   [[nodiscard]] log_state state() const noexcept;
   /// The segments, and so the Raft log, start here.

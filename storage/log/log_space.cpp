@@ -46,11 +46,26 @@ spare_segment log_space::take_spare() {
 
 // -- what is wanted ------------------------------------------------------------------------------
 
+// A segment passes its roll position by the batches that are under way.
+std::uint64_t log_space::usual_length() const noexcept {
+  if (!shared_.policy.uploads())
+    return max_segment_bytes;
+  const auto roll_at = roll_position(shared_.policy, shared_.environment.chosen);
+  return align_up(roll_at + std::max<std::uint64_t>(roll_at / 4, 1 * MiB), block_bytes);
+}
+
+// The disks of tiered topics are small, so nothing is allocated behind the usual end of a segment.
+// A segment that is longer all the same, such as an old one that a replica copies, gets full steps.
+std::uint64_t log_space::allocation_for(std::uint64_t end, std::uint64_t more) const noexcept {
+  const auto usual = usual_length();
+  return std::min({longest_, end + more, end < usual ? usual : longest_});
+}
+
 std::uint64_t log_space::step() const noexcept {
   const auto& chosen = shared_.environment.chosen;
   const auto bytes =
       shared_.policy.allocate_bytes != 0 ? shared_.policy.allocate_bytes : chosen.allocate_bytes;
-  const auto most = std::min(bytes, chosen.segment_bytes);
+  const auto most = std::min({bytes, chosen.segment_bytes, usual_length()});
   // A short segment would give most of its space back unused. It gets twice its size, because the
   // log allocates again when half of a step is left.
   const auto& compaction = shared_.policy.compaction;
@@ -88,8 +103,7 @@ bool log_space::next_lacks(const space_needs& needs) const noexcept {
 }
 
 bool log_space::wants_longer(const space_needs& needs, std::uint64_t more) const noexcept {
-  return needs.appending && allocated_ < longest_ &&
-         allocated_ < align_up(needs.end, block_bytes) + more / 2;
+  return needs.appending && allocated_ < allocation_for(align_up(needs.end, block_bytes), more / 2);
 }
 
 bool log_space::wants_spare(const space_needs& needs, std::uint64_t more) const noexcept {
@@ -171,7 +185,7 @@ void log_space::keep(const space_needs& needs) {
   awaited_ = active_lacks(needs) || (next_lacks(needs) && needs.spare_is_free);
   const auto more = ahead();
   if (active_lacks(needs))
-    return extend(std::max(end, generous ? std::min(longest_, end + more) : 0), generous);
+    return extend(std::max(end, generous ? allocation_for(end, more) : 0), generous);
   if (next_lacks(needs) && needs.spare_is_free)
     return prepare(align_up(needs.next_end, block_bytes) + (generous ? more : 0), true, generous);
   if (!awake_ || needs.closing)
@@ -185,7 +199,7 @@ void log_space::keep(const space_needs& needs) {
     return;
   }
   if (wants_longer(needs, more))
-    return extend(std::min(longest_, end + more), true);
+    return extend(allocation_for(end, more), true);
   if (wants_spare(needs, more))
     return prepare(more, false, true);
   if (std::exchange(short_, false)) // what was to be had is not wanted any more

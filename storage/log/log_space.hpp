@@ -91,6 +91,10 @@ class log_space {
 
  private:
   [[nodiscard]] bool held() const noexcept { return shared_.policy.space_held; }
+  /// Returns the length that the segments of a copied log usually reach, and else the longest one.
+  [[nodiscard]] std::uint64_t usual_length() const noexcept;
+  /// Returns how much of the active segment is to be allocated for `more` bytes behind `end`.
+  [[nodiscard]] std::uint64_t allocation_for(std::uint64_t end, std::uint64_t more) const noexcept;
   [[nodiscard]] std::uint64_t step() const noexcept;
   [[nodiscard]] std::uint64_t ahead() const noexcept;
   /// Accepted batches need space in the active segment, or the segment behind it.

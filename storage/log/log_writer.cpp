@@ -450,6 +450,13 @@ void log_writer::set_compaction(const std::optional<wire::compaction_settings>& 
   keep_space();
 }
 
+void log_writer::set_remote(const std::optional<wire::remote_settings>& settings) {
+  if (std::exchange(policy_.remote, settings) == settings)
+    return;
+  note_change(); // The grant has the position at which the log rolls.
+  keep_space();
+}
+
 void log_writer::set_retention(const retention_policy& policy) {
   if (policy_.retention == policy)
     return;

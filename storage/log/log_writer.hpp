@@ -58,6 +58,7 @@ class log_writer final : private writer_host, private deferral_host {
   void set_level(durability level, std::uint64_t linger_ns);
   void set_retention(const retention_policy& policy);
   void set_compaction(const std::optional<wire::compaction_settings>& settings);
+  void set_remote(const std::optional<wire::remote_settings>& settings);
   void set_replicated(bool replicated) noexcept { policy_.replicated = replicated; }
   void end_segment(segment_id which);
   void want_segment(std::uint64_t bytes);
