@@ -21,7 +21,8 @@ namespace lance::actors {
 
 class metadata_actor::mirror_part {
  public:
-  explicit mirror_part(metadata_actor& actor) : actor_(actor), news_(actor.contents_) {}
+  explicit mirror_part(metadata_actor& actor)
+      : actor_(actor), news_(actor.contents_, actor.options_.remote.has_bucket) {}
 
   /// Returns true if the request was about mirrors, and gets its answer from here.
   bool handle(const control_request& request);

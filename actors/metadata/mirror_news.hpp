@@ -20,7 +20,8 @@ class mirror_news {
   static constexpr std::size_t added_logs_max = 128;
 
   /// `tables` outlives this object.
-  explicit mirror_news(const journal_contents& tables) : tables_(tables) {}
+  explicit mirror_news(const journal_contents& tables, bool has_bucket = false)
+      : tables_(tables), has_bucket_(has_bucket) {}
 
   /// Notes an entry. Returns true if the next view has to be sent at once, because it has a new
   /// topic or log. Other changes wait, so that one view serves many entries.
@@ -43,6 +44,7 @@ class mirror_news {
   void add_log(const cluster::topic& topic, log_id log, std::uint32_t partition);
 
   const journal_contents& tables_;
+  const bool has_bucket_;
   const std::shared_ptr<mirror_board> board_ = std::make_shared<mirror_board>();
   std::shared_ptr<const mirror_view> view_;
   std::optional<mirror_duties> told_;

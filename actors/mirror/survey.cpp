@@ -12,6 +12,7 @@
 #include "cluster/security/acl_flaws.hpp"
 #include "wire/group_commands.hpp"
 #include "wire/kafka/error_code.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::actors::from_kafka {
 
@@ -80,6 +81,8 @@ class surveyor {
     if (!topics)
       return tl::unexpected{topics.error()};
     own_id_ = hello->cluster;
+    if (std::ranges::count(hello->features, wire::remote_feature) > 0)
+      tiering_ = cluster::mirror_tiering::possible;
     nodes_ = std::max(status->node_count, 1U);
     replicas_ = cluster::mirrored_replicas(*tables_).value_or(std::min(nodes_, 3U));
     for (const auto& each : *topics)
@@ -317,7 +320,7 @@ class surveyor {
         note(subject, settings[at].error());
         continue;
       }
-      for (const auto& each : cluster::judge_settings(*settings[at], replicas_).left_out)
+      for (const auto& each : cluster::judge_settings(*settings[at], replicas_, tiering_).left_out)
         remark(subject, "a setting is left out: " + each);
       const auto format = wire::value_of(*settings[at], "message.format.version");
       if (format.starts_with("0.") && !format.starts_with("0.11"))
@@ -344,6 +347,7 @@ class surveyor {
   std::string own_id_;
   std::uint32_t nodes_ = 1;
   std::uint32_t replicas_ = 1;
+  cluster::mirror_tiering tiering_ = cluster::mirror_tiering::no_bucket;
   std::set<std::string> own_topics_;
   std::vector<std::string> names_; ///< The order is that of `found_.topics`.
   std::vector<std::pair<std::string, wire::mirror_trouble>> refused_;

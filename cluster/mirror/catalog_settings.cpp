@@ -4,9 +4,11 @@
 #include <array>
 
 #include "wire/compaction_settings.hpp"
+#include "wire/control.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/known_settings.hpp"
 #include "wire/mirror_rows.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::cluster {
 
@@ -31,14 +33,14 @@ bool is_neutral_setting(std::string_view name, std::string_view value) noexcept 
 }
 
 std::string why_left_out(std::string_view name, std::string_view value,
-                         std::optional<std::uint32_t> replicas) {
+                         std::optional<std::uint32_t> replicas, mirror_tiering tiering) {
   const auto* known = wire::find_setting(name);
   if (known == nullptr || name == wire::keep_for_setting)
     return "topics have no such setting here";
   if (name.ends_with(".throttled.replicas"))
     return "the list names brokers of the source";
-  if (name.starts_with("remote.") || name.starts_with("local.retention."))
-    return "there is no tiered storage";
+  if (wire::is_for_tiering(name) && tiering == mirror_tiering::no_bucket)
+    return "this cluster has no bucket";
   if (value.empty() || value != wire::mirror_text(value, wire::setting_value_bytes_max))
     return "the value is empty, too long, or no text";
   if (auto flaw = wire::flaw_of(name, value); !flaw.empty())
@@ -59,7 +61,7 @@ std::string why_left_out(std::string_view name, std::string_view value,
 } // namespace
 
 judged_settings judge_settings(const wire::topic_settings& effective,
-                               std::optional<std::uint32_t> replicas) {
+                               std::optional<std::uint32_t> replicas, mirror_tiering tiering) {
   judged_settings judged;
   const auto leave_out = [&](std::string_view name, std::string_view value,
                              const std::string& why) {
@@ -73,17 +75,38 @@ judged_settings judge_settings(const wire::topic_settings& effective,
       value = wire::empty_list;
     if (is_neutral_setting(each.name, value))
       continue;
-    if (const auto why = why_left_out(each.name, value, replicas); !why.empty())
+    if (const auto why = why_left_out(each.name, value, replicas, tiering); !why.empty())
       leave_out(each.name, value, why);
     else
       wire::set(judged.kept, each.name, value);
   }
-  // Each value is valid alone, so only the two lags of compaction can contradict each other.
+  // Each value is valid alone, but some can contradict each other.
   if (const auto flaw = wire::compaction_flaw_of({}, judged.kept); !flaw.empty()) {
     constexpr std::string_view lag = "max.compaction.lag.ms";
     leave_out(lag, wire::value_of(judged.kept, lag), flaw);
     std::erase_if(judged.kept, [&](const wire::topic_setting& each) { return each.name == lag; });
   }
+  const auto drop_tiering = [&] {
+    std::erase_if(judged.kept, [](const auto& each) { return wire::is_for_tiering(each.name); });
+  };
+  if (const auto flaw = wire::remote_flaw_of(judged.kept, {}); !flaw.empty()) {
+    leave_out(wire::remote_enable_setting, "true", flaw);
+    drop_tiering();
+  }
+  if (tiering != mirror_tiering::in_use || wire::is_tiered(judged.kept))
+    return judged;
+  // The remote part here may have records that the source still has on its disks. It therefore
+  // stays until the source deletes them, unless the topic is to be compacted, which excludes
+  // tiering.
+  if (wire::is_compacted(judged.kept)) {
+    wire::set(judged.kept, wire::remote_delete_setting, "true");
+    return judged;
+  }
+  leave_out(wire::remote_enable_setting, "false",
+            "the topic keeps its records in the bucket here, and uploads no more");
+  drop_tiering();
+  wire::set(judged.kept, wire::remote_enable_setting, "true");
+  wire::set(judged.kept, wire::remote_copy_disable_setting, "true");
   return judged;
 }
 

@@ -10,6 +10,9 @@
 
 namespace lance::cluster {
 
+/// The value says how far this cluster can tier the mirrored topic.
+enum class mirror_tiering : std::uint8_t { no_bucket, possible, in_use };
+
 struct judged_settings {
   wire::topic_settings kept{};
   std::vector<std::string> left_out{}; ///< The texts fit into wire::mirror_topic::left_out.
@@ -19,6 +22,7 @@ struct judged_settings {
 /// without being stored is in neither list. `replicas` is the number of the topic's replicas here,
 /// if it is known.
 [[nodiscard]] judged_settings judge_settings(const wire::topic_settings& effective,
-                                             std::optional<std::uint32_t> replicas);
+                                             std::optional<std::uint32_t> replicas,
+                                             mirror_tiering tiering = mirror_tiering::no_bucket);
 
 } // namespace lance::cluster

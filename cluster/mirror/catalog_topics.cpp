@@ -5,6 +5,7 @@
 #include <set>
 
 #include "cluster/mirror/catalog_settings.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::cluster {
 
@@ -72,7 +73,10 @@ class catalog_planner {
       return;
     const auto replicas =
         exists ? std::optional{local->second.replicas} : mirrored_replicas(tables_);
-    const auto judged = effective ? judge_settings(*effective, replicas)
+    const auto tiering = exists && wire::is_tiered(local->second.settings) ? mirror_tiering::in_use
+                         : tables_.has_bucket ? mirror_tiering::possible
+                                              : mirror_tiering::no_bucket;
+    const auto judged = effective ? judge_settings(*effective, replicas, tiering)
                                   : judged_settings{local->second.settings, stored->left_out};
     if (!replicas && wire::number_in(wire::value_of(judged.kept, "min.insync.replicas")) > 1)
       guessed_.insert(topic->name);

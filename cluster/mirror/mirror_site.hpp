@@ -30,6 +30,7 @@ struct mirror_tables {
   mirrors table{};
   /// The map has each topic that exists and has a row.
   std::map<std::string, mirrored_topic, std::less<>> topics{};
+  bool has_bucket = false; ///< This node has the section `[remote]`.
 };
 
 struct site_appended {

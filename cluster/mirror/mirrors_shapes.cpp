@@ -5,6 +5,7 @@
 #include "wire/compaction_settings.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/known_settings.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::cluster {
 
@@ -41,7 +42,7 @@ tl::unexpected<wire::mirror_trouble> shape_refused(wire::mirror_cause cause, std
 
 bool is_local_setting(std::string_view name) noexcept {
   return name == wire::compaction_switch_setting || name == wire::keep_for_setting ||
-         name.ends_with(".replication.throttled.replicas");
+         name == wire::remote_ended_setting || name.ends_with(".replication.throttled.replicas");
 }
 
 tl::expected<std::optional<metadata_entry>, wire::mirror_trouble>
