@@ -134,17 +134,20 @@ void warn_of_policy(change_plan& plan, const wire::topic_description& topic,
       !before.compact.value_or(false))
     plan.warnings.emplace_back(
         "Compaction deletes all values but the newest of each key for good.");
+  if (wire::ends_tiering(before.settings, change.settings))
+    plan.warnings.emplace_back("The records that are only in the bucket are deleted for good.");
 }
 
 // `topic` is the policy before the change, and is empty for a new topic.
-void warn_of_settings(change_plan& plan, wire::topic_policy topic,
-                      const wire::topic_policy& change) {
+void warn_of_settings(change_plan& plan, wire::topic_policy topic, const wire::topic_policy& change,
+                      bool copy_all) {
   const bool had_compact_policy = wire::is_compacted(topic.settings);
   wire::merge(topic.settings, change.settings);
   topic.compact = change.compact.value_or(wire::is_compacted(topic.settings) &&
                                           (!had_compact_policy || topic.compact.value_or(false)));
   for (const auto& [name, value] : change.settings)
-    if (const auto why = wire::why_without_effect(name, topic); !value.empty() && !why.empty())
+    if (const auto why = wire::why_without_effect(name, topic, copy_all);
+        !value.empty() && !why.empty())
       plan.warnings.push_back("The setting " + name + " has no effect: " + std::string{why} + ".");
 }
 
@@ -183,7 +186,7 @@ planned_change plan_topic_creation(const request& asked, parameters& given) {
   plan.command = with_name(plan.command, name);
   client::admin server{asked.node};
   plan.refusal = refusal_of_topic_change(server, wire::command::create_topic_x, {name, policy});
-  warn_of_settings(plan, {}, policy);
+  warn_of_settings(plan, {}, policy, asked.configured.remote.copy_all);
   plan.carry_out = [&asked, name, policy](change_plan&) {
     return client::admin{asked.node}.create_topic(name, policy).map([](const auto&) {});
   };
@@ -210,7 +213,7 @@ planned_change plan_topic_settings(const request& asked, parameters& given) {
     plan.warnings.emplace_back("An ACL hides the settings of this topic from you, so the change "
                                "may delete records without a warning.");
   else
-    warn_of_settings(plan, topic->topic.policy, policy);
+    warn_of_settings(plan, topic->topic.policy, policy, asked.configured.remote.copy_all);
   warn_of_retention(plan, server, topic->topic, policy, asked.node.until.half());
   plan.carry_out = [&asked, name, policy](change_plan& made) {
     return change_topic_policy(asked, name, policy, made);

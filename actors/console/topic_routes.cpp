@@ -145,7 +145,8 @@ json topic_settings_json(const wire::topic_policy& policy, const wire::node_sett
                     {"value", value.empty() ? unset : value},
                     {"default", unset},
                     {"set", !value.empty()}});
-    if (const auto why = wire::why_without_effect(each.name, policy); !why.empty())
+    if (const auto why = wire::why_without_effect(each.name, policy, node.remote.copy_all);
+        !why.empty())
       rows.back()["no_effect"] = why;
   }
   return rows;

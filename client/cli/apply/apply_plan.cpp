@@ -11,6 +11,7 @@
 #include "runtime/shell_word.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::client::cli {
 
@@ -82,6 +83,8 @@ std::string loss_by(const wire::topic_policy& change, const wire::topic_policy& 
       change.compact.value_or(wire::is_compacted(settings) &&
                               !wire::is_compacted(current.settings)))
     add("older values of each key");
+  if (wire::ends_tiering(current.settings, change.settings))
+    add("records that are only in the bucket");
   if (shrinks(change.replicas, current.replicas))
     add("replicas");
   return loss;

@@ -18,6 +18,7 @@
 #include "client/cli/input/plain_file.hpp"
 #include "client/cli/output/progress.hpp"
 #include "client/cli/servers/batch_sender.hpp"
+#include "client/cli/servers/bucket_fit.hpp"
 #include "client/cli/servers/fitting_policy.hpp"
 #include "client/cli/servers/payload_limit.hpp"
 #include "client/cli/servers/policy_difference.hpp"
@@ -190,7 +191,9 @@ class import_command {
       if (const auto compared = tell_of_settings(); !compared)
         return shared_.give_up(compared.error());
     if (!log && log.error().code == errc::topic_not_found) {
-      const auto policy = wanted_policy();
+      auto policy = wanted_policy();
+      if (const auto fitted = fit_to_bucket(shared_, admin_, options_.topic, policy); !fitted)
+        return shared_.give_up(fitted.error());
       const auto made = admin_.create_topic(options_.topic, policy, wanted_begins(policy));
       if (!made && made.error().code != errc::topic_exists)
         return not_created(made.error(), policy);

@@ -26,6 +26,7 @@
 #include "client/cli/output/acl_text.hpp"
 #include "client/cli/output/acl_warning.hpp"
 #include "client/cli/output/progress.hpp"
+#include "client/cli/servers/bucket_fit.hpp"
 #include "client/cli/servers/fitting_policy.hpp"
 #include "client/cli/servers/payload_limit.hpp"
 #include "client/cli/servers/policy_difference.hpp"
@@ -103,11 +104,11 @@ class restore_command {
   exit_code run() {
     watch_for_interrupts();
     using stage = tried<> (restore_command::*)();
-    constexpr std::array<stage, 7> looks{
+    constexpr std::array<stage, 8> looks{
         &restore_command::find_state,     &restore_command::choose_topics,
-        &restore_command::check_files,    &restore_command::look_at_topics,
-        &restore_command::look_at_limits, &restore_command::look_at_nodes,
-        &restore_command::look_at_formats};
+        &restore_command::look_at_bucket, &restore_command::check_files,
+        &restore_command::look_at_topics, &restore_command::look_at_limits,
+        &restore_command::look_at_nodes,  &restore_command::look_at_formats};
     constexpr std::array<stage, 8> deeds{
         &restore_command::adopt_settings,      &restore_command::create_topics,
         &restore_command::find_logs,           &restore_command::send_records,
@@ -479,6 +480,13 @@ class restore_command {
                       "partitions without their first records keep their offsets only after the "
                       "upgrade of the servers is finished, and nothing was changed: lnc cluster "
                       "upgrade --finish");
+    return {};
+  }
+
+  tried<> look_at_bucket() {
+    for (auto& topic : state_.topics)
+      if (const auto fitted = fit_to_bucket(shared_, admin_, topic.name, topic.policy); !fitted)
+        return broker_trouble(fitted.error());
     return {};
   }
 

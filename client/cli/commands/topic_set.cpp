@@ -105,6 +105,7 @@ class topic_setter {
         !topic.settings_hidden)
       shared_.notice("topic '" + topic.name + "': " + retention_text(topic.policy));
     tell_of_compaction(shared_, topic, before_, wanted_.policy);
+    tell_of_ended_tiering(shared_, topic, before_, wanted_.policy);
     if (!wanted_.prints)
       return;
     tell_of_settings(shared_, topic, wanted_.policy.settings);

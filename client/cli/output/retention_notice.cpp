@@ -6,6 +6,7 @@
 #include "client/cli/output/topic_text.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/shell_word.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::client::cli {
 
@@ -97,6 +98,17 @@ bool tell_of_deletion(const context& shared, const wire::topic_info& now,
                              command_to_undo(now.name, before, changed,
                                              undo_would_compact(shared, before, now.policy)));
   return true;
+}
+
+void tell_of_ended_tiering(const context& shared, const wire::topic_info& now,
+                           const wire::topic_policy& before, const wire::topic_policy& changed) {
+  const auto what = "the records of topic '" + now.name + "' that are only in the bucket";
+  const wire::topic_settings tiered{{std::string{wire::remote_enable_setting}, "true"}};
+  if (now.settings_hidden && wire::ends_tiering(tiered, changed.settings))
+    warn_of_loss(shared, what + ", if it was tiered; an ACL hides its settings from you");
+  else if (wire::ends_tiering(before.settings, changed.settings))
+    warn_of_loss(shared, what + ", after retention.grace_s; this keeps them: " +
+                             command_to_undo(now.name, before, changed));
 }
 
 void tell_of_waiting_compaction(const context& shared, const wire::topic_info& topic) {

@@ -16,6 +16,10 @@ namespace lance::client::cli {
 bool tell_of_deletion(const context& shared, const wire::topic_info& now,
                       const wire::topic_policy& before, const wire::topic_policy& changed);
 
+/// Warns if the change has switched tiering off, and names the command that undoes the change.
+void tell_of_ended_tiering(const context& shared, const wire::topic_info& now,
+                           const wire::topic_policy& before, const wire::topic_policy& changed);
+
 /// Says so if the topic has cleanup.policy=compact, and waits for `lnc topic set --compact`.
 void tell_of_waiting_compaction(const context& shared, const wire::topic_info& topic);
 

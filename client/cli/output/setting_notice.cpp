@@ -23,6 +23,14 @@ void tell_of_settings(const context& shared, const wire::topic_info& topic,
     return;
   for (const auto& each : settings_without_effect(given, topic.policy))
     shared.notice("topic '" + topic.name + "': " + each);
+  const auto keeps_all_locally = [&](std::string_view name) {
+    return wire::number_in(wire::value_of(topic.policy.settings, name)).value_or(-1) < 0;
+  };
+  if (wire::is_tiered(given) && wire::has_retention(topic.policy.settings) &&
+      keeps_all_locally("local.retention.ms") && keeps_all_locally("local.retention.bytes"))
+    shared.notice("topic '" + topic.name +
+                  "': tiering frees no disk until you set local.retention.ms or "
+                  "local.retention.bytes");
   for (const auto& name : wire::kept_groups(given))
     if (const auto found = groups{impatient(shared)}.describe(name);
         !found && found.error().code == errc::unknown_member)

@@ -113,16 +113,22 @@ export function editTopic(name) {
  * @returns {Change}
  */
 export function editSetting(name, setting) {
+  // The end of tiering deletes the records that are only in the bucket.
+  const destructive = setting.name === "remote.storage.enable" && setting.value === "true";
   return {
     title: `Change a setting of ${name}`,
     verb: "Save",
     path: "topic/set",
     allowed: may("configure_topic", name),
-    fields: () =>
+    destructive,
+    fields: () => [
       field(`${setting.name} (an empty field restores the default)`, "value", {
         value: setting.value,
         placeholder: setting.default,
       }),
+      destructive && field("Type the topic's name to confirm", "confirmation"),
+    ],
+    confirmed: (values) => !destructive || values.confirmation === name,
     body: ({ value }) =>
       value === undefined ? null : { name, settings: { [setting.name]: value.trim() } },
   };
