@@ -1,4 +1,7 @@
-"""Each topic setting of Kafka 4.4 with a value that Kafka takes, and shows in the same spelling."""
+"""Each topic setting of Kafka 4.4 with a value that Kafka takes, and shows in the same spelling.
+
+The topic is not tiered, so Kafka does not compare the settings of tiered storage with the others.
+"""
 
 THROTTLED = ",".join(f"{partition}:{node}" for partition in range(100) for node in (1, 2, 3))
 

@@ -234,7 +234,7 @@ class OneNode(harness.Test):
             self.write_by_kafka(topic, [{"partition": 0, "value": "v" * 1000}])
         change("retention.bytes", None, AlterConfigOpType.DELETE)
         self.assertEqual(limits(), {"max_age_secs": 3600, "max_bytes": 0})
-        for words, *wrong in (("not supported", "remote.storage.enable", "true"),
+        for words, *wrong in (("needs a bucket", "remote.storage.enable", "true"),
                               ("no setting", "retention.hours", "1"),
                               ("only the throttles of a broker", "log.retention.ms", "1",
                                AlterConfigOpType.SET, ConfigResource.Type.BROKER)):

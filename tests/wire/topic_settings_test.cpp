@@ -29,7 +29,7 @@ TEST_CASE("topic settings: values have their types", "[settings]") {
   CHECK(flaw_of("compression.type", "lz4").empty());
   CHECK_FALSE(flaw_of("compression.type", "brotli").empty());
   CHECK(flaw_of("message.timestamp.type", "LogAppendTime").empty());
-  CHECK_FALSE(flaw_of("remote.storage.enable", "true").empty());
+  CHECK_FALSE(flaw_of("remote.storage.enable", "on").empty());
   CHECK(flaw_of("min.insync.replicas", "0").empty()); // Backups of 0.3.0 may have it.
 }
 

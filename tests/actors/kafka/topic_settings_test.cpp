@@ -159,7 +159,11 @@ TEST_CASE("kafka settings: only those that the manual names have an effect", "[k
   CHECK(with_effect({}) ==
         "cleanup.policy follower.replication.throttled.replicas "
         "leader.replication.throttled.replicas max.message.bytes message.timestamp.after.max.ms "
-        "message.timestamp.before.max.ms message.timestamp.type retention.bytes retention.ms ");
+        "message.timestamp.before.max.ms message.timestamp.type "
+        "remote.log.delete.on.disable remote.storage.enable retention.bytes retention.ms ");
+  CHECK_THAT(with_effect({.settings = {{"remote.storage.enable", "true"}}}),
+             Catch::Contains("local.retention.ms") && Catch::Contains("segment.ms"));
+  CHECK(wire::why_without_effect("segment.ms", {}, true).empty());
   const auto compacted =
       with_effect({.settings = {{"cleanup.policy", "compact"}}, .compact = true});
   CHECK_THAT(compacted, Catch::Contains("segment.ms") && !Catch::Contains("retention.bytes"));
@@ -211,14 +215,23 @@ TEST_CASE("kafka settings: what Kafka refuses gets its code, and changes nothing
                                     {"cleanup.policy", "[]"},
                                     {"message.format.version", "3.0\x1b[2J"},
                                     {"leader.replication.throttled.replicas", "all"},
-                                    {"remote.storage.enable", "TRUE"}}) {
+                                    {"local.retention.ms", "-3"}}) {
     CAPTURE(name, value);
     CHECK(topic.change(name, value) == error_code::invalid_config);
   }
   CHECK(topic.change("segment.ms", "1", config_operation::append) == error_code::invalid_config);
   CHECK(topic.change("segment.ms", std::nullopt) == error_code::invalid_request);
   CHECK(topic.change("segment.ms", "1", config_operation{4}) == error_code::invalid_request);
+  CHECK(topic.change("remote.storage.enable", "TRUE") == error_code::policy_violation);
   CHECK(topic.policy == before);
+}
+
+TEST_CASE("kafka settings: a tiered topic reads back the bounds of its segments", "[kafka]") {
+  const wire::topic_policy policy{
+      .settings = {{"local.retention.bytes", "67108864"}, {"remote.storage.enable", "true"}}};
+  const auto all = settings_of(policy, 0, {.remote = {.has_bucket = true, .segment_s = 100}});
+  CHECK(std::ranges::find(all, "segment.bytes", &setting::name)->value == "16777216");
+  CHECK(std::ranges::find(all, "segment.ms", &setting::name)->value == "70000");
 }
 
 TEST_CASE("kafka settings: lists change in parts, up to a length", "[kafka]") {

@@ -207,7 +207,7 @@ TEST_CASE("catalog_course: partitions and settings follow until the fork") {
   the.round();
   CHECK(the.site.now.topics.at("orders").logs.size() == 3);
   CHECK(the.row().partitions.size() == 3);
-  CHECK(the.row().left_out.at(0) == "remote.storage.enable=true: there is no tiered storage");
+  CHECK(the.row().left_out.at(0) == "remote.storage.enable=true: this cluster has no bucket");
 
   the.change_row(wire::mirror_state::own);
   the.source.listed->topics[0] = {"orders", "new id", {{1, 0}}};
@@ -314,6 +314,22 @@ TEST_CASE("judge_settings: what cannot hold is named, and neutral values are dro
   CHECK(names == std::vector<std::string>{"confluent.tier", "max.message.bytes",
                                           "min.insync.replicas", "segment.ms"});
   CHECK(judge_settings({{"min.insync.replicas", "2"}}, 3).left_out.empty());
+}
+
+TEST_CASE("judge_settings: a mirror is tiered as its source, and keeps its remote part") {
+  using settings = wire::topic_settings;
+  const settings tiered{{"local.retention.ms", "5"}, {"remote.storage.enable", "true"}};
+  CHECK(judge_settings(tiered, 3, mirror_tiering::possible).kept == tiered);
+  CHECK(judge_settings(tiered, 3, mirror_tiering::no_bucket).left_out.size() == 2);
+
+  const auto ended =
+      judge_settings({{"local.retention.ms", "5"}, {"remote.log.delete.on.disable", "true"}}, 3,
+                     mirror_tiering::in_use);
+  CHECK(ended.kept ==
+        settings{{"remote.log.copy.disable", "true"}, {"remote.storage.enable", "true"}});
+  CHECK(ended.left_out.size() == 1);
+  CHECK(judge_settings({{"cleanup.policy", "compact"}}, 3, mirror_tiering::in_use).kept ==
+        settings{{"cleanup.policy", "compact"}, {"remote.log.delete.on.disable", "true"}});
 }
 
 } // namespace lance::cluster::catalog_test

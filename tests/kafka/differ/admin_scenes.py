@@ -202,6 +202,11 @@ def settings(s):
         ("compression.type", "uncompressed"),
         ("message.timestamp.type", "LogAppendTime"),
         ("message.timestamp.difference.max.ms", "1000"),
+        ("remote.storage.enable", "true"),
+        ("remote.log.copy.disable", "true"),
+        ("local.retention.ms", "-3"),
+        ("local.retention.bytes", "-1"),
+        ("remote.copy.lag.ms", "-2"),
         ("none", "1"),
     ]:
         change(f"validate {k}={v}", (k, "=", v), validate_only=True)

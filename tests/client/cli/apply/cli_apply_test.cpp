@@ -267,6 +267,16 @@ TEST_CASE("apply: an entry gives the same topic whatever was there, or each run 
              Catch::Contains("segment.ms has no effect: the topic is not compacted"));
 }
 
+TEST_CASE("apply: the end of tiering is a deletion, and a shorter local retention is none") {
+  const auto tiered = topic_with("settings.remote.storage.enable = true");
+  CHECK_THAT(changes(topic_with("settings.remote.storage.enable = false"), tiered),
+             Catch::EndsWith("!;"));
+  CHECK_THAT(changes(topic_with(""), tiered, {"settings"}), Catch::EndsWith("!;"));
+  CHECK_THAT(changes(tiered + "settings.local.retention.ms = 5", tiered), Catch::EndsWith("\";"));
+  CHECK_THAT(warnings(topic_with("settings.local.retention.ms = 5"), ""),
+             Catch::Contains("no effect: remote.storage.enable is not true"));
+}
+
 TEST_CASE("apply: an incomplete export prunes nothing of the kinds that it names") {
   auto exported = parsed(topic_with(""));
   exported.incomplete = {"quotas", "topics"};
