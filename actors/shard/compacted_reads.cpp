@@ -23,22 +23,6 @@ tl::unexpected<error> fetcher::refuse_gaps() {
   return fail(errc::unsupported);
 }
 
-// The log begins where it did before compaction. Time and term are those of its first batch.
-void fetcher::look_up_compacted_start() {
-  auto& answer = *reply_;
-  answer.next = visible_.start_of(*log_);
-  answer.start_record = visible_.first_of(*log_);
-  answer.time_ns = 0;
-  const auto found = log_->find_offset(answer.next);
-  if (!found && found.error().code != errc::offset_out_of_range)
-    return end(false, found.error().code);
-  if (found && found->number < visible_.next) {
-    answer.time_ns = storage::told_ns(found->entry.appended(), now_);
-    answer.records.in_term = found->entry.in_term;
-  }
-  end(true);
-}
-
 result<fetcher::plan> fetcher::plan_compacted_log(byte_offset from) {
   const auto& list = *log_->compacted();
   const bool below = from < list.border.offset;

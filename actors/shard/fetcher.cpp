@@ -225,8 +225,8 @@ void fetcher::look_up(const position_lookup& wanted) {
   case wire::lookup_kind::latest:
     return to_end();
   case wire::lookup_kind::earliest:
-    if (log.compacted() != nullptr && visible_.first_of(log) < log.compacted()->border.record)
-      return look_up_compacted_start();
+    if (log.front() != nullptr && visible_.first_of(log) < log.front()->border().record)
+      return look_up_front_start();
     if (visible_.start_of(log) >= visible_.end)
       return to_end();
     return to_batch(log.find_offset(visible_.start_of(log)), visible_.first);
@@ -257,6 +257,23 @@ void fetcher::look_up(const position_lookup& wanted) {
   case wire::lookup_kind::sent: // log_readers::fetched() fills in the range.
     return end(true);
   }
+}
+
+// The log begins where it did before it got its front part. Time and term are those of its first
+// batch, and the answer never waits.
+void fetcher::look_up_front_start() {
+  auto& answer = *reply_;
+  answer.next = visible_.start_of(*log_);
+  answer.start_record = visible_.first_of(*log_);
+  answer.time_ns = 0;
+  const auto found = log_->front()->glance_at(answer.next);
+  if (!found && found.error().code != errc::offset_out_of_range)
+    return end(false, found.error().code);
+  if (found && found->number < visible_.next) {
+    answer.time_ns = storage::told_ns(found->appended, now_);
+    answer.records.in_term = found->in_term;
+  }
+  end(true);
 }
 
 void fetcher::look_up_term_end(batch_number term_end) {

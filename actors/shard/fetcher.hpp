@@ -96,6 +96,7 @@ class fetcher final : public storage::read_operation {
   /// Only a fetch may call this function.
   [[nodiscard]] const data_fetch& fetch() const { return std::get<data_fetch>(request_->what); }
   void look_up(const position_lookup& wanted);
+  void look_up_front_start();
   void look_up_term_end(batch_number term_end);
   void look_up_newest_record();
   result<plan> plan_bytes();
@@ -133,7 +134,6 @@ class fetcher final : public storage::read_operation {
                                                                storage::log& log);
   [[nodiscard]] bool reads_gaps() const { return fetch().gaps && fetch().formats; }
   tl::unexpected<error> refuse_gaps();
-  void look_up_compacted_start();
   void note_no_marker() noexcept;
   result<plan> plan_compacted_log(byte_offset from);
   result<plan> plan_below_border(byte_offset from);

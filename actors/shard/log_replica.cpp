@@ -100,8 +100,8 @@ void log_replica::settle() {
   visible_.first = seen.first;
   find_begin(files);
   find_stable_end(files);
-  // The replica doubts a compacted file that a follower could not verify.
-  if (files.compacted() != nullptr && files.damage().has_news())
+  // The replica finds damage in its front part when it copies or changes that.
+  if (files.front() != nullptr && files.damage().has_news())
     shard_.damage->damage_changed(files);
   if (log_.id == meta_log || is_group_log(log_.id))
     report_settled();

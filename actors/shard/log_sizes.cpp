@@ -17,10 +17,10 @@ std::vector<log_size> sizes_of(shard_context& shard, std::span<const log_id> log
     const auto& visible = log->replica.visible();
     const auto first = std::min(visible.first_of(files), visible.records);
     const auto start = std::min(visible.start_of(files), visible.end);
-    // Files grow in steps of many megabytes, so offsets show growth better. Only compaction frees
+    // Files grow in steps of many megabytes, so offsets show growth better. Only a front part frees
     // space without moving an offset.
     const auto bytes =
-        files.compacted() != nullptr ? files.disk_bytes() : visible.end.value - start.value;
+        files.front() != nullptr ? files.disk_bytes() : visible.end.value - start.value;
     sizes.push_back({id, log->replica.leads().has_value(), visible.records, visible.end,
                      visible.records.value - first.value, bytes});
   }

@@ -106,8 +106,8 @@ result<opened_replica> opening::run() {
   begun.fit = begun.fit && (log_->state() == storage::log_state::open ||
                             log_->state() == storage::log_state::no_space);
   begun.unshared = who_.unshared;
-  // Only committed batches are compacted, so the replica may trim to the border without a leader.
-  if (log_->compacted() != nullptr)
+  // A front part has only committed batches, so the replica trims to the border without a leader.
+  if (log_->front() != nullptr)
     begun.committed_end = log_->border();
   storage::producer_table first;
   if (!who_.unshared) { // else there is nobody who would begin with them
@@ -410,7 +410,7 @@ open_replicated_log(const storage::log_environment& environment,
       (*opened)->state() != storage::log_state::open)
     return opened;
   const auto end = (*opened)->durable_next();
-  if ((*opened)->border() == end) // The segment is compacted, and only waits for its trim.
+  if ((*opened)->border() == end) // The front part has the segment, which waits for its trim.
     return opened;
   opened->reset();
   const auto reopened =

@@ -107,7 +107,7 @@ void replica::use_log(std::unique_ptr<storage::log> opened) {
   log_ = std::move(opened);
   log_->set_compaction(policy_.compaction);
   log_->set_remote(policy_.remote);
-  if (policy_.compaction || log_->compacted() != nullptr)
+  if (policy_.compaction || log_->front() != nullptr)
     compaction().new_list.reset();
   ticked_end_ = {};
   begin_appending(log_->start());

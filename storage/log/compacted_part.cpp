@@ -6,14 +6,6 @@
 
 namespace lance::storage {
 
-namespace {
-
-bool found_nothing(const auto& found) noexcept {
-  return !found && found.error().code == errc::offset_out_of_range;
-}
-
-} // namespace
-
 compacted_part::compacted_part(const log_environment& environment, const log_policy& policy,
                                damage_list& damage, segment_list& segments, compacted_list list,
                                bool lost)
@@ -29,14 +21,26 @@ segment* compacted_part::file_with(std::uint64_t id) const noexcept {
   return nullptr;
 }
 
-std::vector<aging_segment> compacted_part::ages(const moment& now) {
+void compacted_part::note_seen(const moment& now) {
+  for (const auto& each : files_)
+    each->seen.look(each->facts().batches, now.elapsed_ns);
+}
+
+result<std::uint64_t> compacted_part::bytes_before(std::size_t count) {
+  std::uint64_t bytes = 0;
+  for (const auto& each : std::span{list_.files}.first(count))
+    bytes += each.covers.file_bytes;
+  return bytes;
+}
+
+retention_plan compacted_part::plan_retention(aging_segments behind, const retention_policy& policy,
+                                              const moment& now) {
   std::vector<aging_segment> aging;
-  for (std::size_t at = 0; at < files_.size(); ++at) {
-    auto& seen = files_[at]->seen;
-    seen.look(files_[at]->facts().batches, now.elapsed_ns);
-    aging.push_back({list_.files[at].covers, seen});
-  }
-  return aging;
+  for (std::size_t at = 0; at < files_.size(); ++at)
+    aging.push_back({list_.files[at].covers, files_[at]->seen});
+  behind.segments.insert(behind.segments.begin(), aging.begin(), aging.end());
+  behind.closed += aging.size();
+  return behind.plan(policy, now);
 }
 
 // -- finding -------------------------------------------------------------------------------------
@@ -68,11 +72,8 @@ result<located_batch> compacted_part::find_record(record_number record) {
 }
 
 result<located_batch> compacted_part::find_time(std::uint64_t time_ns, const moment& now) {
-  return found_or(files_.find_time(time_ns, now), [&] {
-    const auto found = segments_.find_time(time_ns, now);
-    return found && found->number < list_.border.number ? segments_.find_number(list_.border.number)
-                                                        : found;
-  });
+  return found_or(files_.find_time(time_ns, now),
+                  [&] { return find_time_from_border(segments_, time_ns, now); });
 }
 
 result<located_batch> compacted_part::find_record_time(std::uint64_t time_ms, const moment& now) {

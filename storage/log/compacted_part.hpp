@@ -11,11 +11,12 @@
 
 #include "storage/integrity/compacted_check.hpp"
 #include "storage/log/compacted_job.hpp"
+#include "storage/log/front_part.hpp"
 #include "storage/segments/segment_list.hpp"
 
 namespace lance::storage {
 
-class compacted_part {
+class compacted_part final : public front_part {
  public:
   /// The arguments in front of `list` outlive the part, which shares the bound of open files with
   /// `segments`. With `lost` the list stands for one that is missing, and all lookups below the
@@ -33,16 +34,29 @@ class compacted_part {
   void doubt_list() noexcept { in_doubt_ = true; }
   /// Returns the file with this id, or null.
   [[nodiscard]] segment* file_with(std::uint64_t id) const noexcept;
-  /// Returns the files with the ranges that they cover.
-  [[nodiscard]] std::vector<aging_segment> ages(const moment& now);
 
-  // The lookups cover the whole log, and pass over the segments below the border.
-  [[nodiscard]] result<located_batch> find_offset(byte_offset offset);
-  [[nodiscard]] result<located_batch> find_record(record_number record);
-  [[nodiscard]] result<located_batch> find_time(std::uint64_t time_ns, const moment& now);
-  [[nodiscard]] result<located_batch> find_record_time(std::uint64_t time_ms, const moment& now);
-  [[nodiscard]] result<std::pair<located_batch, located_batch>>
-  find_newest_records(batch_number from, batch_number end, const moment& now);
+  [[nodiscard]] const log_place& start() const noexcept override { return list_.start; }
+  [[nodiscard]] const log_place& border() const noexcept override { return list_.border; }
+  [[nodiscard]] const compacted_list* compacted() const noexcept override { return &list_; }
+  [[nodiscard]] std::uint64_t disk_bytes() const noexcept override { return list_.bytes(); }
+
+  // Retention sees the files with the ranges that they cover.
+  [[nodiscard]] std::size_t count() const noexcept override { return list_.files.size(); }
+  [[nodiscard]] result<segment_facts> facts_at(std::size_t at) override {
+    return list_.files[at].covers;
+  }
+  [[nodiscard]] result<std::uint64_t> bytes_before(std::size_t count) override;
+  [[nodiscard]] retention_plan plan_retention(aging_segments behind, const retention_policy& policy,
+                                              const moment& now) override;
+  void note_seen(const moment& now) override;
+
+  [[nodiscard]] result<located_batch> find_offset(byte_offset offset) override;
+  [[nodiscard]] result<located_batch> find_record(record_number record) override;
+  [[nodiscard]] result<located_batch> find_time(std::uint64_t time_ns, const moment& now) override;
+  [[nodiscard]] result<located_batch> find_record_time(std::uint64_t time_ms,
+                                                       const moment& now) override;
+  [[nodiscard]] result<batch_pair> find_newest_records(batch_number from, batch_number end,
+                                                       const moment& now) override;
   [[nodiscard]] result<segment_list::pointer> file_of(const located_batch& batch);
 
   // `current` is what log::compacted_or_empty() returns.

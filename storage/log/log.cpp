@@ -45,13 +45,24 @@ struct log::core {
     };
     return {std::ranges::partition_point(segments, below), segments.end()};
   }
-  [[nodiscard]] std::vector<aging_segment> retained_ages(const moment& now) const {
-    auto aging = home->dirty_segments(now);
-    if (part != nullptr) {
-      const auto files = part->ages(now);
-      aging.insert(aging.begin(), files.begin(), files.end());
-    }
-    return aging;
+  [[nodiscard]] front_part* covering_part() const noexcept {
+    return part != nullptr && part->list() != nullptr ? part.get() : nullptr;
+  }
+  [[nodiscard]] aging_segments aging_from_border(const moment& now) const {
+    const auto own = from_border();
+    const auto closed =
+        std::ranges::count_if(own, [](const auto& each) { return each->growing() == nullptr; });
+    return {home->dirty_segments(now), static_cast<std::size_t>(closed),
+            writer.has_active() && !own.empty() && !writer.ending(), writer.durable_next()};
+  }
+  // The plan is for the moment `then`, which is `now` or a later one.
+  [[nodiscard]] retention_plan plan(aging_segments behind, const retention_policy& policy,
+                                    const moment& now, const moment& then) const {
+    auto* const front = home->front();
+    if (front == nullptr)
+      return behind.plan(policy, then);
+    front->note_seen(now);
+    return front->plan_retention(std::move(behind), policy, then);
   }
   [[nodiscard]] segment* find_closed(segment_id id,
                                      std::optional<std::uint64_t> compacted_id) const noexcept {
@@ -102,8 +113,7 @@ result<std::unique_ptr<log>> log::open(const log_environment& environment,
   return made;
 }
 
-log::log(std::unique_ptr<core> made)
-    : core_(std::move(made)), compacted_(core_->part != nullptr ? core_->part->list() : nullptr) {}
+log::log(std::unique_ptr<core> made) : core_(std::move(made)), front_(core_->covering_part()) {}
 log::~log() = default;
 
 const recovery_report& log::recovered() const noexcept {
@@ -254,16 +264,16 @@ record_number log::start_record() const noexcept {
                                  : core_->segments.front()->facts().first_record;
 }
 batch_number log::first_number() const noexcept {
-  return compacted_ != nullptr ? compacted_->start.number : start_number();
+  return front_ != nullptr ? front_->start().number : start_number();
 }
 byte_offset log::first_offset() const noexcept {
-  return compacted_ != nullptr ? compacted_->start.offset : start_offset();
+  return front_ != nullptr ? front_->start().offset : start_offset();
 }
 record_number log::first_record() const noexcept {
-  return compacted_ != nullptr ? compacted_->start.record : start_record();
+  return front_ != nullptr ? front_->start().record : start_record();
 }
 std::uint64_t log::disk_bytes() const noexcept {
-  return core_->segments.file_bytes() + (compacted_ != nullptr ? compacted_->bytes() : 0);
+  return core_->segments.file_bytes() + (front_ != nullptr ? front_->disk_bytes() : 0);
 }
 
 byte_offset log::readable_from(byte_offset offset) const noexcept {
@@ -309,8 +319,7 @@ result<located_batch> log::find_number(batch_number number) {
 }
 
 result<located_batch> log::find_offset(byte_offset offset) {
-  return compacted_ != nullptr ? core_->part->find_offset(offset)
-                               : core_->segments.find_offset(offset);
+  return front_ != nullptr ? front_->find_offset(offset) : core_->segments.find_offset(offset);
 }
 
 result<located_batch> log::find_in_segments(byte_offset offset) {
@@ -318,25 +327,24 @@ result<located_batch> log::find_in_segments(byte_offset offset) {
 }
 
 result<located_batch> log::find_record(record_number record) {
-  return compacted_ != nullptr ? core_->part->find_record(record)
-                               : core_->segments.find_record(record);
+  return front_ != nullptr ? front_->find_record(record) : core_->segments.find_record(record);
 }
 
 result<located_batch> log::find_time(std::uint64_t time_ns) {
-  return compacted_ != nullptr ? core_->part->find_time(time_ns, now())
-                               : core_->segments.find_time(time_ns, now());
+  return front_ != nullptr ? front_->find_time(time_ns, now())
+                           : core_->segments.find_time(time_ns, now());
 }
 
 result<located_batch> log::find_record_time(std::uint64_t time_ms) {
-  if (compacted_ != nullptr)
-    return core_->part->find_record_time(time_ms, now());
+  if (front_ != nullptr)
+    return front_->find_record_time(time_ms, now());
   return storage::find_record_time(core_->segments, time_ms, start_number(), now());
 }
 
 result<std::pair<located_batch, located_batch>> log::find_newest_records(batch_number from,
                                                                          batch_number end) {
-  if (compacted_ != nullptr)
-    return core_->part->find_newest_records(from, end, now());
+  if (front_ != nullptr)
+    return front_->find_newest_records(from, end, now());
   return storage::find_newest_records(core_->segments, from, end, now());
 }
 
@@ -393,17 +401,17 @@ result<> log::reload_index(segment_id segment, std::optional<std::uint64_t> comp
 // -- compaction ----------------------------------------------------------------------------------
 
 compacted_list log::compacted_or_empty() const {
-  return compacted_ != nullptr
-             ? *compacted_
+  return compacted() != nullptr
+             ? *compacted()
              : compacted_list::empty_at(id(), {start_number(), start_offset(), start_record()});
 }
 
 batch_number log::border() const noexcept {
-  return compacted_ != nullptr ? compacted_->border.number : start_number();
+  return front_ != nullptr ? front_->border().number : start_number();
 }
 
 result<std::shared_ptr<segment>> log::compacted_file_of(const located_batch& batch) {
-  return compacted_ != nullptr ? core_->part->file_of(batch) : fail(errc::offset_out_of_range);
+  return compacted() != nullptr ? core_->part->file_of(batch) : fail(errc::offset_out_of_range);
 }
 
 std::vector<aging_segment> log::dirty_segments(const moment& now) {
@@ -451,7 +459,7 @@ compacted_job log::take_compacted_job(batch_number start) {
 
 void log::finish_compacted_job(compacted_job& job) {
   core_->part->finish(job);
-  compacted_ = core_->part->list();
+  front_ = core_->covering_part();
 }
 
 // -- retention -----------------------------------------------------------------------------------
@@ -496,14 +504,16 @@ bool worth_keeping(const segment& one, const log_policy& policy, const options& 
 } // namespace
 
 std::size_t log::retained_count() const noexcept {
-  return (compacted_ != nullptr ? compacted_->files.size() : 0) + core_->from_border().size();
+  return (front_ != nullptr ? front_->count() : 0) + core_->from_border().size();
 }
 
-const segment_facts& log::retained_at(std::size_t at) const noexcept {
-  if (compacted_ == nullptr)
+segment_facts log::retained_at(std::size_t at) const {
+  if (front_ == nullptr)
     return segment_at(at);
-  const auto& files = compacted_->files;
-  return at < files.size() ? files[at].covers : core_->from_border()[at - files.size()]->facts();
+  if (at >= front_->count())
+    return core_->from_border()[at - front_->count()]->facts();
+  const auto found = front_->facts_at(at);
+  return found ? *found : *front_->facts_at(0);
 }
 
 retention_plan log::plan_retention(const moment& now) {
@@ -513,24 +523,20 @@ retention_plan log::plan_retention(const moment& now) {
 retention_plan log::plan_retention(const moment& now, const retention_policy& policy) {
   if (!policy.limited() || core_->writer.state() == log_state::damaged)
     return {};
-  const auto aging = core_->retained_ages(now);
-  const auto dirty = core_->from_border();
-  const auto closed = static_cast<std::size_t>(std::ranges::count_if(dirty, is_closed));
-  return storage::plan_retention(aging, aging.size() - dirty.size() + closed,
-                                 has_active() && !dirty.empty() && !ending(), policy,
-                                 durable_next(), now);
+  return core_->plan(core_->aging_from_border(now), policy, now, now);
 }
 
 deleted_part log::deleted_by(const moment& then, const retention_policy& policy) {
   if (!policy.limited() || core_->writer.state() == log_state::damaged)
     return {};
-  const auto segments = core_->retained_ages(now());
-  const auto gone =
-      storage::plan_retention(segments, segments.size(), false, policy, durable_next(), then).drop;
+  auto behind = core_->aging_from_border(now());
+  behind.closed = behind.segments.size();
+  behind.last_is_active = false;
+  const auto gone = core_->plan(std::move(behind), policy, now(), then).drop;
   if (gone == 0)
     return {};
-  const auto& first = segments.front().facts;
-  const auto& last = segments[gone - 1].facts;
+  const auto first = retained_at(0);
+  const auto last = retained_at(gone - 1);
   return {last.end_record.value - first.first_record.value,
           last.end_offset.value - first.first_offset.value};
 }
@@ -541,7 +547,7 @@ segment_removal log::take_before(batch_number number) {
   removal.directory = directory();
   if (core_->part != nullptr && core_->part->in_doubt())
     return removal;
-  if (compacted_ != nullptr) // Old values must not outlast the tombstones in the segments.
+  if (front_ != nullptr) // The front part would otherwise be followed by a gap.
     number = std::min(number, border());
   auto end = std::find_if(segments.begin(), segments.end(), [=](const auto& each) {
     const bool passed = planted(plant::durable_end_passed) && each->facts().batches > 0;
@@ -569,7 +575,7 @@ segment_removal log::take_before(batch_number number) {
       --end; // its numbers cannot be read now: it stays, and carries them
   }
   if (removal.numbers)
-    removal.numbers->compacted = compacted_ != nullptr;
+    removal.numbers->compacted = compacted() != nullptr;
   removal.segments = segments.replace(0, static_cast<std::size_t>(end - segments.begin()), {});
   for (const auto& gone : removal.segments)
     core_->writer.images().drop(gone->facts().id);

@@ -27,6 +27,7 @@
 #include "storage/format/fence_note.hpp"
 #include "storage/format/index.hpp"
 #include "storage/format/sealed_run.hpp"
+#include "storage/log/front_part.hpp"
 #include "storage/segments/damage.hpp"
 #include "storage/segments/log_policy.hpp"
 #include "storage/segments/retention.hpp"
@@ -168,7 +169,7 @@ class log {
   [[nodiscard]] batch_number start_number() const noexcept;
   [[nodiscard]] byte_offset start_offset() const noexcept;
   [[nodiscard]] record_number start_record() const noexcept;
-  /// Readers start here: at the compacted part, if there is one. Compaction never moves this place.
+  /// Readers start here: at the front part, if there is one. Compaction never moves this place.
   [[nodiscard]] batch_number first_number() const noexcept;
   [[nodiscard]] byte_offset first_offset() const noexcept;
   [[nodiscard]] record_number first_record() const noexcept;
@@ -221,14 +222,20 @@ class log {
   /// log_opening (a file is being rebuilt, and the reader retries), and corrupt (a marker is lost).
   [[nodiscard]] result<bool> is_aborted(const located_batch& batch);
 
+  // -- the part in front of the segments -------------------------------------------------------
+  /// Returns null while no part covers batches. The next finished job ends the pointer's life.
+  [[nodiscard]] front_part* front() const noexcept { return front_; }
+  /// Returns the first batch behind the front part. The owner trims the segments in front of it.
+  [[nodiscard]] batch_number border() const noexcept;
+
   // -- compaction ------------------------------------------------------------------------------
   /// Returns the list of the compacted part, or null without one. The next finished job ends the
   /// pointer's life.
-  [[nodiscard]] const compacted_list* compacted() const noexcept { return compacted_; }
+  [[nodiscard]] const compacted_list* compacted() const noexcept {
+    return front_ != nullptr ? front_->compacted() : nullptr;
+  }
   /// Returns a copy of that list, or an empty list at the start of the segments.
   [[nodiscard]] compacted_list compacted_or_empty() const;
-  /// Returns the first batch that is not compacted. The owner trims the segments in front of it.
-  [[nodiscard]] batch_number border() const noexcept;
   /// Returns the open compacted file of a batch that a lookup has just found. The file stays
   /// readable while the caller holds it, also behind a switch. The errors are those of finding.
   [[nodiscard]] result<std::shared_ptr<segment>> compacted_file_of(const located_batch& batch);
@@ -248,10 +255,11 @@ class log {
   void finish_compacted_job(compacted_job& job);
 
   // -- retention -------------------------------------------------------------------------------
-  /// Retention sees the compacted files, with the ranges that they cover, and then the segments
-  /// from the border on. retention_plan::drop counts these.
+  /// Retention sees the front part as the oldest segments, and then the segments from the border
+  /// on. retention_plan::drop counts these.
   [[nodiscard]] std::size_t retained_count() const noexcept;
-  [[nodiscard]] const segment_facts& retained_at(std::size_t at) const noexcept;
+  /// Returns the first one instead of one that cannot be read, so that no caller deletes too much.
+  [[nodiscard]] segment_facts retained_at(std::size_t at) const;
   /// What the log's policy asks for now.
   [[nodiscard]] retention_plan plan_retention(const moment& now);
   /// What another policy would ask for.
@@ -261,7 +269,7 @@ class log {
   /// Takes the leading closed segments all of whose batches are below `number` out of the log, to
   /// be removed with run(); one removal at a time. When nothing would stay that outlives a crash,
   /// the removal keeps the numbers, so that they never start again. Blocks briefly then, to look
-  /// into the last index. While the log has a compacted part, only segments below the border go.
+  /// into the last index. While the log has a front part, only segments below the border go.
   [[nodiscard]] segment_removal take_before(batch_number number);
   /// After run(), always: what could not be removed becomes the front of the log again, and files
   /// that were kept its next segments.
@@ -324,7 +332,7 @@ class log {
   struct core;
   explicit log(std::unique_ptr<core> made);
   std::unique_ptr<core> core_;
-  const compacted_list* compacted_ = nullptr; // The core owns the list.
+  front_part* front_ = nullptr; // The core owns the part.
 };
 
 /// Of which other programs have deleted the files, as far as recovery noticed.

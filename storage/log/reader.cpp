@@ -743,7 +743,7 @@ void reader::start(read_operation& operation, log& from) {
     return progress.run();
   }
   progress.started = progress.offset = from.readable_from(operation.start);
-  if (from.compacted() != nullptr)
+  if (from.front() != nullptr)
     progress.started = progress.offset = std::max(progress.offset, from.start_offset());
   if (progress.offset > end)
     return operation.finished(fail(errc::offset_out_of_range));
