@@ -67,6 +67,16 @@ enum class lookup_kind : std::uint8_t {
   /// `value` is an index into what the leader has sent to its readers (sent_ranges.hpp). Nodes know
   /// the kind from format level 5 on.
   sent = 8,
+  // The remaining kinds concern tiered storage, need format level 5, and never wait for the bucket.
+  /// The first batch that this replica has on its disk.
+  local_start = 9,
+  /// The first batch behind the segments that the leader knows to be in the bucket. The reply is
+  /// all zeros if the topic is not tiered, or has no record there.
+  uploaded_end = 10,
+  /// `value` is a byte offset: its batch, or in the remote part an earlier one of the same segment.
+  near_offset = 11,
+  /// The same for a record number.
+  near_record = 12,
 };
 
 /// After lookup_kind::deletions, the reply's `offset` has these bits.
@@ -81,7 +91,7 @@ struct offset_lookup_request {
   bool uncommitted = false;
   static constexpr void layout(auto& self, auto& io) {
     io(self.log);
-    io(self.kind, up_to(lookup_kind::sent));
+    io(self.kind, up_to(lookup_kind::near_record));
     io.flags({.open = true}, self.uncommitted);
     io.gap(2, {.open = true});
     io(self.value);

@@ -295,16 +295,28 @@ struct log_report {
   friend bool operator==(const log_report&, const log_report&) = default;
 };
 
+/// The leader of `__meta` deletes the objects of a copied log by its start, and a restore begins
+/// there. The log has these values already, so no grace applies. They need format level 5.
+struct start_report {
+  log_id log{};
+  batch_number start{};         ///< A log that leads alone begins here; 0 for any other log.
+  record_number first_record{}; ///< DeleteRecords has deleted the records below this one.
+  static void layout(auto& self, auto& io) { io.all(self.log, self.start, self.first_record); }
+  friend bool operator==(const start_report&, const start_report&) = default;
+};
+
 struct logs_report {
   node_id node{}; ///< that leads them all
   std::vector<log_report> logs{};
-  std::vector<log_id> damaged{}; ///< whose copies on the node are, whoever leads them
+  std::vector<log_id> damaged{};      ///< whose copies on the node are, whoever leads them
+  std::vector<start_report> starts{}; ///< A message with starts has neither logs nor damaged ones.
   static void layout(auto& self, auto& io) {
     io(self.node);
     io.count(self.damaged, {.count_max = reported_logs_max, .width = 2});
     io.count(self.logs, {.count_max = reported_logs_max});
     io.elements(self.logs);
     io.elements(self.damaged);
+    io.tail(self.starts, {.count_max = reported_logs_max});
   }
   friend bool operator==(const logs_report&, const logs_report&) = default;
 };

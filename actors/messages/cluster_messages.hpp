@@ -229,6 +229,8 @@ struct read_journal_on {};
 struct leader_report {
   std::vector<wire::log_report> logs;
   std::vector<log_id> damaged; ///< at most reported_logs_max
+  /// A node that runs alone sends these too. The shard repeats them each minute.
+  std::vector<wire::start_report> starts{};
 };
 
 /// To storage, before the node stops: the leadership of all logs goes to other nodes, as far as

@@ -74,6 +74,7 @@ struct logs_changed {
     std::uint64_t bytes = 0;               ///< that can be read
     bool wrong = false;                    ///< it cannot be waited for: reading it tells why
     std::optional<record_range> records{}; ///< of a reader by record, unless `wrong`
+    bool loading = false; ///< The log has data, and they are being loaded from the bucket.
   };
   std::uint64_t fetch = 0;
   std::uint16_t shard = 0;
