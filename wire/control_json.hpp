@@ -22,6 +22,7 @@
 #include "wire/control.hpp"
 #include "wire/finding.hpp"
 #include "wire/policy.hpp"
+#include "wire/remote_status.hpp"
 #include "wire/topic_settings.hpp"
 
 namespace lance::wire {
@@ -204,6 +205,8 @@ struct partition_info {
   bool unconfirmed = false;
   /// The replica knows so many idempotent producers. The count stays on its node.
   std::uint64_t producers = 0;
+  /// The status is absent if the partition is not copied to a bucket and has no remote part.
+  std::optional<remote_status> remote{};
   static void layout(auto& self, auto& io) {
     io("partition", self.partition);
     io("log_id", self.log);
@@ -223,6 +226,7 @@ struct partition_info {
     io("deletes", self.deletes, {.sparse = true});
     io("compaction", self.compaction, {.sparse = true});
     io("unconfirmed", self.unconfirmed, {.sparse = true});
+    io("remote", self.remote, {.sparse = true});
   }
   friend bool operator==(const partition_info&, const partition_info&) = default;
 };

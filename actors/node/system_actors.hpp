@@ -32,6 +32,7 @@
 #include "actors/history/recorder.hpp"
 #include "actors/kafka/request_metrics.hpp"
 #include "actors/messages/group_logs.hpp"
+#include "actors/messages/remote_board.hpp"
 #include "actors/metadata/journal.hpp"
 #include "actors/mirror/mirror_metrics.hpp"
 #include "actors/net/inner_line.hpp"
@@ -133,6 +134,7 @@ class node_actors {
   share_board shares_;
   retention_holds holds_;
   mirror_metrics mirror_metrics_;
+  remote_board remote_board_;
   client_table clients_;
   std::unique_ptr<history::recorder> history_; ///< A node without a console keeps no history.
   std::optional<history_judge> history_judge_;
