@@ -13,6 +13,7 @@
 #include "storage/log/appender.hpp"
 #include "storage/log/log.hpp"
 #include "storage/log/reader.hpp"
+#include "storage/node/log_extents.hpp"
 
 namespace lance::actors {
 
@@ -408,7 +409,13 @@ std::vector<cluster::topology_entry> place_on(node_id self, journal_contents& ta
   return made;
 }
 
-result<> set_aside_unknown(storage::data_dir& home, const journal_contents& tables, node_id self) {
+result<> set_aside_unknown(storage::data_dir& home, storage::log_extents& extents,
+                           const journal_contents& tables, node_id self) {
+  extents.forget_if([&](log_id log) {
+    const auto* row = tables.places.find(log);
+    return log.value < cluster::internal_logs && (row == nullptr || !row->open_on(self));
+  });
+  (void)extents.save_forgotten(); // The periodic save retries it.
   const auto topic_directory = [&](std::string_view name) {
     return storage::layout::parent(home.log_directory(name, 0));
   };

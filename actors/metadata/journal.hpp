@@ -19,6 +19,10 @@
 #include "storage/disk/options.hpp"
 #include "storage/node/data_dir.hpp"
 
+namespace lance::storage {
+class log_extents;
+}
+
 namespace lance::actors {
 
 /// It allocates in smaller steps than other logs, because its entries are at most 1 MiB and it has
@@ -86,8 +90,10 @@ result<> append_to_journal(storage::disk& door, storage::data_dir& home, const r
 /// partitions.
 [[nodiscard]] std::vector<cluster::topology_entry> place_on(node_id self, journal_contents& tables);
 
-/// Moves logs that have no place on this node into the quarantine, and says so. Blocks; before any
-/// of them is opened. Errors: io_failed.
-result<> set_aside_unknown(storage::data_dir& home, const journal_contents& tables, node_id self);
+/// Moves logs that have no place on this node into the quarantine, and says so. `extents` forgets
+/// them, with or without a directory, so that a replica that returns begins as a new one. Blocks;
+/// before any of them is opened. Errors: io_failed.
+result<> set_aside_unknown(storage::data_dir& home, storage::log_extents& extents,
+                           const journal_contents& tables, node_id self);
 
 } // namespace lance::actors

@@ -113,7 +113,8 @@ struct metadata_options {
   std::function<void(std::size_t replicas, bool is_new)> tell_tables = [](std::size_t, bool) {};
   member_options member{};
   tee_rules tees{};
-  tables_observer* observer = nullptr; ///< The observer outlives the actor, and may be null.
+  storage::log_extents* extents = nullptr; ///< The extents outlive the actor.
+  tables_observer* observer = nullptr;     ///< The observer outlives the actor, and may be null.
 };
 
 /// The journal, `__meta`, as if it were a topic.

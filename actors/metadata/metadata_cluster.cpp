@@ -197,8 +197,8 @@ void metadata_actor::cluster_part::follow_up() {
     // Logs that were deleted or moved away while this node was down. Later all that is here is
     // open.
     if (replicas_.count() == 0)
-      if (const auto moved =
-              set_aside_unknown(actor_.directory_, actor_.contents_, options_.self.id);
+      if (const auto moved = set_aside_unknown(actor_.directory_, *actor_.options_.extents,
+                                               actor_.contents_, options_.self.id);
           !moved)
         runtime::log(log_level::error, "unknown_topic_not_quarantined",
                      {{"error", describe_error(moved.error())}});

@@ -220,6 +220,7 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
   options.retention = {values.retention.max_age_s, values.retention.max_bytes};
   options.retention_grace_s = values.retention.grace_s;
   options.remote = node_settings_of(values).remote;
+  options.extents = with_.disk.extents.get();
   options.access = &with_.access;
   options.quotas = &with_.quotas;
   options.group_logs = static_cast<std::uint32_t>(values.groups.partitions);

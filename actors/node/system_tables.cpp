@@ -137,7 +137,8 @@ result<journal_contents> read_first_tables(node_disk& disk, const config::config
       return join(leave_unused(disk, joins_others));
   }
   auto unwritten = place_on(home.identity().id, tables);
-  if (const auto moved = set_aside_unknown(home, tables, home.identity().id); !moved) {
+  if (const auto moved = set_aside_unknown(home, *disk.extents, tables, home.identity().id);
+      !moved) {
     explanation = "data of unknown topics in segments/ cannot be moved to the quarantine: " +
                   describe_error(moved.error());
     return tl::unexpected{moved.error()};

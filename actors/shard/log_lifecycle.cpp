@@ -52,6 +52,15 @@ struct log_lifecycle::removal final : runtime::blocking_job {
       : home(of), directory(std::move(files)), quarantine(keep), wanted(asked) {}
 
   void run() override {
+    // A replica that has moved away may return. On a full disk its removal has to make room first.
+    auto& extents = *home.shard_.options.extents;
+    const bool forgotten = !wanted.moved || extents.save_forgotten().has_value();
+    dispose();
+    if (!forgotten)
+      (void)extents.save_forgotten(); // The periodic save retries it.
+  }
+
+  void dispose() {
     auto& disk = home.shard_.home;
     if (!quarantine) {
       outcome = disk.remove_directory(directory);

@@ -88,6 +88,23 @@ void log_extents::forget(log_id log) {
   const bool known = rows_.erase(log.value) > 0;
   changed_ = changed_ || known;
   urgent_ = urgent_ || known;
+  forgot_ = forgot_ || known;
+}
+
+void log_extents::forget_if(const std::function<bool(log_id)>& is_gone) {
+  const std::lock_guard lock{mutex_};
+  if (std::erase_if(rows_, [&](const auto& each) { return is_gone(log_id{each.first}); }) > 0)
+    changed_ = urgent_ = forgot_ = true;
+}
+
+result<> log_extents::save_forgotten() {
+  const std::lock_guard saving{saving_};
+  {
+    const std::lock_guard lock{mutex_};
+    if (!forgot_)
+      return {};
+  }
+  return write_saved(false);
 }
 
 // What is known now has been flushed by the next time.
@@ -138,16 +155,29 @@ result<> log_extents::save_last() {
 }
 
 result<> log_extents::write(bool exact) {
-  extents_file file{incarnation_, exact, {}};
   {
     const std::lock_guard lock{mutex_};
     urgent_ = false;
+    for (auto& [log, one] : rows_)
+      one.saved = one.settled;
+  }
+  return write_saved(exact);
+}
+
+result<> log_extents::write_saved(bool exact) {
+  extents_file file{incarnation_, exact, {}};
+  {
+    const std::lock_guard lock{mutex_};
+    forgot_ = false;
     file.rows.reserve(rows_.size());
     for (const auto& [log, one] : rows_)
-      if (file.rows.size() < extent_rows_max)
-        file.rows.push_back({log_id{log}, one.settled});
+      if (one.saved && file.rows.size() < extent_rows_max)
+        file.rows.push_back({log_id{log}, *one.saved});
   }
-  return write_file_atomically(door_, path_, wire::to_file(file));
+  const auto written = write_file_atomically(door_, path_, wire::to_file(file));
+  const std::lock_guard lock{mutex_};
+  forgot_ = forgot_ || !written;
+  return written;
 }
 
 } // namespace lance::storage

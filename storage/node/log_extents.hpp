@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -52,6 +53,11 @@ class log_extents {
   void set(log_id log, log_extent now, batch_number durable);
   /// The log is deleted from this node, or begins anew.
   void forget(log_id log);
+  void forget_if(const std::function<bool(log_id)>& is_gone);
+  /// Takes the forgotten logs out of the file now, and changes nothing else in it. A log that may
+  /// return to this node needs that before its directory is removed: after a crash its new replica
+  /// would else count as one that has lost its files. Errors: io_failed.
+  result<> save_forgotten();
   /// All logs are replaced by others with the same numbers. Durable on return. Errors: io_failed.
   result<> forget_all();
 
@@ -67,10 +73,13 @@ class log_extents {
     log_extent settled; ///< what the file is to say
     log_extent now;
     bool exact = false; ///< `settled` is of an orderly end, and nothing has happened since
+    /// The last save took this value. A newer `settled` may not be flushed yet.
+    std::optional<log_extent> saved{};
   };
   void read(std::uint64_t before);
   void settle();
   result<> write(bool exact);
+  result<> write_saved(bool exact);
 
   disk& door_;
   const std::string path_;
@@ -82,6 +91,7 @@ class log_extents {
   std::unordered_map<std::uint32_t, row> rows_;
   bool changed_ = false; // the file lacks something
   bool urgent_ = false;  // a log came or went
+  bool forgot_ = false;  // The file may have a log that is forgotten.
   std::uint64_t settled_ns_ = 0;
 };
 

@@ -240,6 +240,32 @@ TEST_CASE("a replica that lacks what it had is damaged, and gives out no number"
   CHECK(here.bench.append_next(100).error().code == errc::read_only);
 }
 
+TEST_CASE("a replica that has moved away returns as a new one after a crash", "[missing]") {
+  auto how = of_single_node();
+  how.policy.unshared = false;
+  how.policy.replicated = true;
+  stopped_node here{how};
+  here.start();
+  const auto moved = here.bench.log().id();
+  // Another log has an end that may not be flushed yet, which the file must not get.
+  const log_id other{moved.value + 1};
+  const auto ending_at = [](std::uint64_t batch) { return log_extent{{}, gap_of(1, batch).to}; };
+  here.extents->set(other, ending_at(2), batch_number{2});
+  here.extents->set(other, ending_at(5), batch_number{5});
+  REQUIRE(here.extents->save(20 * s_in_ns));
+
+  if (GENERATE(true, false))
+    here.extents->forget(moved);
+  else
+    here.extents->forget_if([&](log_id log) { return log == moved; });
+  REQUIRE(here.extents->save_forgotten());
+  here.bench.stop();
+  here.remove_directory();
+  here.start();
+  CHECK(here.bench.log().state() == log_state::open);
+  CHECK(here.extents->find(other).value().what == ending_at(2));
+}
+
 TEST_CASE("the only replica in a cluster begins behind what is missing", "[missing]") {
   auto how = of_single_node();
   how.policy.unshared = false; // others may get one, and what they are sent has no gap
