@@ -337,9 +337,9 @@ class cluster_look {
     if (const auto gone = view_.offline_of(others); !gone.empty())
       return "it is rebuilt when the others are online: start " + nodes_named(gone);
     std::erase_if(others, [&](node_id node) { return !contains(log.replicas, node); });
-    if (others.size() >= 2 && log.damaged.size() == 1)
-      return std::string{facts_.moving.contains(log.log) ? "after the move " : ""} +
-             "it is rebuilt automatically from the others; if this repeats, replace the disk";
+    const auto learns = [&](node_id node) { return contains(log.learners, node); };
+    if (std::ranges::all_of(log.damaged, learns) || (others.size() >= 2 && log.damaged.size() == 1))
+      return "it is rebuilt automatically from the others; if this repeats, replace the disk";
     const auto more = runtime::lnc_command("topic set", log.topic,
                                            "--replicas " + std::to_string(log.damaged.size() + 2)) +
                       " (a replica is rebuilt from two intact ones)";

@@ -34,6 +34,7 @@ void leader_duties::begin(const metadata& topics) {
 void leader_duties::end() {
   to_place_.clear();
   reports_.clear();
+  paused_.clear();
 }
 
 void leader_duties::altered(log_id log, const wire::retention& kept, std::uint64_t now_ns) {
@@ -89,6 +90,7 @@ std::optional<topology_entry> leader_duties::node_to_admit(const duty_facts& now
 }
 
 std::vector<topology_entry> leader_duties::repair(const duty_facts& now, greeted_nodes& greeted) {
+  paused_.forget_ended(now.places);
   if (auto entries = take_reported(now); !entries.empty())
     return entries;
   greeted.look_at(now.places); // another node may have led meanwhile
@@ -96,7 +98,9 @@ std::vector<topology_entry> leader_duties::repair(const duty_facts& now, greeted
     return entries;
   if (auto entry = replace_damaged(now))
     return {std::move(*entry)};
-  if (auto entry = log_to_move(now.places, now.away))
+  // A drain must not give a paused log back to the node that still has the corrupted replica.
+  if (auto entry = log_to_move(now.places, now.away);
+      entry && !paused_.has(std::get<log_placed>(*entry).row.log))
     return {std::move(*entry)};
   if (now.places.logs().empty())
     return {}; // the cluster is being formed
@@ -112,18 +116,21 @@ std::vector<topology_entry> leader_duties::repair(const duty_facts& now, greeted
 }
 
 // What the leaders of logs have done, or ask for: replicas that have left, and batches to delete.
-// Each log gets one entry at most.
+// Each log gets one entry at most, and a second one that resumes its move.
 std::vector<topology_entry> leader_duties::take_reported(const duty_facts& now) {
   std::vector<topology_entry> entries;
   for (const auto& [log, report] : reports_.rows()) {
-    if (entries.size() == repairs_at_once)
+    if (entries.size() >= repairs_at_once)
       break;
     if (report.outdated)
       continue;
     const auto& facts = report.facts;
     if (const auto* placed = now.places.find(log); placed != nullptr && !placed->leaving.empty())
       if (auto entry = now.places.plan_left(log, {facts.voters, facts.learners})) {
+        auto resumed = paused_.resume(now.places, std::get<log_placed>(*entry).row, facts.voters);
         entries.push_back(std::move(*entry));
+        if (resumed)
+          entries.push_back(std::move(*resumed));
         continue;
       }
     if (facts.drop_before > now.places.start_of(log) &&
@@ -171,7 +178,12 @@ std::optional<topology_entry> leader_duties::replace_damaged(const duty_facts& n
     for (const auto& lag : known->lag)
       if (lag.evicted)
         std::erase(intact, lag.node);
-    if (auto entry = copy_to_replace(now.places, log, node, intact, now.away)) {
+    for (const auto each : now.away)
+      std::erase(intact, each);
+    auto entry = copy_to_replace(now.places, log, node, intact, now.away);
+    if (const auto* placed = now.places.find(log); !entry && placed != nullptr)
+      entry = paused_.pause(*placed, node, *reports_.last(log), intact);
+    if (entry) {
       runtime::log(
           runtime::log_level::warning, "damaged_replica_replaced",
           {{"log", log.value},

@@ -15,6 +15,7 @@
 #include "cluster/metadata/greeted_nodes.hpp"
 #include "cluster/metadata/log_reports.hpp"
 #include "cluster/metadata/metadata.hpp"
+#include "cluster/metadata/paused_moves.hpp"
 #include "cluster/metadata/topology.hpp"
 
 namespace lance::cluster {
@@ -53,7 +54,8 @@ class leader_duties {
   /// Each second.
   void tick(const greeted_nodes& greeted) noexcept;
 
-  /// The next entries, which do not depend on each other. None: there is nothing to do.
+  /// Returns the next entries, which the owner appends in their order. The tables are consistent
+  /// after each of them. None: there is nothing to do.
   [[nodiscard]] std::vector<topology_entry> next(const duty_facts& now, greeted_nodes& greeted);
 
  private:
@@ -67,6 +69,7 @@ class leader_duties {
 
   log_reports& reports_;
   deletion_holds deletions_;
+  paused_moves paused_;
   std::deque<topic_id> to_place_;
   bool repairs_due_ = false;
   unsigned ticks_since_repairs_ = 0;

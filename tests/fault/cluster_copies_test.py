@@ -9,6 +9,7 @@ import glob
 import os
 import shutil
 import signal
+import struct
 import time
 
 import dropfs  # finds the others
@@ -122,6 +123,52 @@ class Moved(Copies):
                           sorted(row["voters"]) == sorted((leader, second)))
         self.cluster.restart([follower])
         self.wait_copy("moved", follower)
+
+    def test_a_replica_returns_after_a_crash_and_is_rebuilt_if_it_returns_corrupted(self):
+        self.start()
+        self.lnc("topic", "create", "back", "--replicas", "2")
+        self.lnc("produce", "--topic", "back", "--data", "first")
+        row = self.wait_row("back", lambda row: len(row["voters"]) == 2)
+        stays, moves = row["replicas"]
+        node = self.cluster[moves]
+        directory = os.path.join(node.data_dir, "segments", "back")
+        extents = os.path.join(node.data_dir, "extents")
+
+        def move_to(second):
+            self.lnc("cluster", "move", "back", f"{stays},{second}")
+            self.wait_row("back", lambda row: row.get("replicas") == [stays, second] and
+                          sorted(row["voters"]) == sorted((stays, second)), 60)
+
+        def move_away():
+            move_to(6 - stays - moves)
+            self.assertTrue(harness.wait_until(lambda: not os.path.exists(directory), 30, 0.01))
+
+        def read_extents():
+            with open(extents, "rb") as file:
+                data = file.read()
+            return data, [log for (log,) in struct.iter_unpack("<I52x", data[24:-4])]
+
+        self.wait_copy("back", moves)
+        self.assertEqual(node.stop(), 0)  # Now the file has the end of the replica.
+        old_files = shutil.copytree(directory, os.path.join(node.data_dir, "old files"))
+        node.start()
+        old_extents, logs = read_extents()
+        self.assertIn(row["log"], logs)
+        move_away()
+        node.kill()
+        self.assertNotIn(row["log"], read_extents()[1])
+        with open(extents, "wb") as file:  # A full disk or an earlier version leaves this file.
+            file.write(old_extents)
+        node.start()
+        move_to(moves)
+        self.assertNotIn("event=log_damaged", node.log())
+
+        # The node has forgotten the terms of the old files, so they open as a corrupted learner.
+        move_away()
+        os.rename(old_files, directory)
+        move_to(moves)
+        self.assertIn("event=damaged_replica_quarantined", node.log())
+        self.assertEqual(self.lnc("consume", "--topic", "back").lines(), ["first", "one more"])
 
 
 class Lost(Copies):

@@ -523,6 +523,12 @@ TEST_CASE("a replica that is leaving still counts for health") {
     facts.moving[log.log] = {{node_id{2}, node_id{3}}, {}};
     CHECK_FALSE(says(finding_of("corrupted").remedy, "no replica is intact"));
   }
+  SECTION("it is the only voter, and the learner that replaces it is corrupted") {
+    log.replicas = log.learners = log.damaged = {node_id{4}};
+    log.voters = {node_id{1}};
+    facts.moving[log.log] = {{node_id{1}}, {}};
+    CHECK(finding_of("corrupted").remedy.starts_with("it is rebuilt automatically"));
+  }
   SECTION("no leader has reported the voters") {
     log.replicas = {node_id{1}, node_id{2}, node_id{4}};
     log.voters.clear();

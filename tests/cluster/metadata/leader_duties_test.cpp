@@ -125,6 +125,117 @@ TEST_CASE("a damaged replica is replaced when the others are intact") {
   }
 }
 
+namespace {
+
+std::vector<node_id> numbered_nodes(std::initializer_list<std::uint16_t> numbers) {
+  std::vector<node_id> nodes;
+  for (const auto number : numbers)
+    nodes.emplace_back(number);
+  return nodes;
+}
+
+/// A log in a cluster of five that was made on the nodes `from`, and moves to the nodes `to`.
+struct moving_log : leading_node {
+  using numbers = std::initializer_list<std::uint16_t>;
+
+  moving_log(numbers from, numbers to) : wanted(numbered_nodes(to)) {
+    form();
+    greeted.let_in(node(4));
+    greeted.let_in(node(5));
+    const auto topic = create("orders", static_cast<std::uint32_t>(from.size()));
+    work();
+    auto row = *places.find(topic, 0);
+    log = row.log;
+    row.replicas = row.created = numbered_nodes(from);
+    REQUIRE(places.apply(log_placed{with_replicas(row, wanted)}));
+  }
+  /// The log's leader reports these members, while the nodes `damaged` report their corruption.
+  /// Returns the placements that the duties give the log.
+  std::vector<log_placement> hear(numbers voters, numbers learners, numbers damaged) {
+    wire::log_report made;
+    made.log = log;
+    made.voters = numbered_nodes(voters);
+    made.learners = numbered_nodes(learners);
+    (void)reports.add(made.voters.front(), made, now_ns);
+    for (int second = 0; second < 4; ++second, now_ns += s_in_ns)
+      for (const auto each : numbered_nodes(damaged))
+        reports.add_damaged(log, each, now_ns);
+    duties.check_soon();
+    std::vector<log_placement> rows;
+    for (auto entries = next(); !entries.empty(); entries = next())
+      for (const auto& each : entries) {
+        REQUIRE(places.apply(each));
+        if (const auto* one = std::get_if<log_placed>(&each);
+            one != nullptr && one->row.log == log) {
+          duties.placed(log, false);
+          rows.push_back(one->row);
+          REQUIRE(rows.size() < 10);
+        }
+      }
+    return rows;
+  }
+  /// The replica on `damaged` leaves while `staying` stay, and then the move resumes.
+  void check_rebuilding(numbers voters, numbers learners, std::uint16_t damaged, numbers staying) {
+    const auto paused = hear(voters, learners, {damaged});
+    REQUIRE(paused.size() == 1);
+    CHECK(paused[0].replicas == numbered_nodes(staying));
+    CHECK(paused[0].on(node_id{damaged})); // Its files stay while it is a member.
+    CHECK(hear(voters, learners, {damaged}).empty());
+    const auto resumed = hear(staying, {}, {damaged});
+    REQUIRE(resumed.size() == 2);
+    CHECK_FALSE(resumed[0].on(node_id{damaged}));
+    CHECK(resumed[1].replicas == wanted);
+    CHECK((!resumed[1].on(node_id{damaged}) ||
+           std::ranges::count(resumed[1].created, node_id{damaged}) == 0));
+  }
+
+  log_id log;
+  std::vector<node_id> wanted;
+};
+
+} // namespace
+
+TEST_CASE("a corrupted replica is rebuilt during a move, which then resumes") {
+  SECTION("a learner") {
+    moving_log one{{1, 2, 3}, {1, 2, 4}};
+    if (GENERATE(false, true))
+      REQUIRE(one.places.apply(*one.places.plan_drain(node_id{3})));
+    one.check_rebuilding({1, 2, 3}, {4}, 4, {1, 2, 3});
+  }
+  SECTION("the learner of a log with one replica") {
+    moving_log{{1}, {4}}.check_rebuilding({1}, {4}, 4, {1});
+  }
+  SECTION("a learner, while another learner continues and a voter is offline") {
+    moving_log one{{1, 2, 3}, {1, 4, 5}};
+    one.away = {node_id{3}};
+    one.check_rebuilding({1, 2, 3}, {4, 5}, 4, {1, 2, 5});
+  }
+  SECTION("a voter that stays") {
+    moving_log{{1, 2, 3}, {1, 2, 4}}.check_rebuilding({1, 2, 3}, {4}, 1, {2, 3});
+  }
+  SECTION("a leaving leader whose successor is a learner") {
+    moving_log{{1, 2, 3}, {4, 2, 3}}.check_rebuilding({1, 2, 3}, {4}, 1, {2, 3});
+  }
+}
+
+TEST_CASE("a move keeps a corrupted replica that may have the only intact copy of a batch") {
+  moving_log one{{1, 2, 3}, {1, 2, 4}};
+  CHECK(one.hear({1, 2, 3}, {4}, {1, 2, 4}).empty());
+  one.reports.clear();
+  one.away = {node_id{3}};
+  CHECK(one.hear({1, 2, 3}, {4}, {2}).empty());
+  CHECK(moving_log{{1, 2}, {1, 4}}.hear({1, 2}, {4}, {1}).empty());
+}
+
+TEST_CASE("a paused move does not resume against a newer placement") {
+  moving_log one{{1, 2, 3}, {1, 2, 4}};
+  REQUIRE(one.hear({1, 2, 3}, {4}, {4}).size() == 1);
+  const auto newer = numbered_nodes({1, 2, 5});
+  REQUIRE(one.places.apply(*one.places.plan_places(one.log, newer, {})));
+  REQUIRE(one.hear({1, 2, 3}, {5}, {}).size() == 1);
+  CHECK(one.places.find(one.log)->replicas == newer);
+}
+
 TEST_CASE("a node with an empty directory joins again when no Raft group counts on it") {
   leading_node one;
   one.form();
