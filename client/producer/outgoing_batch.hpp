@@ -37,6 +37,8 @@ struct outgoing_topic {
   std::atomic<log_id> log{};
   std::atomic<bool> stale = false;       ///< the server did not know it: to be looked up again
   std::atomic<std::uint8_t> promise = 0; ///< as packed() has it
+  /// Records without a key take turns among so many partitions.
+  std::atomic<std::uint32_t> partitions = 1;
   // Of an idempotent producer, the send window's:
   std::uint32_t epoch = 0;      ///< that the next four are of
   std::uint64_t numbered = 0;   ///< batches that have been given a number
@@ -46,6 +48,7 @@ struct outgoing_topic {
   // The send window's, too:
   partition_outage* outage = nullptr; ///< it takes no batches for now
   std::uint64_t newest_taken = 0;     ///< sequence of the last batch begun that went out
+  bool acknowledged = false;          ///< The partition has acknowledged a batch.
   // Under the producer's lock:
   bool out = false;         ///< records that may go elsewhere are to avoid it
   std::uint64_t memory = 0; ///< bytes that its batches take

@@ -67,13 +67,24 @@ bool producer_io::collect() {
   const bool hurry = shared_.hurry != 0 || shared_.ending;
   if (hurry || window_.has_room())
     gathered.seal_expired(deadline::now_ns(), hurry);
-  for (auto& batch : gathered.sealed())
-    window_.push(std::move(batch));
-  gathered.sealed().clear();
+  push_sealed();
+  // A batch that was begun before its partition's outage must move before later ones are sent.
+  if (window_.moves_due()) {
+    tell_outages();
+    move_batches();
+    push_sealed();
+  }
   // With a full window nothing is sealed for its age: the next answer brings us back here.
   look_at_ns_ = window_.has_room() ? gathered.next_expiry_ns() : 0;
   shared_.look_at_ns = look_at_ns_;
   return !shared_.ending;
+}
+
+// The caller holds the lock.
+void producer_io::push_sealed() {
+  for (auto& batch : shared_.gathered.sealed())
+    window_.push(std::move(batch));
+  shared_.gathered.sealed().clear();
 }
 
 // Under the lock: the senders avoid partitions that take nothing.
@@ -418,6 +429,8 @@ std::uint64_t producer_io::next_event_ns() const {
 }
 
 void producer_io::sleep() {
+  if (window_.moves_due())
+    return; // A rejected batch does not wait for the end of its partition's rest.
   if (look_at_ns_ == 0 && window_.has_room())
     return; // answers made room: look at what the senders have, which they did not wake us for
   const auto until = deadline::at_ns(next_event_ns());

@@ -25,6 +25,7 @@ class producer_io {
 
   [[nodiscard]] bool collect();
   void move_batches();
+  void push_sealed();
   void tell_outages();
   void connect();
   [[nodiscard]] outcome<> register_producer(channel& line, deadline until);

@@ -173,6 +173,7 @@ producer_topics::routes::value_type* producer_topics::learn(const std::string& t
   for (std::uint32_t partition = 0; partition < logs.size(); ++partition) {
     to.logs.push_back(&entry(topic, partition, logs[partition]));
     to.logs.back()->promise = promise_of(policy);
+    to.logs.back()->partitions = static_cast<std::uint32_t>(logs.size());
   }
   // Producers that live for a record each do not all begin with the same partition.
   to.open = static_cast<std::uint32_t>((fresh ? now : to.open) % logs.size());

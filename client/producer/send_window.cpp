@@ -95,7 +95,25 @@ outgoing_batch* send_window::take(std::uint64_t& batch_id) {
 bool send_window::can_take() const noexcept {
   const auto at = next();
   return at < ready_.size() && in_flight_.size() < in_flight_max_ &&
-         epoch_of(*ready_[at]) == epoch_;
+         epoch_of(*ready_[at]) == epoch_ && !awaits_trial(*ready_[at]);
+}
+
+// A trial costs a round trip. A topic with many partitions needs none before the first outage,
+// because the batches of one window leave half of its partitions open for a move.
+bool send_window::is_trial(const outgoing_batch& batch) const noexcept {
+  const auto& topic = *batch.topic;
+  if (batch.bound || batch.perhaps_stored || (topic.acknowledged && topic.outage == nullptr))
+    return false;
+  const std::size_t partitions = topic.partitions;
+  return partitions > 1 && (partitions / 2 <= in_flight_max_ || !outages_.empty());
+}
+
+bool send_window::awaits_trial(const outgoing_batch& batch) const noexcept {
+  return idempotent_ && std::ranges::any_of(in_flight_, [&](const flying& each) {
+           const auto& sent = *each.batch;
+           return is_trial(sent) && sent.sequence < batch.sequence &&
+                  sent.topic->name == batch.topic->name;
+         });
 }
 
 // Behind a number that was given up nothing new is sent until the numbers before have their answer.
@@ -135,6 +153,7 @@ send_window::verdict send_window::on_reply(const reply_frame& reply, const std::
     complete(land(), fate::acknowledged, std::nullopt);
     completed_.back().first_record = wire::place_told(reply.header);
     topic.gaps = 0;
+    topic.acknowledged = true;
     recover(topic);
     return verdict::go_on;
   }
@@ -453,6 +472,7 @@ void send_window::ready_again(batch_ptr batch) {
   if (first) { // the next one to be tried, at a time that rest() says
     out->tried = nullptr;
     out->try_at_ns = 0;
+    outages_.change(); // The outage may have invited a batch until now.
   }
   moves_due_ = moves_due_ || (out != nullptr && !batch->bound);
   keep(std::move(batch));

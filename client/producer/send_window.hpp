@@ -15,6 +15,10 @@
 // of this partition is taken until all numbered ones have their answer, and it goes on in a new
 // epoch with new numbers. What may be stored never gets another number. The epoch is one of the
 // connection: partitions without open numbers follow it, and for the others it is changed back.
+//
+// To keep the order, an idempotent producer's batch moves only to a partition that has got no later
+// one. So while a batch that may move tries a partition that is not known to take batches, the
+// later ones of its topic wait for the answer. They would else reach all other partitions first.
 #pragma once
 
 #include <algorithm>
@@ -83,6 +87,8 @@ class send_window {
   /// that are not stored there. The caller gives them another one and pushes them, or keep()s them.
   [[nodiscard]] std::vector<batch_ptr> take_movable(std::uint64_t now_ns);
   void keep(batch_ptr batch);
+  /// Returns whether take_movable() may find batches that it has not returned before.
+  [[nodiscard]] bool moves_due() const noexcept { return moves_due_; }
 
   // --- what is to be done
 
@@ -139,6 +145,8 @@ class send_window {
   [[nodiscard]] verdict on_refused_number(batch_ptr batch, const failure& why);
   [[nodiscard]] bool follows_another(const outgoing_batch& batch) const noexcept;
   [[nodiscard]] std::size_t next() const noexcept;
+  [[nodiscard]] bool is_trial(const outgoing_batch& batch) const noexcept;
+  [[nodiscard]] bool awaits_trial(const outgoing_batch& batch) const noexcept;
   [[nodiscard]] std::uint32_t epoch_of(const outgoing_batch& batch) const noexcept;
   void give_number(outgoing_batch& batch) const noexcept;
   static void take_number(outgoing_batch& batch) noexcept;

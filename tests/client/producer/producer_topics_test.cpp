@@ -97,6 +97,33 @@ TEST_CASE("records without a key go to the partitions that take them") {
   CHECK(to.stats().refused == 0);
 }
 
+TEST_CASE("an idempotent producer's burst without keys passes lost partitions, in order") {
+  const auto partitions = GENERATE(3U, 24U);
+  const auto led = partitions / 3 * 2;
+  partitions_server server{partitions};
+  server.lose_leaders_from(led);
+  auto options = options_for(server);
+  options.idempotent = true;
+  options.batch_bytes = 1; // Each record is a batch.
+  // The lost partitions are tried again and again, or never: no batch may wait for a try.
+  options.connection.retry.first = options.connection.retry.longest =
+      std::chrono::milliseconds{GENERATE(1, 3'600'000)};
+  producer to{options};
+  for (int n = 1000; n < 1200; ++n) {
+    const auto value = value_of(n);
+    REQUIRE(to.send({"t", as_bytes(value)}));
+    if (n % 50 == 49)
+      REQUIRE(to.flush(soon()));
+  }
+  std::size_t stored = 0;
+  for (std::uint32_t partition = 0; partition < led; ++partition) {
+    const auto values = server.values(partition);
+    CHECK(std::ranges::is_sorted(values));
+    stored += values.size();
+  }
+  CHECK(stored == 200);
+}
+
 TEST_CASE("records without a key keep their order when they move beside records that cannot") {
   partitions_server server{3};
   server.lose_leaders_from(1);

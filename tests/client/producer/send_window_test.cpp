@@ -440,6 +440,39 @@ TEST_CASE("numbers of batches that move are given again", "[idempotent]") {
   CHECK(s.sent() == "5:1"); // no gap was left
 }
 
+TEST_CASE("no later batch overtakes one that tries a partition and may have to move",
+          "[idempotent]") {
+  two_partitions<numbered_story> s;
+  s.topic.partitions = s.other.partitions = 2;
+  SECTION("before the partition's first acknowledgement, and during its outage") {
+    s.push_pairs(1, false);
+    CHECK(s.sent() == "1:1");
+    CHECK(s.ack(1) == verdict::go_on);
+    CHECK(s.sent() == "2:1");
+    CHECK(s.ack(1) == verdict::go_on);
+    s.push_pairs(1, false);
+    CHECK(s.sent() == "3:2 4:2");
+    CHECK(s.refuse(no_leader) == verdict::look);
+    s.window.rest(10, 100);
+    CHECK(s.ack(2) == verdict::go_on);
+    CHECK(s.window.take_movable(10).size() == 1);
+    s.window.wake(100);
+    s.push_pairs(1, false);
+    CHECK(s.sent() == "5:2");
+    CHECK(s.ack(2) == verdict::go_on);
+    CHECK(s.sent() == "6:3");
+  }
+  SECTION("batches with a key are no trials") {
+    s.push_pairs(1);
+    CHECK(s.sent() == "1:1 2:1");
+  }
+  SECTION("a topic with many partitions needs no trials") {
+    s.topic.partitions = s.other.partitions = 100;
+    s.push_pairs(1, false);
+    CHECK(s.sent() == "1:1 2:1");
+  }
+}
+
 TEST_CASE("a batch that moves is sent before a later one that is about to try its new partition",
           "[idempotent]") {
   two_partitions<numbered_story> s;
