@@ -61,7 +61,7 @@ replica::~replica() = default;
 
 bool replica::idle() const noexcept {
   return at_step_ == step::none && job_ == deed::none && feed_.idle() &&
-         (log_ == nullptr || log_->idle()) && (!compaction_ || !compaction_->busy());
+         (log_ == nullptr || log_->idle()) && (!compaction_ || !compaction_->copy.busy());
 }
 
 void replica::list_memory(runtime::working_set& into) const noexcept {
@@ -369,8 +369,8 @@ result<> replica::read(moment at, std::uint64_t token) {
 result<> replica::resume_fetch(moment at, node_id to) {
   return ask(at, [&] {
     core_->fetch_resumed(at_, to, out_);
-    if (compaction_ && compaction_->sender)
-      compaction_->sender->resume(to);
+    if (compaction_)
+      compaction_->copy.resume(to);
     return result<>{};
   });
 }
@@ -481,7 +481,7 @@ bool replica::take_message() {
       take_compaction_message();
       continue;
     }
-    if ((compaction_ && awaits_snapshot(incoming_.what)) || !usable())
+    if ((compaction_ && compaction_->copy.ignores(incoming_.what, at_.now_ns)) || !usable())
       continue;
     if (misplaced()) {
       ++counts_.messages_refused;

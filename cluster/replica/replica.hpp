@@ -258,6 +258,7 @@ class replica final : private runtime::blocking_job {
   bool begin_trim(batch_number end);
   [[nodiscard]] bool misplaced() const;
   [[nodiscard]] bool usable_rebase(const rebase& body);
+  [[nodiscard]] bool take_copied_rebase();
   storage::log_progress look_at_progress();
   void tell_appended(const storage::sealed_run& run);
   template <class Ask>
@@ -293,7 +294,7 @@ class replica final : private runtime::blocking_job {
   // replica_compaction.cpp has the limit and the horizon.
   replica_compaction& compaction();
   void set_compaction(const std::optional<wire::compaction_settings>& settings);
-  void say(node_id to, decltype(message::body) body, byte_view beside = {});
+  void say(node_id to, decltype(message::body) body);
   void take_compaction_message();
   void report_clean_end();
   [[nodiscard]] bool tend_compaction();
@@ -311,15 +312,6 @@ class replica final : private runtime::blocking_job {
   result<> run_compacted_job();
   void finish_compacted_job();
   void note_upkeep_result();
-  // replica_snapshot.cpp copies the compacted part to a follower.
-  void take_snapshot_message();
-  [[nodiscard]] std::optional<std::vector<std::byte>> list_for_rebase() const;
-  void send_pieces();
-  static result<storage::compacted_list> list_of_rebase(const storage::log_start& start,
-                                                        byte_view& rest);
-  [[nodiscard]] bool passes_without_copy(const rebase& body, storage::compacted_list list);
-  [[nodiscard]] bool awaits_snapshot(const message& what) const noexcept;
-  [[nodiscard]] bool request_pieces();
   // blocking_job
   void run() override;
   void finish() override;

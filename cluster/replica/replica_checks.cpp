@@ -99,9 +99,7 @@ bool replica::usable_rebase(const rebase& body) {
   auto known = beside.subspan(std::min(beside.size(), storage::log_start_bytes));
   bool good = start && start->log == policy_.log && start->next_number == body.start &&
               start->last_term == body.base_term;
-  result<storage::compacted_list> list;
-  if (good && start->compacted)
-    list = list_of_rebase(*start, known);
+  auto list = good ? snapshot_copy::list_of_rebase(*start, known) : fail(errc::bad_format);
   good = good && list;
   if (good && !known.empty()) {
     const auto producers = storage::decode_producers(known);
@@ -113,7 +111,34 @@ bool replica::usable_rebase(const rebase& body) {
   }
   new_start_ = *start;
   new_producers_.assign(known.begin(), known.end());
-  return !start->compacted || passes_without_copy(body, std::move(*list));
+  if (!start->compacted)
+    return true;
+  // The leader repeats a rebase that the follower can neither pass on nor hold.
+  const auto in_term = incoming_.what.in_term;
+  if (in_term != core_->current_term())
+    return in_term < core_->current_term();
+  if (!core_->needs_start(body))
+    return true;
+  // A job of the log could delete an own file that the leader's list names too.
+  if (told_fit_ && core_->leader() == incoming_.what.from && job_ == deed::none &&
+      !log_->has_compacted_job({}))
+    compaction().copy.begin(
+        {incoming_.what, new_start_, std::move(new_producers_), std::move(*list)});
+  return false;
+}
+
+// Returns true if the copy of a snapshot is complete, and the core has got its rebase.
+bool replica::take_copied_rebase() {
+  auto copied = compaction_->copy.request_pieces(told_fit_, at_.now_ns);
+  if (!copied)
+    return false;
+  new_start_ = copied->start;
+  new_producers_ = std::move(copied->producers);
+  incoming_ = {std::move(copied->what), {}};
+  core_->receive(at_, incoming_.what, out_);
+  look_at_committed();
+  begin_output();
+  return true;
 }
 
 } // namespace lance::cluster

@@ -10,7 +10,7 @@ namespace lance::cluster {
 
 replica_compaction& replica::compaction() {
   if (!compaction_)
-    compaction_ = std::make_unique<replica_compaction>();
+    compaction_ = std::make_unique<replica_compaction>(*this, owner_, shared_);
   return *compaction_;
 }
 
@@ -51,8 +51,11 @@ std::optional<node_id> replica::horizon_holder() const noexcept {
 }
 
 bool replica::copies_compacted() const noexcept {
-  return compaction_ &&
-         (compaction_->receives() || (compaction_->sender && compaction_->sender->active()));
+  return compaction_ && (compaction_->copy.receives() || compaction_->copy.sends());
+}
+
+bool replica::piece_in_flight(node_id to) const noexcept {
+  return compaction_ && compaction_->copy.in_flight(to);
 }
 
 bool replica::take_compaction_news() noexcept {
@@ -61,9 +64,8 @@ bool replica::take_compaction_news() noexcept {
 
 // -- messages ------------------------------------------------------------------------------------
 
-void replica::say(node_id to, decltype(message::body) body, byte_view beside) {
-  owner_.send(*this, {policy_.log, shared_.self, to, core_->current_term(), std::move(body)},
-              {&beside, beside.empty() ? 0U : 1U});
+void replica::say(node_id to, decltype(message::body) body) {
+  owner_.send(*this, {policy_.log, shared_.self, to, core_->current_term(), std::move(body)}, {});
 }
 
 // The Raft core never sees these messages, so they change neither its term nor its idle state.
@@ -84,7 +86,7 @@ void replica::take_compaction_message() {
     if (state.leader)
       state.leader->receive(what.from, *reply);
   } else {
-    take_snapshot_message();
+    state.copy.receive(what, std::move(incoming_.beside), at_.now_ns);
   }
   owner_.wake(*this); // The message may have changed due_ns().
 }
@@ -96,7 +98,7 @@ void replica::report_clean_end() {
   if (!leader || *leader == shared_.self || state.told_in != core_->current_term())
     return;
   const auto* list = log_->compacted();
-  const auto aged = list != nullptr && policy_.compaction && !state.receives()
+  const auto aged = list != nullptr && policy_.compaction && !state.copy.receives()
                         ? list->aged_clean_end(policy_.compaction->delete_retention_ns, log_->now())
                         : record_number{};
   say(*leader, compaction_reply{state.told.sequence, aged});
@@ -114,9 +116,8 @@ bool replica::tend_compaction() {
       state.former_leaders[*previous] = at_.now_ns;
     state.due_ns = 0;
   }
-  if (state.sender)
-    send_pieces();
-  if (state.receiver && request_pieces())
+  state.copy.send_pieces(state.wish, at_.now_ns);
+  if (take_copied_rebase())
     return true;
   keep_up_compacted();
   if (state.leader && state.leader->update_members())
@@ -204,8 +205,7 @@ void replica::forget_clean_end(node_id node) {
 
 std::uint64_t replica::compaction_due_ns() const noexcept {
   const auto& state = *compaction_;
-  return std::min({state.due_ns, state.sender ? state.sender->due_ns() : never_due_ns,
-                   state.receiver ? state.receiver->due_ns() : never_due_ns,
+  return std::min({state.due_ns, state.copy.due_ns(),
                    state.upkeep.retry_at_ns != 0 ? state.upkeep.retry_at_ns : never_due_ns});
 }
 
@@ -223,8 +223,7 @@ void replica::stop_leading_compaction() {
 void replica::close_compaction() {
   auto& state = *compaction_;
   state.leader.reset();
-  state.sender.reset();
-  state.receiver.reset();
+  state.copy.close();
   state.wish = {};
   state.told = {};
   state.view = {};

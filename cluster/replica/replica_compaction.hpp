@@ -8,8 +8,7 @@
 #include <vector>
 
 #include "cluster/replica/compaction_leader.hpp"
-#include "cluster/replica/snapshot_receiver.hpp"
-#include "cluster/replica/snapshot_sender.hpp"
+#include "cluster/replica/snapshot_copy.hpp"
 #include "storage/log/compacted_job.hpp"
 
 namespace lance::cluster {
@@ -38,6 +37,9 @@ struct compacted_upkeep {
 };
 
 struct replica_compaction {
+  replica_compaction(replica& who, replica_owner& owner, const replica_places& shared)
+      : copy(who, owner, shared) {}
+
   // The owner of a leader sets these two members.
   batch_number wish;
   bool ignore_replicas = false;
@@ -55,14 +57,7 @@ struct replica_compaction {
   bool has_news = false;
 
   compacted_upkeep upkeep;
-  std::unique_ptr<snapshot_sender> sender;
-  std::unique_ptr<snapshot_receiver> receiver;
-  std::optional<storage::compacted_list> new_list; ///< The next new start installs this list.
-
-  [[nodiscard]] bool busy() const noexcept {
-    return (sender && sender->busy()) || (receiver && receiver->busy());
-  }
-  [[nodiscard]] bool receives() const noexcept { return receiver && receiver->active(); }
+  snapshot_copy copy;
 };
 
 } // namespace lance::cluster

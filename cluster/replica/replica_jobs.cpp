@@ -8,7 +8,6 @@
 #include "runtime/plant.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/node/log_extents.hpp"
-#include "storage/recovery/compacted_recovery.hpp"
 #include "storage/recovery/cut_log.hpp"
 #include "storage/recovery/deferred_file.hpp"
 #include "storage/recovery/producer_recovery.hpp"
@@ -84,7 +83,7 @@ bool replica::let_log_go() {
     return false;
   if (!log_)
     return true;
-  if (!feed_.idle() || (compaction_ && compaction_->busy()) || !owner_.let_go(*this, *log_))
+  if (!feed_.idle() || (compaction_ && compaction_->copy.busy()) || !owner_.let_go(*this, *log_))
     return false;
   log_->pump(at_.now_ns);
   if (!log_->leave_wal())
@@ -108,7 +107,7 @@ void replica::use_log(std::unique_ptr<storage::log> opened) {
   log_->set_compaction(policy_.compaction);
   log_->set_remote(policy_.remote);
   if (policy_.compaction || log_->front() != nullptr)
-    compaction().new_list.reset();
+    compaction().copy.forget_list();
   ticked_end_ = {};
   begin_appending(log_->start());
   told_durable_ = {};
@@ -193,8 +192,7 @@ result<> replica::run_reopen() {
     if (shared_.environment->extents != nullptr)
       shared_.environment->extents->forget(policy_.log); // it may have had more, and lost it
     if (new_start_.compacted)
-      done = storage::write_compacted_list(door, directory, *compaction_->new_list,
-                                           storage::next_compacted_list_name);
+      done = compaction_->copy.prepare_new_start(directory);
     if (done)
       done = begin_replica_at(
           door, directory,

@@ -86,7 +86,7 @@ bool replica::do_persist() {
 void replica::take_appender_back() {
   if (copies_ || !log_ || !out_.changed || out_.changed->now == role::leader || out_.begin_at ||
       out_.truncate_to || core_->alone() || !appended_.empty() ||
-      (compaction_ && compaction_->sender))
+      (compaction_ && compaction_->copy.has_sender()))
     return;
   const auto start = log_->continuation();
   if (!start || start->next_number != (out_.write ? out_.write->from : core_->log().terms.end()))
@@ -239,8 +239,11 @@ void replica::send_rebase(const message& what) {
   // start: it is asked for again.
   if (log_->start_number() != body.start || job_ == deed::trim)
     return;
+  // A front part may be about to change, or the log does not start at its border yet.
+  if (log_->front() != nullptr && (job_ != deed::none || log_->border() != body.start))
+    return;
   const bool compacted = log_->compacted() != nullptr;
-  const auto list = compacted ? list_for_rebase() : std::vector<std::byte>{};
+  const auto list = snapshot_copy::list_for_rebase(*log_);
   if (!list)
     return;
   const auto start = storage::encode(storage::log_start{policy_.log,

@@ -70,7 +70,7 @@ void replica::keep_up_compacted() {
   if (job_ != deed::none)
     return;
   // A copy may rely on files of the own list.
-  if (upkeep.retry_at_ns == 0 && !compaction_->receives() && begin_upkeep_job())
+  if (upkeep.retry_at_ns == 0 && !compaction_->copy.receives() && begin_upkeep_job())
     return;
   if (std::exchange(upkeep.switching, false)) {
     upkeep.outcome = result<>{};

@@ -43,7 +43,7 @@ void walk(const std::string& path, bool core, std::set<std::string>& seen,
 // Those that hold a log on its disk, through storage/: pure but for that.
 const std::set<std::string> on_disk{"open_replica",       "replica",           "replica_output",
                                     "replica_jobs",       "replica_feed",      "cluster_notes",
-                                    "replica_compaction", "replica_snapshot",  "replica_switch",
+                                    "replica_compaction", "snapshot_copy",     "replica_switch",
                                     "snapshot_file",      "snapshot_receiver", "snapshot_sender",
                                     "compaction_leader",  "replica_checks",    "mirror_frames"};
 
