@@ -52,10 +52,10 @@ class Broker:
 class Lance(Broker):
     """secure: SASL PLAIN over TLS; session_ms: of groups whose partitions the broker assigns; way:
     a function from a node's address to the one that clients are given instead; patient: a node that
-    stands still for some seconds causes no election; each: as for clusters.Cluster."""
+    stands still for some seconds causes no election; each, grows: as for clusters.Cluster."""
 
     def __init__(self, nodes=1, secure=False, way=lambda address: address, session_ms=30_000,
-                 more="", patient=False, each=lambda number: {}):
+                 more="", patient=False, each=lambda number: {}, grows=False):
         self.replicas = nodes
         self.environment = {"KAFKA_REPLICAS": str(nodes)}
         self._for_lnc = {}
@@ -72,7 +72,7 @@ class Lance(Broker):
                 file.write(token)
             self._for_lnc = {"LANCE_TLS_CA": made.path("ca.crt"),
                              "LANCE_TOKEN_FILE": made.path("token")}
-        self.cluster = clusters.Cluster(nodes, more=config, each=each)
+        self.cluster = clusters.Cluster(nodes, more=config, each=each, grows=grows)
         if nodes == 1:
             self.cluster[1].configure(alone=True)
         shown = {node.number: way(node.server) for node in self.cluster}

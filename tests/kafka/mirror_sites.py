@@ -288,10 +288,11 @@ def require_same(source: Endpoint, copy: Endpoint, topic: str, partition: int = 
 
 class Site(Endpoint):
     """A `secure` site has authentication and ACLs, and its clients are the user ROOT. `advertised`
-    is the address that a single node gives to clients, while the test keeps its real one."""
+    is the address that a single node gives to clients, while the test keeps its real one.
+    `options` are further ones of brokers.Lance."""
 
     def __init__(self, nodes: int = 1, secure: bool = False, more: str = "",
-                 advertised: str | None = None, targets: str = LOOPBACK) -> None:
+                 advertised: str | None = None, targets: str = LOOPBACK, **options: Any) -> None:
         self.directory = harness.temp_dir()
         self.token = ""
         self.environment: dict[str, str] = {}
@@ -302,7 +303,7 @@ class Site(Endpoint):
             self.environment = {"LANCE_TOKEN_FILE": self.save("root.token", self.token)}
             config += access.config(with_rules=False, segments="")
         self.lance = brokers.Lance(nodes, more=config, patient=True,
-                                   way=lambda address: advertised or address)
+                                   way=lambda address: advertised or address, **options)
         self.cluster: clusters.Cluster = self.lance.cluster
         super().__init__(self.cluster.servers,
                          self.cluster[1].client_address if advertised else None)
@@ -314,9 +315,9 @@ class Site(Endpoint):
             raise ConnectionError("the node has refused the login")
         return line
 
-    def start(self) -> "Site":
+    def start(self, numbers: list[int] | None = None) -> "Site":
         is_first = not any(node.ready for node in self.cluster)
-        self.cluster.start()
+        self.cluster.start(numbers)
         if is_first and self.token:
             self.grant(*full_rights(ROOT))
         return self
