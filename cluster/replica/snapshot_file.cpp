@@ -52,21 +52,7 @@ result<> snapshot_file::create() {
 result<std::vector<std::byte>> snapshot_file::index_bytes_of(byte_view piece) {
   if (piece.size() > facts_.stored.file_bytes - position())
     return fail(errc::corrupt);
-  std::vector<std::byte> bytes;
-  const auto add = [&bytes](const auto& what, std::size_t size) {
-    bytes.resize(bytes.size() + size);
-    storage::encode(what, bytes.data() + bytes.size() - size);
-  };
-  while (!piece.empty()) {
-    const auto checked = checker_.take(piece);
-    if (checker_.is_lost() || (checked && !checked->intact()))
-      return fail(errc::corrupt);
-    if (!checked)
-      continue;
-    if (checked->batch.position == 0)
-      add(storage::header_of(checked->batch), storage::index_header_bytes);
-    add(storage::entry_of(checked->batch), storage::index_entry_bytes);
-  }
+  auto bytes = storage::derive_index(checker_, piece);
   if (complete() && (checker_.within_batch() || checker_.number() != facts_.stored.end_number()))
     return fail(errc::corrupt);
   return bytes;

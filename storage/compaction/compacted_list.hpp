@@ -38,11 +38,7 @@ struct compacted_facts {
   record_number first_kept{}; ///< The file's first record has this number.
   record_number first_tombstone = no_tombstone;
   static constexpr void layout(auto& self, auto& io) {
-    io(self.id);
-    for (auto* each : {&self.stored, &self.covers})
-      io.all(each->id.first, each->batches, each->first_offset, each->end_offset,
-             each->first_record, each->end_record, each->id.first_ns, each->last_ns,
-             each->first_elapsed_ns, each->last_elapsed_ns, each->file_bytes);
+    io.all(self.id, self.stored, self.covers);
     io.all(self.records, self.keyless_records, self.first_kept, self.first_tombstone);
   }
 

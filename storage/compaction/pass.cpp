@@ -110,7 +110,8 @@ class compaction_pass::progress {
 
 compaction_pass::progress::progress(disk& files, pass_input input)
     : disk_(files), input_(std::move(input)), scanner_(files, input_.directory, input_.list.log),
-      aborted_(files, input_), records_(input_.seed), end_(input_.list.files.size()) {
+      aborted_(files, input_.directory, input_.list.log, input_.segments), records_(input_.seed),
+      end_(input_.list.files.size()) {
   for (const auto& each : input_.segments) {
     if (each.unclosed || each.facts.end_number() > input_.limit)
       break;

@@ -127,4 +127,25 @@ checked_batch batch_checker::end_batch() noexcept {
   return current_;
 }
 
+result<std::vector<std::byte>> derive_index(batch_checker& checker, byte_view bytes,
+                                            std::uint64_t base) {
+  std::vector<std::byte> index;
+  const auto add = [&index](const auto& what, std::size_t size) {
+    index.resize(index.size() + size);
+    encode(what, index.data() + index.size() - size);
+  };
+  while (!bytes.empty()) {
+    auto checked = checker.take(bytes);
+    if (checker.is_lost() || (checked && !checked->intact()))
+      return fail(errc::corrupt);
+    if (!checked)
+      continue;
+    checked->batch.position -= base;
+    if (checked->batch.position == 0)
+      add(header_of(checked->batch), index_header_bytes);
+    add(entry_of(checked->batch), index_entry_bytes);
+  }
+  return index;
+}
+
 } // namespace lance::storage

@@ -5,11 +5,12 @@
 // Behind a corrupted header the index, if there is one, shows where the next batch begins, so that
 // one corrupted batch hides no other.
 //
-// Pure: bytes in, batches out. One thread; no allocation.
+// Pure: bytes in, batches out. One thread; the checker does not allocate.
 #pragma once
 
 #include <array>
 #include <optional>
+#include <vector>
 
 #include "storage/format/index.hpp"
 
@@ -79,6 +80,12 @@ class batch_checker {
   checked_batch current_; // once its header is complete
   std::uint32_t sum_ = 0;
 };
+
+/// Judges further bytes of a copy that begins at the position `base` of the checker's segment.
+/// Returns what the index file of that copy gets for them, with positions that count from `base`.
+/// The error is corrupt.
+[[nodiscard]] result<std::vector<std::byte>> derive_index(batch_checker& checker, byte_view bytes,
+                                                          std::uint64_t base = 0);
 
 /// What an index entry says of a batch; nothing of its producer.
 [[nodiscard]] batch_header header_of(const index_entry& entry, log_id log,

@@ -3,7 +3,7 @@
 //
 // clang-format off
 //   <data_dir>/lance.lock, node.json, clock, cluster, votes.log, new_cluster, ballast, quarantine/,
-//       trash/, wal/<shard>.wal
+//       trash/, wal/<shard>.wal, remote-cache/
 //   <data_dir>/segments/<topic>/<partition>/
 //       <first batch>_<first ns>.lnc            active
 //       <first batch>_<first ns>-<last ns>.lnc  closed
@@ -19,6 +19,7 @@
 //       log.start                               where the numbers go on when no segment is left
 //       recycled-<first batch>.spare            a dropped segment's file, kept to be the next
 //       compacted/                              the compacted part (compacted_list.hpp)
+//       remote/                                 the remote part (remote_list.hpp)
 // clang-format on
 #pragma once
 

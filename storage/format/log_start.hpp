@@ -1,6 +1,6 @@
 // Where the numbers of a log go on when none of its segments is left: a small file beside them,
 // `log.start`, written before the last segment goes. While there are segments it says only where
-// retention has let the log begin, and whether a compacted part precedes.
+// retention has let the log begin, and whether a compacted or a remote part precedes.
 //
 // Layout in storage/format.md. Blocks; any thread, one at a time per log.
 #pragma once
@@ -23,10 +23,11 @@ struct log_start {
   wire::sort_key last_key;
   std::uint64_t last_time_ns = 0;
   bool compacted = false; ///< A compacted part precedes, so the log is damaged without its list.
+  bool remote = false;    ///< A remote part precedes, so the log is damaged without its list.
   static void layout(auto& self, auto& io) {
     io.mark({"LNCSTA\0\1", 8});
-    io.all(self.log, self.compacted);
-    io.gap(3, {.open = true});
+    io.all(self.log, self.compacted, self.remote);
+    io.gap(2, {.open = true});
     io.all(self.next_number, self.next_offset, self.next_record, self.last_term, self.last_key,
            self.last_time_ns);
     io.gap(4, {.open = true});

@@ -25,6 +25,13 @@ struct segment_facts {
   byte_offset first_offset, end_offset;
   record_number first_record, end_record;
 
+  static constexpr void layout(auto& self, auto& io) {
+    io.all(self.id.first, self.batches, self.first_offset, self.end_offset, self.first_record,
+           self.end_record, self.id.first_ns, self.last_ns, self.first_elapsed_ns,
+           self.last_elapsed_ns, self.file_bytes);
+  }
+  friend bool operator==(const segment_facts&, const segment_facts&) = default;
+
   [[nodiscard]] batch_number end_number() const noexcept {
     return batch_number{id.first.value + batches};
   }

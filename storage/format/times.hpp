@@ -19,6 +19,7 @@ struct moment {
   std::uint64_t wall_ns = 0;
   std::uint64_t elapsed_ns = 0;
 
+  static constexpr void layout(auto& self, auto& io) { io.all(self.wall_ns, self.elapsed_ns); }
   friend bool operator==(const moment&, const moment&) = default;
 };
 

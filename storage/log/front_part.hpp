@@ -14,6 +14,7 @@
 
 namespace lance::storage {
 
+class remote_part;
 class segment_list;
 struct compacted_list;
 
@@ -48,6 +49,8 @@ class front_part {
   [[nodiscard]] virtual const log_place& border() const noexcept = 0;
   /// Returns null unless the part is a compacted one.
   [[nodiscard]] virtual const compacted_list* compacted() const noexcept { return nullptr; }
+  /// Returns null unless the part is a remote one.
+  [[nodiscard]] virtual remote_part* remote() noexcept { return nullptr; }
   [[nodiscard]] virtual std::uint64_t disk_bytes() const noexcept = 0;
 
   // The lookups cover the whole log, and pass over the segments below the border. They may fail

@@ -8,7 +8,9 @@
 #include "storage/format/layout.hpp"
 #include "storage/log/compacted_part.hpp"
 #include "storage/log/log_writer.hpp"
+#include "storage/log/remote_part.hpp"
 #include "storage/recovery/open_log.hpp"
+#include "storage/remote/segment_object.hpp"
 #include "storage/segments/time_search.hpp"
 
 namespace lance::storage {
@@ -29,6 +31,45 @@ struct log::core {
       make_part(std::move(*opened.compacted), opened.compacted_lost);
     if (opened.compacted_in_doubt)
       part->doubt_list();
+    if (opened.remote)
+      open_remote(std::move(*opened.remote));
+  }
+
+  void open_remote(opened_remote_part found) {
+    remote = std::make_unique<remote_part>(environment, writer.policy(), damage, segments,
+                                           std::move(found.summary));
+    if (found.in_doubt)
+      remote->doubt_list();
+    if (found.lost_before)
+      remote->lose_list(*found.lost_before);
+    else
+      list_remote_gaps(remote->border().number);
+  }
+  // The remote part replaces what is known to be missing below `end`.
+  void list_remote_gaps(batch_number end) {
+    auto& missing = report.missing;
+    std::erase_if(missing, [end](const log_gap& each) { return each.to.number <= end; });
+    missing.insert(missing.begin(), remote->gaps().begin(), remote->gaps().end());
+  }
+  // A crash may leave a list that is in doubt, so such a part counts as one with batches.
+  [[nodiscard]] bool may_have_compacted() const noexcept {
+    return part != nullptr && (part->list() != nullptr || part->in_doubt());
+  }
+  [[nodiscard]] bool may_have_remote() const noexcept {
+    return remote != nullptr && (remote->covers_batches() || remote->in_doubt());
+  }
+  [[nodiscard]] bool may_offload() const noexcept {
+    return may_change_part() && !writer.policy().compaction && !may_have_compacted();
+  }
+  [[nodiscard]] std::vector<pass_segment>
+  with_outcomes(std::span<const segment_list::pointer> some) const {
+    std::vector<pass_segment> found;
+    for (const auto& each : some) {
+      auto& added = found.emplace_back(pass_segment{each->facts()});
+      if (each->growing() != nullptr)
+        added.unclosed = each->outcomes ? *each->outcomes : segment_outcomes{added.facts.id.first};
+    }
+    return found;
   }
 
   void make_part(compacted_list list, bool lost) {
@@ -40,13 +81,17 @@ struct log::core {
   }
   // Segments stay below the border from a switch until their trim.
   [[nodiscard]] std::span<const segment_list::pointer> from_border() const noexcept {
-    const auto below = [border = home->border()](const auto& each) {
-      return each->facts().id.first < border;
-    };
+    return segments_from(home->border());
+  }
+  [[nodiscard]] std::span<const segment_list::pointer>
+  segments_from(batch_number first) const noexcept {
+    const auto below = [first](const auto& each) { return each->facts().id.first < first; };
     return {std::ranges::partition_point(segments, below), segments.end()};
   }
   [[nodiscard]] front_part* covering_part() const noexcept {
-    return part != nullptr && part->list() != nullptr ? part.get() : nullptr;
+    if (part != nullptr && part->list() != nullptr)
+      return part.get();
+    return remote != nullptr && remote->covers_batches() ? remote.get() : nullptr;
   }
   [[nodiscard]] aging_segments aging_from_border(const moment& now) const {
     const auto own = from_border();
@@ -99,6 +144,7 @@ struct log::core {
   bool live = false; // progress before open() returns is told by start()
   log_writer writer;
   std::unique_ptr<compacted_part> part;
+  std::unique_ptr<remote_part> remote;
 };
 
 result<std::unique_ptr<log>> log::open(const log_environment& environment,
@@ -276,6 +322,10 @@ std::uint64_t log::disk_bytes() const noexcept {
   return core_->segments.file_bytes() + (front_ != nullptr ? front_->disk_bytes() : 0);
 }
 
+std::uint64_t log::total_bytes() const noexcept {
+  return disk_bytes() + (remote() != nullptr ? remote()->bytes() : 0);
+}
+
 byte_offset log::readable_from(byte_offset offset) const noexcept {
   const auto from = std::max(offset, first_offset());
   for (const auto& gap : core_->report.missing)
@@ -369,6 +419,8 @@ log_place log::stable_end(const log_place& committed) {
 result<bool> log::is_aborted(const located_batch& batch) {
   if (!batch.entry.transactional || batch.entry.marker || is_compacted(batch.entry.key))
     return false;
+  if (remote() != nullptr && batch.number < border())
+    return remote()->is_aborted(batch.number);
   const auto in = segment_of(batch.number);
   if (!in)
     return tl::unexpected(in.error());
@@ -429,12 +481,7 @@ pass_input log::input_of_pass() const {
   pass_input input{.directory = directory(), .list = compacted_or_empty()};
   input.file_bytes = roll_position(retention, core_->environment.chosen);
   input.file_span_ns = retention.max_age_ns / 4;
-  for (const auto& each : core_->from_border()) {
-    auto& added = input.segments.emplace_back();
-    added.facts = each->facts();
-    if (each->growing() != nullptr)
-      added.unclosed = each->outcomes ? *each->outcomes : segment_outcomes{added.facts.id.first};
-  }
+  input.segments = core_->with_outcomes(core_->from_border());
   return input;
 }
 
@@ -445,7 +492,8 @@ result<compacted_job> log::begin_switch(const compaction_switch& change) {
   for (const auto& gap : core_->report.missing) // The border must be the beginning of a segment.
     if (gap.from.number == widened.to.number && widened.to.number > border())
       widened.to = gap.to;
-  return core_->part->begin_switch(compacted_or_empty(), widened, core_->may_change_part(), now());
+  return core_->part->begin_switch(compacted_or_empty(), widened,
+                                   core_->may_change_part() && !core_->may_have_remote(), now());
 }
 
 bool log::has_compacted_job(batch_number start) const noexcept {
@@ -459,6 +507,70 @@ compacted_job log::take_compacted_job(batch_number start) {
 
 void log::finish_compacted_job(compacted_job& job) {
   core_->part->finish(job);
+  front_ = core_->covering_part();
+}
+
+// -- the bucket ----------------------------------------------------------------------------------
+
+result<object_source> log::source_of_object(batch_number first) {
+  const auto later = core_->segments_from(first);
+  if (later.empty() || later.front()->facts().id.first != first ||
+      later.front()->growing() != nullptr)
+    return fail(errc::offset_out_of_range);
+  object_source source{directory(), id(), core_->with_outcomes(later)};
+  const auto previous = find_number(batch_number{first.value - 1});
+  if (previous)
+    source.previous_crc = previous->entry.header_crc;
+  else if (previous.error().code != errc::offset_out_of_range)
+    return tl::unexpected(previous.error());
+  else if (remote() != nullptr && border() == first && !remote()->last_row().is_gap())
+    source.previous_crc = remote()->last_row().last_crc;
+  return source;
+}
+
+batch_number log::plan_offload(const moment& now, const retention_policy& local) {
+  if (!local.limited() || !core_->may_offload())
+    return border();
+  const auto own = core_->aging_from_border(now);
+  const auto count = own.plan(local, now).drop;
+  return count == 0 ? border() : own.segments[count - 1].facts.end_number();
+}
+
+result<remote_job> log::begin_offload(std::vector<remote_row> rows) {
+  const auto own = core_->from_border();
+  const auto is_row_of = [](const remote_row& row, const auto& each) {
+    return row.facts == each->facts() && each->growing() == nullptr;
+  };
+  if (rows.empty() || rows.size() > own.size() || !core_->may_offload() ||
+      !std::ranges::equal(rows, own.first(rows.size()), is_row_of))
+    return fail(errc::invalid_request);
+  if (core_->remote == nullptr)
+    core_->open_remote({});
+  auto job = core_->remote->make_job({});
+  job.border = end_place(rows.back().facts);
+  for (const auto& gap : core_->report.missing) // The border must be the beginning of a segment.
+    if (gap.from.number == job.border.number)
+      job.border = gap.to;
+  job.added = std::move(rows);
+  // The trim of a log that others may get reads the index for its producers.
+  job.may_delete_index = core_->writer.policy().unshared;
+  return job;
+}
+
+bool log::has_remote_job(batch_number start) const noexcept {
+  return core_->remote != nullptr && core_->remote->has_job(start) && core_->may_change_part();
+}
+
+remote_job log::take_remote_job(batch_number start) {
+  LANCE_CHECK(has_remote_job(start), start.value);
+  return core_->remote->make_job(start);
+}
+
+void log::finish_remote_job(remote_job& job) {
+  auto& changed = *core_->remote;
+  const auto previous = changed.border().number;
+  changed.finish(job);
+  core_->list_remote_gaps(std::max(previous, changed.border().number));
   front_ = core_->covering_part();
 }
 
@@ -516,6 +628,35 @@ segment_facts log::retained_at(std::size_t at) const {
   return found ? *found : *front_->facts_at(0);
 }
 
+// The steps double until one has passed the end of the prefix, and then halve. Most prefixes are
+// empty, and their search reads no row.
+std::size_t log::retained_prefix(std::size_t count,
+                                 const std::function<bool(const segment_facts&)>& holds) const {
+  std::size_t passed = 0;
+  for (std::size_t step = 1; passed < count; step = std::min(2 * step, count)) {
+    const auto at = passed + std::min(step - 1, (count - passed) / 2);
+    const auto facts =
+        front_ != nullptr && at < front_->count() ? front_->facts_at(at) : retained_at(at);
+    if (facts && holds(*facts))
+      passed = at + 1;
+    else
+      count = at;
+  }
+  return passed;
+}
+
+std::uint64_t log::retained_bytes(std::size_t from, std::size_t to) const {
+  const auto in_front = front_ != nullptr ? front_->count() : 0;
+  std::uint64_t bytes = 0;
+  if (from < std::min(to, in_front)) {
+    const auto end = front_->bytes_before(std::min(to, in_front)).value_or(0);
+    bytes = end - std::min(end, front_->bytes_before(from).value_or(end));
+  }
+  for (auto at = std::max(from, in_front); at < to; ++at)
+    bytes += retained_at(at).file_bytes;
+  return bytes;
+}
+
 retention_plan log::plan_retention(const moment& now) {
   return plan_retention(now, core_->writer.policy().retention);
 }
@@ -545,7 +686,8 @@ segment_removal log::take_before(batch_number number) {
   auto& segments = core_->segments;
   segment_removal removal;
   removal.directory = directory();
-  if (core_->part != nullptr && core_->part->in_doubt())
+  if ((core_->part != nullptr && core_->part->in_doubt()) ||
+      (core_->remote != nullptr && core_->remote->in_doubt()))
     return removal;
   if (front_ != nullptr) // The front part would otherwise be followed by a gap.
     number = std::min(number, border());
@@ -574,8 +716,10 @@ segment_removal log::take_before(batch_number number) {
     else
       --end; // its numbers cannot be read now: it stays, and carries them
   }
-  if (removal.numbers)
+  if (removal.numbers) {
     removal.numbers->compacted = compacted() != nullptr;
+    removal.numbers->remote = remote() != nullptr;
+  }
   removal.segments = segments.replace(0, static_cast<std::size_t>(end - segments.begin()), {});
   for (const auto& gone : removal.segments)
     core_->writer.images().drop(gone->facts().id);

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,7 +42,10 @@ namespace lance::storage {
 struct compacted_job;
 struct compacted_list;
 struct compaction_switch;
+struct object_source;
 struct pass_input;
+struct remote_job;
+struct remote_row;
 
 /// What happened since the last take_progress().
 struct log_progress {
@@ -183,6 +187,8 @@ class log {
   [[nodiscard]] byte_offset durable_end() const noexcept;
   [[nodiscard]] record_number durable_records() const noexcept;
   [[nodiscard]] std::uint64_t disk_bytes() const noexcept; ///< Compacted files count, too.
+  /// Returns disk_bytes() and the size of the segments that are only in the bucket.
+  [[nodiscard]] std::uint64_t total_bytes() const noexcept;
   [[nodiscard]] std::size_t segment_count() const noexcept;
   /// `at` < segment_count(); ascending; the last may be active.
   [[nodiscard]] const segment_facts& segment_at(std::size_t at) const noexcept;
@@ -194,7 +200,8 @@ class log {
   ///
   /// find_number() and segment_of() know only segments. Below the border the other lookups return
   /// the first batch at or after the place, which may be the first one behind the border. A batch
-  /// of a compacted file has a number of that file's own, and is_compacted(entry.key) holds.
+  /// of a compacted file has a number of that file's own, and is_compacted(entry.key) holds. A
+  /// lookup in a remote part may fail with not_here (remote_part.hpp).
   [[nodiscard]] result<located_batch> find_number(batch_number number);
   [[nodiscard]] result<located_batch> find_offset(byte_offset offset);
   [[nodiscard]] result<located_batch> find_record(record_number record);
@@ -254,12 +261,40 @@ class log {
   /// Takes a job back after its run(), also a failed one. Readers use a written list from now on.
   void finish_compacted_job(compacted_job& job);
 
+  // -- the bucket ------------------------------------------------------------------------------
+  /// Returns null without a remote part. The next finished job ends the pointer's life.
+  [[nodiscard]] remote_part* remote() const noexcept {
+    return front_ != nullptr ? front_->remote() : nullptr;
+  }
+  /// Returns what segment_object needs for the closed segment that begins with this batch. The
+  /// errors are those of finding.
+  [[nodiscard]] result<object_source> source_of_object(batch_number first);
+  /// Returns where the closed segments end that the disk does not keep by the `local` policy. The
+  /// result is border() if there are none, or if the log cannot have a remote part now.
+  [[nodiscard]] batch_number plan_offload(const moment& now, const retention_policy& local);
+  /// Returns the job that adds the rows to the remote part. The caller has seen their objects in
+  /// the bucket. The error is invalid_request unless they are the rows of the first closed segments
+  /// from the border on, and the log can have a remote part.
+  [[nodiscard]] result<remote_job> begin_offload(std::vector<remote_row> rows);
+  /// Returns whether a job is due: a failed write has left the list in doubt, or rows lie below
+  /// `start`, which retention or DeleteRecords has decided.
+  [[nodiscard]] bool has_remote_job(batch_number start) const noexcept;
+  [[nodiscard]] remote_job take_remote_job(batch_number start);
+  /// Takes a job back after its run(), also a failed one. Readers use a written list from now on.
+  void finish_remote_job(remote_job& job);
+
   // -- retention -------------------------------------------------------------------------------
   /// Retention sees the front part as the oldest segments, and then the segments from the border
   /// on. retention_plan::drop counts these.
   [[nodiscard]] std::size_t retained_count() const noexcept;
   /// Returns the first one instead of one that cannot be read, so that no caller deletes too much.
   [[nodiscard]] segment_facts retained_at(std::size_t at) const;
+  /// Returns how many of the first `count` pass the test, which holds for a prefix. The search
+  /// looks at O(log n) of them, and one that cannot be read fails the test.
+  [[nodiscard]] std::size_t
+  retained_prefix(std::size_t count, const std::function<bool(const segment_facts&)>& holds) const;
+  /// Returns the size of those in [from, to), or less if a row cannot be read.
+  [[nodiscard]] std::uint64_t retained_bytes(std::size_t from, std::size_t to) const;
   /// What the log's policy asks for now.
   [[nodiscard]] retention_plan plan_retention(const moment& now);
   /// What another policy would ask for.
@@ -335,7 +370,8 @@ class log {
   front_part* front_ = nullptr; // The core owns the part.
 };
 
-/// Of which other programs have deleted the files, as far as recovery noticed.
+/// Of which other programs have deleted the files, as far as recovery noticed, or which lie in a
+/// gap of the remote part.
 [[nodiscard]] std::uint64_t missing_records(const log& of) noexcept;
 
 } // namespace lance::storage

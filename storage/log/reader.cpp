@@ -7,6 +7,7 @@
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
 #include "storage/log/block_load.hpp"
+#include "storage/remote/piece_cache.hpp"
 
 namespace lance::storage {
 
@@ -53,6 +54,10 @@ struct read_operation::progress final : read_request {
   step find_batch();
   void begin_compacted();
   step find_compacted_batch();
+  void begin_piece();
+  step discard_piece();
+  /// The caches of the log know only its segments.
+  [[nodiscard]] bool bypasses_caches() const noexcept { return packed || piece != nullptr; }
   [[nodiscard]] index_entry packed_entry(batch_number number) const noexcept;
   [[nodiscard]] index_entry stored_entry() const noexcept;
   step choose(const index_entry& entry);
@@ -100,6 +105,7 @@ struct read_operation::progress final : read_request {
   result<> ending; // what finish() will say if nothing was copied
 
   std::shared_ptr<segment> in;
+  pinned_piece* piece = nullptr; // The read is in this piece of the remote part.
   index_entry entry;
   bool packed = false;    // The read is in a compacted file, and `entry` has a packed offset.
   bool chosen = false;    // entry and want are of the batch in work
@@ -142,6 +148,7 @@ void read_operation::progress::begin(reader& with, read_operation& wanted, log& 
   home = &with;
   operation = &wanted;
   from = &source;
+  piece = wanted.piece.get();
   copied = 0;
   only_memory = true;
   ending = {};
@@ -193,6 +200,8 @@ read_operation::progress::step read_operation::progress::find_batch() {
   if (at >= from->durable_next() || at >= operation->limit_number)
     return step::done;
   if (in == nullptr || at < in->facts().id.first || at >= in->facts().end_number()) {
+    if (piece != nullptr)
+      return step::done;
     remember();
     covers = {};
     in.reset(); // it may be let go for the next one
@@ -245,6 +254,26 @@ read_operation::progress::step read_operation::progress::find_compacted_batch() 
   return choose(found);
 }
 
+void read_operation::progress::begin_piece() {
+  LANCE_CHECK(operation->shape == read_shape::bytes || operation->shape == read_shape::batches);
+  in = pinned_piece::as_segment(operation->piece);
+  started = offset = operation->start;
+  const auto& facts = in->facts();
+  const auto found = in->index().find_offset(offset);
+  at = batch_number{facts.id.first.value + found.value_or(facts.batches)};
+  if (offset < facts.first_offset || offset > facts.end_offset)
+    (void)stop(errc::offset_out_of_range);
+  else if (!found && offset < facts.end_offset)
+    (void)discard_piece();
+  run();
+}
+
+// The piece was verified when it was loaded, so only this node's copy is at fault.
+read_operation::progress::step read_operation::progress::discard_piece() {
+  piece->discard();
+  return stop(errc::log_opening);
+}
+
 // What of the batch is wanted, if anything still is.
 read_operation::progress::step read_operation::progress::choose(const index_entry& candidate) {
   entry = candidate;
@@ -294,7 +323,7 @@ std::uint64_t read_operation::progress::room() const noexcept {
 // Returns whether the cache takes the batch when it was read. A replica that catches up reads each
 // image once, and its backlog would displace what consumers read.
 bool read_operation::progress::kept(const index_entry& one) const noexcept {
-  return !packed && operation->shape != read_shape::image &&
+  return !bypasses_caches() && operation->shape != read_shape::image &&
          one.file_end() - one.position <= from->images().bound_bytes() / largest_kept_part;
 }
 
@@ -303,7 +332,7 @@ bool read_operation::progress::copy_from_memory() {
   if (operation->shape == read_shape::ahead && at >= loaded_from && at < loaded_end)
     return true;
   const bool index_from_disk = in->growing() == nullptr;
-  if (index_from_disk && packed) // The caches know the segment that had the file's first number.
+  if (index_from_disk && bypasses_caches()) // A segment may have had the file's first number.
     return false;
   if (index_from_disk || entry.payload_length >= operation->sums_from_bytes) {
     std::array<std::byte, batch_header_bytes> bytes;
@@ -540,8 +569,9 @@ std::optional<batch_header> read_operation::progress::header_in(byte_view bytes,
     return std::nullopt;
   const auto place = batch.number.value - in->facts().id.first.value;
   in->retry_index();
-  const auto before = place == 0 ? chain_seed(from->id(), in->facts().id.first)
-                                 : in->index().entry(place - 1).header_crc;
+  const auto before = place > 0          ? in->index().entry(place - 1).header_crc
+                      : piece != nullptr ? piece->piece().previous_crc
+                                         : chain_seed(from->id(), in->facts().id.first);
   return chained(bytes, before) ? std::optional{*decoded} : std::nullopt;
 }
 
@@ -603,7 +633,7 @@ void read_operation::progress::remember() {
 // Its next part comes from the cache, or it would be read whole for each.
 void read_operation::progress::remember_large() {
   remember();
-  if (packed || from->in_memory(in->facts().id, entry.payload_position()).empty())
+  if (bypasses_caches() || from->in_memory(in->facts().id, entry.payload_position()).empty())
     in->verified.set(at.value - in->facts().id.first.value);
 }
 
@@ -637,7 +667,7 @@ read_operation::progress::step read_operation::progress::after_read() {
   if (load.is_active())
     return after_load();
   if (!got)
-    return stop(got.error());
+    return piece != nullptr ? discard_piece() : stop(got.error());
   have.end = std::min(have.end, have.begin + *got);
   const auto needed = verify && consumed == entry.position ? batch_header_bytes : 1;
   if (consumed + needed > have.end) // the file ends before the batch does: not what the index says
@@ -681,6 +711,8 @@ read_operation::progress::step read_operation::progress::not_what_it_was() {
 }
 
 read_operation::progress::step read_operation::progress::damaged_batch() {
+  if (piece != nullptr)
+    return discard_piece();
   if (in->index().failed()) // the header was compared with an entry that could not be read
     return stop({errc::io_failed, EIO});
   operation->damaged = damaged_batch_of(at, stored_entry());
@@ -691,6 +723,8 @@ read_operation::progress::step read_operation::progress::damaged_batch() {
 }
 
 read_operation::progress::step read_operation::progress::doubtful_index() {
+  if (piece != nullptr)
+    return discard_piece();
   from->damage().doubt(in->facts().id.first);
   return stop(errc::corrupt);
 }
@@ -732,6 +766,8 @@ void reader::start(read_operation& operation, log& from) {
   operation.damaged.reset();
   if (operation.compacted != nullptr)
     return progress.begin_compacted();
+  if (operation.piece != nullptr)
+    return progress.begin_piece();
   const auto end = std::min(from.durable_end(), operation.limit);
   if (operation.shape == read_shape::image && operation.start_number) {
     progress.at = std::max(*operation.start_number, from.start_number());
@@ -776,6 +812,8 @@ void reader::finish(read_operation& operation, const result<read_outcome>& outco
   auto& progress = *operation.progress_;
   progress.buffer.reset();
   progress.in.reset();
+  if (progress.piece != nullptr && outcome)
+    progress.piece->note_read(outcome->next);
   if (progress.head.capacity() > MiB)
     progress.head = {};
   if (std::exchange(progress.slot, false)) {

@@ -19,6 +19,8 @@
 
 namespace lance::storage {
 
+class pinned_piece;
+
 enum class read_shape : std::uint8_t {
   bytes,   ///< payload bytes [start, start + n), beginning and ending anywhere
   batches, ///< payloads of whole batches, the first one the one that holds `start`
@@ -57,9 +59,13 @@ class read_operation {
   byte_offset start;
   /// With a file of log::compacted_file_of(), the read stays in that file, and has the shape
   /// `bytes` or `batches`. All its offsets but those of `damaged` are then packed ones
-  /// (packed_offset()), so they have no gaps. The owner resets the pointer. Other reads never go
-  /// below start_offset().
+  /// (packed_offset()), so they have no gaps. The owner resets the pointer. Reads without such a
+  /// file or a piece never go below start_offset().
   std::shared_ptr<segment> compacted;
+  /// With a piece of remote_part::open_piece(), the read stays in that piece, and has the shape
+  /// `bytes` or `batches`. The owner resets the pointer. A piece that does not verify leaves the
+  /// cache, and the error is log_opening: the reader's next attempt loads it again.
+  std::shared_ptr<pinned_piece> piece;
   /// Shape image: starts at this batch, and `start` is ignored.
   std::optional<batch_number> start_number;
   byte_offset limit{~std::uint64_t{0}};         ///< not past this offset (the committed end)

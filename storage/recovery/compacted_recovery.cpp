@@ -12,12 +12,6 @@ namespace lance::storage {
 
 namespace {
 
-log_place start_of_segments(const opening_log& log) {
-  const auto& next = log.made.start;
-  return log.made.segments.empty() ? log_place{next.next_number, next.next_offset, next.next_record}
-                                   : begin_place(log.made.segments.front()->facts());
-}
-
 void note_damaged_part(opening_log& log, batch_number from, std::string_view reason,
                        const std::string& path) {
   runtime::log(runtime::log_level::error, "compacted_part_damaged",
@@ -37,7 +31,7 @@ void note_damaged_part(opening_log& log, batch_number from, std::string_view rea
 void note_lost_list(opening_log& log) {
   auto& list = log.made.compacted.emplace();
   list.log = log.policy.log;
-  list.border = start_of_segments(log);
+  list.border = log.start_of_segments();
   log.made.compacted_lost = true;
   note_damaged_part(log, list.start.number, "the list is missing or corrupted",
                     compacted_list_path(log.policy.directory));

@@ -116,6 +116,7 @@ result<> cutting::keep_numbers() {
   log_start numbers{wish_.log, wish_.end, facts.first_offset, facts.first_record, wish_.base_term,
                     {},        0};
   numbers.compacted = has_compacted_list(disk_, directory_);
+  numbers.remote = disk_.exists(remote_list_path(directory_));
   return write_log_start(disk_, directory_, numbers);
 }
 
@@ -218,6 +219,8 @@ result<> begin_log_at(disk& disk, const std::string& directory, const log_start&
   if (const auto noted = write_log_start(disk, directory, start); !noted)
     return noted;
   if (const auto installed = install_compacted_part(disk, directory, start); !installed)
+    return installed;
+  if (const auto installed = install_remote_part(disk, directory, start); !installed)
     return installed;
   // Oldest first: what remains after a crash ends where the log ended.
   for (std::size_t at = 0; at < segments.size(); ++at) {

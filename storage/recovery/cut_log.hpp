@@ -40,8 +40,8 @@ result<cut_report> cut_log(disk& disk, const std::string& directory, const cut_w
 /// `producers`: their state at `start` (encode_producers), or nothing. Errors, with nothing
 /// changed: invalid_request (a segment begins at `start` or behind it), log_fenced; and io_failed.
 ///
-/// The compacted part is replaced, too (install_compacted_part()). If there is an old or a new one,
-/// an interrupted call must be repeated before the log is opened.
+/// The front part is replaced, too (install_compacted_part(), install_remote_part()). If there is
+/// an old or a new one, an interrupted call must be repeated before the log is opened.
 result<> begin_log_at(disk& disk, const std::string& directory, const log_start& start,
                       byte_view producers = {});
 

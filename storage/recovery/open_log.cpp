@@ -320,6 +320,8 @@ result<opened_log> open_log_directory(const log_environment& environment,
     done = find_missing_files(log);
   if (done && log.files.directory_exists)
     done = recover_compacted_part(log);
+  if (done && log.files.directory_exists)
+    done = recover_remote_part(log);
   const bool takes_writes = !log.made.damaged && !log.fenced(); // else the files stay as they are
   if (done && log.files.directory_exists && takes_writes)
     done = prepare_for_writes(log);

@@ -16,7 +16,8 @@
 //    nothing is cut, and the log is damaged.
 // 4. The numbers continue behind the last batch. If another program deleted files of the log, that
 //    is reported, and their numbers are not used again (missing_files.hpp). Then the list of the
-//    compacted part is read and compared with the files (compacted_recovery.hpp).
+//    compacted part is read and compared with the files (compacted_recovery.hpp), and that of the
+//    remote part with the segments (remote_recovery.hpp).
 // 5. If the log takes writes, leftovers are removed and the table of producers is recovered.
 // 6. The outcomes of the transactions in the active segment are recovered (outcomes_file.hpp).
 #pragma once
@@ -25,6 +26,7 @@
 #include <vector>
 
 #include "storage/compaction/compacted_list.hpp"
+#include "storage/recovery/remote_recovery.hpp"
 #include "storage/segments/damage.hpp"
 #include "storage/segments/log_policy.hpp"
 #include "storage/segments/segment.hpp"
@@ -49,6 +51,7 @@ struct opened_log {
   std::optional<compacted_list> compacted;
   bool compacted_lost = false;     ///< The list is missing, and `compacted` has only a border.
   bool compacted_in_doubt = false; ///< The list could not be made durable.
+  std::optional<opened_remote_part> remote;
   bool damaged = false;
   recovery_report report;
 };

@@ -28,6 +28,12 @@ fence_reason opening_log::fence() const noexcept {
                                                      : fence_reason::unknown_end;
 }
 
+log_place opening_log::start_of_segments() const noexcept {
+  const auto& next = made.start;
+  return made.segments.empty() ? log_place{next.next_number, next.next_offset, next.next_record}
+                               : begin_place(made.segments.front()->facts());
+}
+
 void opening_log::wait_for_room(const error& why) {
   const bool full_disk = no_space(why);
   made.report.waits_for_room = !lifted_fence;

@@ -37,6 +37,8 @@ struct opening_log {
   [[nodiscard]] std::string index_path(segment_id id) const { return path(layout::index_name(id)); }
   [[nodiscard]] bool fenced() const noexcept { return made.report.fenced.has_value(); }
   [[nodiscard]] fence_reason fence() const noexcept;
+  /// Returns where the first segment begins, or will begin.
+  [[nodiscard]] log_place start_of_segments() const noexcept;
   /// The files are a copy, and no other node has the log. A copied replica that lacks batches gets
   /// them from the others, as any replica.
   [[nodiscard]] bool is_only_copy() const noexcept {

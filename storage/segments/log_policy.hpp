@@ -26,6 +26,7 @@ namespace lance::storage {
 class log;
 class log_extents;
 class direct_load;
+class piece_cache;
 class write_ahead_log;
 
 /// Told when a log has progress to take. Called on the storage actor's thread, from within a call
@@ -65,6 +66,8 @@ struct log_environment {
   write_ahead_log* wal = nullptr;
   /// The logs of a shard report their commit groups here. Without it the load counts as low.
   direct_load* load = nullptr;
+  /// The node's cache has the loaded pieces of remote parts. Without it they are never here.
+  piece_cache* pieces = nullptr;
 };
 
 /// How a log is kept; from its topic.
@@ -137,7 +140,7 @@ struct recovery_report {
   std::optional<fence_note> fenced;  ///< why the log takes no writes
   bool damaged = false;
   batch_number damaged_at; ///< the first batch that does not verify, if damaged
-  /// Records whose files another program has deleted; ascending.
+  /// Records whose files another program has deleted, and the gaps of the remote part; ascending.
   std::vector<log_gap> missing;
 };
 

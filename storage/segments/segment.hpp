@@ -51,6 +51,9 @@ class segment {
   /// A compacted file has the format of a closed segment, under another name.
   segment(const segment_facts& facts, std::string compacted_path)
       : facts_(facts), compacted_path_(std::move(compacted_path)) {}
+  /// A piece of the remote part is open from the start. Its `index` outlives the segment.
+  segment(const segment_facts& facts, std::unique_ptr<file> data, const index_view& index)
+      : facts_(facts), data_(std::move(data)), index_(&index) {}
 
   [[nodiscard]] const segment_facts& facts() const noexcept { return facts_; }
   [[nodiscard]] bool is_open() const noexcept { return data_ != nullptr && index_ != nullptr; }

@@ -16,6 +16,14 @@ void greatest_times::add(const index_entry& entry, const moment& now) noexcept {
     last = entry.appended();
 }
 
+void greatest_times::continue_with(const greatest_times& later) noexcept {
+  record_time_s_ = std::max(record_time_s_, later.record_time_s_);
+  if (later.plain_)
+    plain_ = later.plain_;
+  if (later.untimed_)
+    untimed_ = later.untimed_;
+}
+
 bool greatest_times::reach(std::uint64_t time_ms, const moment& now) const noexcept {
   const auto appended_since = [&](const std::optional<moment>& last) {
     return last && told_ns(*last, now) / ms_in_ns >= time_ms;

@@ -21,7 +21,17 @@ class greatest_times {
   greatest_times() = default;
   greatest_times(const index_entry& entry, const moment& now) noexcept { add(entry, now); }
 
+  static constexpr void layout(auto& self, auto& io) {
+    io(self.record_time_s_);
+    io.or_none(self.plain_, moment{});
+    io.or_none(self.untimed_, moment{});
+  }
+  friend bool operator==(const greatest_times&, const greatest_times&) = default;
+
   void add(const index_entry& entry, const moment& now) noexcept;
+  /// Adds the batches that follow in the log. Their appends count as the later ones, whatever the
+  /// clocks say, so the result is the same on all nodes.
+  void continue_with(const greatest_times& later) noexcept;
   /// True if one of the batches may have a record of this time or a later one. Batches whose
   /// records have no times count by the time of their append.
   [[nodiscard]] bool reach(std::uint64_t time_ms, const moment& now) const noexcept;

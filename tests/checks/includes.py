@@ -48,8 +48,8 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
 # The rooms of a folder, from the bottom up: each may include itself and those before it. Files that
 # stand in no room are above all of them.
 ROOMS = {
-    "storage": ["disk", "format", "segments", "compaction", "wal", "node", "integrity", "recovery",
-                "log"],
+    "storage": ["disk", "format", "segments", "compaction", "remote", "wal", "node", "integrity",
+                "recovery", "log"],
     "cluster": ["raft", "entries", "replica", "metadata", "mirror", "groups", "transactions",
                 "security", "health"],
     "client": ["records", "net", "kafka", "admin", "producer", "consumer", "health", "schemas"],

@@ -1,0 +1,486 @@
+#include "storage/log/remote_part.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/recovery/remote_recovery.hpp"
+#include "storage/segments/time_search.hpp"
+
+namespace lance::storage {
+
+namespace {
+
+/// The damage of a list stands under a number that no batch has.
+constexpr batch_number number_of_list_damage{0};
+
+} // namespace
+
+remote_part::remote_part(const log_environment& environment, const log_policy& policy,
+                         damage_list& damage, segment_list& segments, list_summary summary)
+    : environment_(environment), policy_(policy), damage_(damage), segments_(segments),
+      grown_ns_(elapsed_ns(*environment.clock)) {
+  trails_.fill(byte_offset{~std::uint64_t{0}});
+  adopt(std::move(summary));
+}
+
+// -- rows ----------------------------------------------------------------------------------------
+
+void remote_part::note_corrupted_list() {
+  if (!lost_ && damage_.note({number_of_list_damage, start_.offset, border_.offset}))
+    report_damaged_remote_part(policy_, "a row of the list is corrupted");
+}
+
+template <class Work>
+auto remote_part::with_list(Work work) {
+  auto list = lost_ ? fail(errc::corrupt)
+                    : remote_list::open(*environment_.door, policy_.directory, policy_.log);
+  if (list)
+    list->set_range(summary_.first, summary_.end);
+  auto found = list.and_then(work);
+  if (!found && found.error().code == errc::corrupt)
+    note_corrupted_list();
+  if (!found && no_descriptor(found.error()))
+    found = fail(errc::log_opening, found.error().system);
+  return found;
+}
+
+template <class Place>
+result<listed_row> remote_part::find_row(Place wanted, Place log_place::*member) {
+  if (wanted < start_.*member || wanted >= border_.*member)
+    return fail(errc::offset_out_of_range);
+  const auto is_before = [=](const listed_row& each) {
+    return end_place(each.row.facts).*member <= wanted;
+  };
+  const auto has_place = [=](const listed_row& each) {
+    return begin_place(each.row.facts).*member <= wanted && !is_before(each);
+  };
+  for (const auto* each : {&recent_, &summary_.front, &summary_.back})
+    if (has_place(*each))
+      return *each;
+  return with_list([&](remote_list& list) -> result<listed_row> {
+    const auto found =
+        list.prefix_end(is_before(recent_) ? recent_.ordinal + 1 : list.first(), is_before)
+            .and_then([&](std::uint64_t ordinal) { return list.row(ordinal); });
+    if (found && !has_place(*found))
+      return fail(errc::corrupt);
+    recent_ = found.value_or(recent_);
+    return found;
+  });
+}
+
+result<listed_row> remote_part::row_at(std::uint64_t ordinal) {
+  if (ordinal == summary_.first || ordinal + 1 == summary_.end)
+    return ordinal == summary_.first ? summary_.front : summary_.back;
+  return with_list([ordinal](remote_list& list) { return list.row(ordinal); });
+}
+
+result<listed_row> remote_part::first_visible_row() {
+  if (lost_)
+    return fail(errc::corrupt);
+  return hidden_ <= start_.record ? summary_.front : find_row(hidden_, &log_place::record);
+}
+
+result<remote_row> remote_part::row_with(batch_number number) {
+  return find_row(number, &log_place::number).map([](const auto& found) { return found.row; });
+}
+
+result<remote_row> remote_part::row_with(byte_offset offset) {
+  return find_row(offset, &log_place::offset).map([](const auto& found) { return found.row; });
+}
+
+result<remote_row> remote_part::row_with(record_number record) {
+  return find_row(record, &log_place::record).map([](const auto& found) { return found.row; });
+}
+
+result<batch_glance> remote_part::glance_at(byte_offset offset) {
+  if (offset >= border_.offset)
+    return front_part::glance_at(offset);
+  return row_with(offset).map([](const remote_row& row) {
+    return batch_glance{row.facts.id.first, row.facts.first_moment(), row.first_term};
+  });
+}
+
+// -- pieces --------------------------------------------------------------------------------------
+
+result<remote_part::trailer_pointer> remote_part::trailer_of(const remote_row& row,
+                                                             wished_place place) {
+  const auto key = key_of(policy_.log, row);
+  auto found = recent_trailer_.lock();
+  if (found == nullptr || found->key() != key)
+    found = environment_.pieces != nullptr ? environment_.pieces->find_trailer(key) : nullptr;
+  if (found == nullptr) {
+    missing_ = {policy_.log, row, place};
+    return fail(errc::not_here);
+  }
+  recent_trailer_ = found;
+  // The object has the name of the row's segment, and is another one.
+  return found->row.facts == row.facts ? result<trailer_pointer>{found} : fail(errc::io_failed);
+}
+
+result<std::shared_ptr<pinned_piece>> remote_part::pin(const segment_trailer& trailer,
+                                                       std::size_t piece) {
+  if (auto found = environment_.pieces->pin({trailer.key(), piece}))
+    return found;
+  missing_ = {policy_.log, trailer.row, trailer.pieces[piece].facts.id.first};
+  return fail(errc::not_here);
+}
+
+result<std::shared_ptr<pinned_piece>> remote_part::open_piece(const located_batch& batch) {
+  const auto number = batch.number;
+  auto found =
+      row_with(number)
+          .and_then([&](const remote_row& row) { return trailer_of(row, number); })
+          .and_then([&](const auto& known) { return pin(*known, known->piece_with(number)); });
+  if (!found)
+    return found;
+  const auto opened = (*found)->open(*environment_.door);
+  if (opened)
+    return found;
+  if (!no_descriptor(opened.error()))
+    (*found)->discard();
+  return fail(errc::log_opening, opened.error().system);
+}
+
+result<bool> remote_part::is_aborted(batch_number number) {
+  const auto trailer =
+      row_with(number).and_then([&](const remote_row& row) { return trailer_of(row); });
+  if (!trailer)
+    return tl::unexpected(trailer.error());
+  const auto outcome = (*trailer)->outcome_of(number);
+  if (outcome == batch_outcome::open || outcome == batch_outcome::unknown)
+    return fail(errc::corrupt);
+  return outcome == batch_outcome::aborted;
+}
+
+void remote_part::expect(byte_offset offset) {
+  const auto trailer =
+      row_with(offset).and_then([&](const remote_row& row) { return trailer_of(row); });
+  if (trailer)
+    environment_.pieces->expect({(*trailer)->key(), (*trailer)->piece_with(offset)});
+}
+
+std::vector<piece_wish> remote_part::wishes_ahead(byte_offset begin, byte_offset end) {
+  const auto trail = std::ranges::find(trails_, begin);
+  const bool continues = trail != trails_.end();
+  std::shift_right(trails_.begin(), continues ? trail + 1 : trails_.end(), 1);
+  trails_.front() = end;
+  std::vector<piece_wish> wishes;
+  if (!continues || environment_.pieces == nullptr)
+    return wishes;
+  const auto current = recent_;
+  // The first piece is the one in which the consumer continues.
+  for (std::uint64_t pieces = 0; pieces <= pieces_ahead;) {
+    const auto row = row_with(end);
+    if (!row)
+      break;
+    const piece_wish wish{policy_.log, *row, std::exchange(end, row->facts.end_offset),
+                          piece_use::ahead};
+    if (row->is_gap())
+      continue;
+    const auto trailer = environment_.pieces->find_trailer(wish.key());
+    const auto piece = trailer != nullptr ? wish.piece_in(*trailer) : std::nullopt;
+    if (piece)
+      end = trailer->pieces[*piece].facts.end_offset;
+    pieces += piece ? 1 : row->facts.file_bytes / row->piece_bytes + 1;
+    if (!piece || !environment_.pieces->expect({wish.key(), *piece}))
+      wishes.push_back(wish);
+  }
+  recent_ = current;
+  return wishes;
+}
+
+// -- finding -------------------------------------------------------------------------------------
+
+// The index of a piece was right when it was written, so a search fails only on a faulty disk.
+result<located_batch> remote_part::visible_batch(pinned_piece& in, std::optional<std::size_t> at) {
+  const located_batch found{batch_number{in.facts().id.first.value + at.value_or(0)},
+                            in.index().entry(at.value_or(0))};
+  if (!at) {
+    in.discard();
+    return fail(errc::log_opening);
+  }
+  return hides(found.entry.first_record, found.entry.end_record()) ? find_record(hidden_) : found;
+}
+
+template <class Place>
+result<located_batch> remote_part::find_below_border(Place wanted, Place log_place::*member) {
+  constexpr bool by_offset = std::is_same_v<Place, byte_offset>;
+  const auto row = find_row(wanted, member);
+  if (!row)
+    return tl::unexpected(row.error());
+  const auto& facts = row->row.facts;
+  if (hides(facts))
+    return find_record(hidden_);
+  if (row->row.is_gap())
+    return by_offset ? find_offset(facts.end_offset) : find_record(facts.end_record);
+  // Only the trailer says whether an offset lies in a piece with deleted records alone.
+  const bool is_sure = !by_offset || facts.first_record >= hidden_;
+  const auto trailer = trailer_of(row->row, is_sure ? wished_place{wanted} : wished_place{});
+  if (!trailer)
+    return tl::unexpected(trailer.error());
+  const auto piece = (*trailer)->piece_with(wanted);
+  if (hides((*trailer)->pieces[piece].facts))
+    return find_record(hidden_);
+  const auto in = pin(**trailer, piece);
+  if (!in)
+    return tl::unexpected(in.error());
+  if constexpr (by_offset)
+    return visible_batch(**in, (*in)->index().find_offset(wanted));
+  else
+    return visible_batch(**in, (*in)->index().find_record(wanted));
+}
+
+result<located_batch> remote_part::find_offset(byte_offset offset) {
+  return offset >= border_.offset ? segments_.find_offset(offset)
+                                  : find_below_border(offset, &log_place::offset);
+}
+
+result<located_batch> remote_part::find_record(record_number record) {
+  if (record >= start_.record && record < border_.record)
+    record = std::max(record, hidden_);
+  return record >= border_.record ? segments_.find_record(record)
+                                  : find_below_border(record, &log_place::record);
+}
+
+result<located_batch> remote_part::find_time(std::uint64_t time_ns, const moment& now) {
+  const auto of_last_row = [this](std::size_t) { return last_row().facts.last_moment(); };
+  if (hides_all() || (!lost_ && first_since(time_ns, 1, of_last_row, now) == 1))
+    return find_time_from_border(segments_, time_ns, now);
+  const auto row = first_visible_row().and_then([&](const listed_row& first) {
+    return with_list([&](remote_list& list) -> result<listed_row> {
+      result<> read;
+      const auto of_row = [&](std::size_t at) {
+        const auto found = list.row(first.ordinal + at);
+        read = found ? read : tl::unexpected(found.error());
+        return found ? found->row.facts.last_moment() : moment{};
+      };
+      const auto at = first_since(time_ns, list.end() - first.ordinal, of_row, now);
+      return read.and_then([&] { return list.row(std::min(first.ordinal + at, list.end() - 1)); });
+    });
+  });
+  if (!row)
+    return tl::unexpected(row.error());
+  if (row->row.is_gap())
+    return find_offset(row->row.facts.end_offset);
+  const auto trailer = trailer_of(row->row);
+  if (!trailer)
+    return tl::unexpected(trailer.error());
+  const auto& pieces = (*trailer)->pieces;
+  const auto of_piece = [&](std::size_t at) { return pieces[at].facts.last_moment(); };
+  const auto piece =
+      std::min(first_since(time_ns, pieces.size(), of_piece, now), pieces.size() - 1);
+  if (hides(pieces[piece].facts))
+    return find_record(hidden_);
+  return pin(**trailer, piece).and_then([&](const auto& in) {
+    return visible_batch(*in, in->index().find_time(time_ns, now).value_or(0));
+  });
+}
+
+result<greatest_times> remote_part::all_times() {
+  if (all_times_)
+    return *all_times_;
+  const auto found = with_list([](remote_list& list) { return list.times_from(list.first()); });
+  if (found)
+    all_times_ = *found;
+  return found;
+}
+
+// Only the first visible row may pass the test by deleted records alone, so the loop is short.
+result<located_batch> remote_part::first_batch_with(const remote_list::times_test& holds,
+                                                    const moment& now) {
+  const auto first = first_visible_row();
+  if (!first)
+    return tl::unexpected(first.error());
+  for (auto from = first->ordinal;;) {
+    const auto row = with_list([&](remote_list& list) { return list.find_times(from, holds); });
+    if (!row || !*row)
+      return row ? fail(errc::offset_out_of_range) : tl::unexpected(row.error());
+    from = (*row)->ordinal + 1;
+    const auto trailer = trailer_of((*row)->row);
+    if (!trailer)
+      return tl::unexpected(trailer.error());
+    const auto& pieces = (*trailer)->pieces;
+    for (std::size_t piece = 0; piece < pieces.size(); ++piece) {
+      if (hides(pieces[piece].facts) || !holds(pieces[piece].times))
+        continue;
+      const auto in = pin(**trailer, piece);
+      if (!in)
+        return tl::unexpected(in.error());
+      const auto& index = (*in)->index();
+      for (std::size_t at = 0; at < index.size(); ++at)
+        if (const auto entry = index.entry(at);
+            !hides(entry.first_record, entry.end_record()) && holds({entry, now}))
+          return visible_batch(**in, at);
+    }
+  }
+}
+
+result<located_batch> remote_part::find_record_time(std::uint64_t time_ms, const moment& now) {
+  const auto reaches = [&](const greatest_times& times) { return times.reach(time_ms, now); };
+  const auto all = hides_all() ? greatest_times{} : all_times();
+  if (!all)
+    return tl::unexpected(all.error());
+  if (reaches(*all))
+    if (const auto found = first_batch_with(reaches, now); !found_nothing(found))
+      return found;
+  return storage::find_record_time(segments_, time_ms, border_.number, now);
+}
+
+// Returns the times of the batches that are not deleted. A row or a piece that is deleted in part
+// is loaded only if its times would change the result.
+result<greatest_times> remote_part::visible_times() {
+  const auto row = first_visible_row();
+  if (!row || hidden_ <= start_.record)
+    return row ? all_times() : tl::unexpected(row.error());
+  auto times = with_list([&](remote_list& list) { return list.times_from(row->ordinal + 1); });
+  const auto with_earlier = [&times](greatest_times earlier) {
+    earlier.continue_with(*times);
+    return earlier;
+  };
+  if (!times || with_earlier(row->row.times) == *times)
+    return times;
+  if (row->row.facts.first_record >= hidden_)
+    return with_earlier(row->row.times);
+  const auto trailer = trailer_of(row->row);
+  if (!trailer)
+    return tl::unexpected(trailer.error());
+  const auto& pieces = (*trailer)->pieces;
+  auto end = pieces.size();
+  for (; end > 0 && pieces[end - 1].facts.first_record >= hidden_; --end)
+    times = with_earlier(pieces[end - 1].times);
+  if (end == 0 || hides(pieces[end - 1].facts) || with_earlier(pieces[end - 1].times) == *times)
+    return times;
+  return pin(**trailer, end - 1).map([&](const auto& in) {
+    greatest_times of_piece;
+    for (std::size_t at = 0; at < in->index().size(); ++at)
+      if (const auto entry = in->index().entry(at); !hides(entry.first_record, entry.end_record()))
+        of_piece.continue_with({entry, {}});
+    return with_earlier(of_piece);
+  });
+}
+
+result<located_batch> remote_part::end_of_last_piece_with(const remote_list::times_test& holds) {
+  const auto row =
+      with_list([&](remote_list& list) { return list.find_times(list.first(), holds, true); });
+  if (!row)
+    return tl::unexpected(row.error());
+  // The times of a row have only its last append, so a clock that was set back may hide the row.
+  const auto& last = *row ? (*row)->row : last_row();
+  auto facts = last.facts;
+  if (*row) {
+    const auto trailer = trailer_of(last);
+    if (!trailer)
+      return tl::unexpected(trailer.error());
+    for (const auto& each : (*trailer)->pieces)
+      facts = holds(each.times) ? each.facts : facts;
+  }
+  located_batch end{batch_number{facts.end_number().value - 1}, {}};
+  end.entry.offset = facts.end_offset;
+  end.entry.first_record = facts.end_record;
+  return end;
+}
+
+result<front_part::batch_pair> remote_part::find_newest_records(batch_number from, batch_number end,
+                                                                const moment& now) {
+  auto above = storage::find_newest_records(segments_, std::max(from, border_.number), end, now);
+  if (from >= border_.number || hides_all() || (!above && !found_nothing(above)))
+    return above;
+  const auto above_s = above ? greatest_times{above->first.entry, now}.newest_s(now) : std::nullopt;
+  auto times = all_times();
+  if (times && times->newest_s(now) >= above_s)
+    times = visible_times();
+  if (!times)
+    return tl::unexpected(times.error());
+  const auto below_s = times->newest_s(now);
+  if (!below_s || below_s < above_s)
+    return above;
+  const auto is_newest = [&](const greatest_times& each) { return each.newest_s(now) >= below_s; };
+  const auto first = first_batch_with(is_newest, now);
+  auto last = first;
+  if (first && below_s > 0U)
+    last = below_s == above_s ? above->second : end_of_last_piece_with(is_newest);
+  return last.map([&](const located_batch& second) { return batch_pair{*first, second}; });
+}
+
+// -- retention -----------------------------------------------------------------------------------
+
+result<segment_facts> remote_part::facts_at(std::size_t at) {
+  return row_at(summary_.first + at).map([](const listed_row& found) { return found.row.facts; });
+}
+
+result<std::uint64_t> remote_part::bytes_before(std::size_t count) {
+  if (count == 0)
+    return 0;
+  return row_at(summary_.first + count - 1).map([this](const listed_row& last) {
+    return last.bytes_end - summary_.front.bytes_begin();
+  });
+}
+
+// All rows in front of an expired one are at least as old, so the search need not read them.
+retention_plan remote_part::plan_retention(aging_segments behind, const retention_policy& policy,
+                                           const moment& now) {
+  auto plan = behind.plan(policy, now);
+  auto bytes_end = summary_.back.bytes_end;
+  for (const auto& each : behind.segments)
+    bytes_end += each.facts.file_bytes;
+  const auto has_expired = [&](const listed_row& each) {
+    if (policy.max_bytes != 0 && bytes_end - each.bytes_begin() > policy.max_bytes)
+      return true;
+    const auto last = each.row.facts.last_moment();
+    auto age = age_or_seen(last, grown_ns_, now);
+    if (!age_ns(last, now) && each.ordinal + 1 < summary_.end)
+      if (const auto next = row_at(each.ordinal + 1))
+        age = std::max(age, age_ns(next->row.facts.first_moment(), now).value_or(0));
+    return policy.max_age_ns != 0 && age >= policy.max_age_ns;
+  };
+  auto end = summary_.first;
+  if (!lost_ && has_expired(summary_.front))
+    end = with_list([&](remote_list& list) {
+            return list.prefix_end(list.first() + 1, has_expired);
+          }).value_or(end);
+  plan.drop = end - summary_.first + (end == summary_.end && !lost_ ? plan.drop : 0);
+  return plan;
+}
+
+// -- changing ------------------------------------------------------------------------------------
+
+void remote_part::lose_list(const log_place& border) noexcept {
+  lost_ = true;
+  start_ = {};
+  border_ = border;
+}
+
+bool remote_part::has_job(batch_number start) const noexcept {
+  return in_doubt_ || (!summary_.empty() && start >= summary_.front.row.facts.end_number());
+}
+
+// A job that drops all rows reads none, so a corrupted row does not hold retention up for ever.
+remote_job remote_part::make_job(batch_number start) const {
+  return {.directory = policy_.directory,
+          .log = policy_.log,
+          .first = start >= border_.number ? summary_.end : summary_.first,
+          .end = summary_.end,
+          .start = start};
+}
+
+void remote_part::finish(remote_job& job) {
+  in_doubt_ = !job.next && (in_doubt_ || job.in_doubt);
+  if (job.next && !job.added.empty())
+    grown_ns_ = elapsed_ns(*environment_.clock);
+  if (job.next)
+    adopt(std::move(*job.next));
+  if (summary_.empty())
+    damage_.heal(number_of_list_damage);
+  else if (job.corrupted)
+    note_corrupted_list();
+}
+
+void remote_part::adopt(list_summary next) {
+  summary_ = std::move(next);
+  start_ = begin_place(summary_.front.row.facts);
+  border_ = end_place(summary_.back.row.facts);
+  recent_ = summary_.front;
+  all_times_.reset();
+}
+
+} // namespace lance::storage

@@ -1,0 +1,36 @@
+// The function writes a log whose batches are all in the bucket. The log then opens with a remote
+// part and without segments, and continues behind its last row.
+//
+// The function blocks. No process has the log open.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "storage/remote/remote_row.hpp"
+
+namespace lance::storage {
+
+struct restored_log {
+  log_id log{};
+  /// The rows ascend. They may leave at most remote_gaps_max gaps, which readers pass over.
+  std::vector<remote_row> rows{};
+  /// The log continues here, and not right behind its last row. A log without rows needs this.
+  std::optional<log_place> end{};
+  record_number first_kept{}; ///< A DeleteRecords has deleted the records below.
+
+  [[nodiscard]] log_place border() const noexcept {
+    return end ? *end : rows.empty() ? log_place{} : end_place(rows.back().facts);
+  }
+  [[nodiscard]] term last_term() const noexcept {
+    return rows.empty() ? term{} : rows.back().last_term;
+  }
+};
+
+/// Makes the directory if necessary. The files are durable on return; after an error or a crash the
+/// caller repeats the call. The errors are io_failed; invalid_request if the directory has a
+/// segment, or if rows overlap or reach behind the end; and too_large for too many gaps.
+result<> write_restored_log(disk& files, const std::string& directory, const restored_log& what);
+
+} // namespace lance::storage
