@@ -104,6 +104,7 @@ std::string_view name_of(command code) noexcept {
       {add_node, "add_node"},
       {remove_node, "remove_node"},
       {move_replicas, "move_replicas"},
+      {change_bucket, "change_bucket"},
       {set_throttles, "set_throttles"},
       {report_logs, "report_logs"},
       {describe_cluster, "describe_cluster"},

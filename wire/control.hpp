@@ -85,6 +85,7 @@ enum class command : std::uint8_t {
   describe_storage = 0x5b, ///< see wire/storage_commands.hpp
   get_node_reports = 0x5c, ///< wire/node_reports.hpp has its payload, and that of its reply.
   node_reports = 0x5d,
+  change_bucket = 0x5e, ///< wire/bucket_commands.hpp has its payload.
   set_throttles = 0x5f, ///< wire/move_throttles.hpp has its payload.
   create_tee = 0x60,
   list_tees = 0x61,

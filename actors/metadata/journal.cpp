@@ -43,8 +43,11 @@ result<applied_entry> apply_topic(journal_contents& to, byte_view entry) {
   if (const auto* gone = std::get_if<cluster::topic_deleted>(&*decoded)) {
     (void)to.offsets.apply(cluster::offsets_dropped{log_id{gone->id.value}});
     done.logs = to.places.topic_deleted(gone->id);
-    for (const auto log : done.logs)
+    to.bucket.log_deleted(log_id{gone->id.value});
+    for (const auto log : done.logs) {
       (void)to.offsets.apply(cluster::offsets_dropped{log});
+      to.bucket.log_deleted(log);
+    }
     done.tees = to.tees.topic_deleted(gone->id);
     done.mirrors = done.topic && to.mirrors.topic_deleted(done.topic->row.name);
   }
@@ -60,6 +63,7 @@ result<applied_entry> apply_place(journal_contents& to, byte_view entry) {
     if (const auto* known = to.places.find(placed->row.log);
         known != nullptr && *known == placed->row)
       return done; // what this node had assumed
+  to.bucket.follow(*decoded, to.places);
   if (const auto taken = to.places.apply(*decoded); !taken) {
     done.refusal = taken.error().code;
     return done;
@@ -122,6 +126,16 @@ result<applied_entry> apply_mirror(journal_contents& to, byte_view entry) {
   return done;
 }
 
+result<applied_entry> apply_bucket(journal_contents& to, byte_view entry) {
+  const auto decoded = cluster::decode_bucket_entry(entry);
+  if (!decoded)
+    return tl::unexpected{decoded.error()};
+  applied_entry done;
+  if (const auto taken = to.bucket.apply(*decoded, to.topics, to.places); !taken)
+    done.refusal = taken.error().code;
+  return done;
+}
+
 void pass_summary(journal_contents& to, bool begins) {
   if (to.whole)
     return;
@@ -132,6 +146,7 @@ void pass_summary(journal_contents& to, bool begins) {
     to.rights = cluster::security{};
     to.tees = cluster::tees{};
     to.mirrors = cluster::mirrors{};
+    to.bucket = cluster::bucket_table{};
   }
   to.whole = !begins && to.summing;
   to.summing = begins;
@@ -159,6 +174,9 @@ result<applied_entry> apply_entry(journal_contents& to, byte_view entry) {
     break;
   case cluster::entry_family::mirrors:
     done = apply_mirror(to, entry);
+    break;
+  case cluster::entry_family::bucket:
+    done = apply_bucket(to, entry);
     break;
   case cluster::entry_family::summary:
     pass_summary(to, *kind == cluster::entry_kind::summary_begins);
@@ -194,6 +212,7 @@ std::vector<std::vector<std::byte>> table_entries_of(const journal_contents& tab
   add(tables.rights.snapshot());
   add(tables.tees.snapshot());
   add(tables.mirrors.snapshot());
+  add(tables.bucket.snapshot());
   return entries;
 }
 
@@ -202,6 +221,7 @@ bool journal_contents::empty() const {
   return topics.topics().empty() && offsets == cluster::consumer_offsets{} &&
          rights.tokens().rows().empty() && rights.rules().rules().empty() &&
          rights.quotas().empty() && tees == cluster::tees{} && mirrors.links().empty() &&
+         !bucket.has_bucket() &&
          std::ranges::none_of(made, [](const auto& each) { return is_group_log(each.first); });
 }
 

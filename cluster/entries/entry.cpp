@@ -72,6 +72,12 @@ result<entry_kind> kind_of(byte_view entry) noexcept {
   case entry_kind::tee_kept:
   case entry_kind::tee_moved:
   case entry_kind::tee_removed:
+  case entry_kind::ownership_kept:
+  case entry_kind::folders_kept:
+  case entry_kind::older_objects_kept:
+  case entry_kind::kept_objects_given_up:
+  case entry_kind::first_record_kept:
+  case entry_kind::remote_log_lost:
     return entry.size() <= entry_bytes_max ? result<entry_kind>{kind} : fail(errc::bad_format);
   }
   return fail(errc::bad_format);

@@ -266,10 +266,12 @@ class topology {
   }
   /// The journal has no entry for this placement: a node that runs alone, without a table of nodes,
   /// has partition 0 of each topic. With an entry, builds of format level 1 would delete the log
-  /// twice, and wait for the second deletion for ever.
+  /// twice, and wait for the second deletion for ever. A start that has moved needs an entry.
   [[nodiscard]] bool is_implied(const log_placement& row) const noexcept {
-    return nodes_.empty() && row.partition == 0;
+    return nodes_.empty() && row.partition == 0 && row.start == batch_number{1};
   }
+  /// Returns the id for the next log that is not partition 0.
+  [[nodiscard]] std::uint32_t next_log() const noexcept { return next_log_; }
   /// Which formats the cluster's nodes may write.
   [[nodiscard]] std::uint32_t formats() const noexcept { return formats_; }
   [[nodiscard]] const std::map<node_id, node_row>& nodes() const noexcept { return nodes_; }

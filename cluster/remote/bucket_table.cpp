@@ -1,0 +1,192 @@
+#include "cluster/remote/bucket_table.hpp"
+
+#include <algorithm>
+
+#include "cluster/entries/entry_layout.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+bool is_sound_bucket_entry(const ownership_kept& entry) {
+  const auto& ids = entry.held_at;
+  return !is_nil(entry.store) && ids.topic <= first_partition_log &&
+         ids.partition_log >= first_partition_log && ids.partition_log <= internal_logs &&
+         (entry.hold != bucket_hold::none || ids == next_ids{});
+}
+bool is_sound_bucket_entry(const folders_kept& entry) {
+  return entry.first < entry.end && entry.end.value <= internal_logs;
+}
+bool is_sound_bucket_entry(const auto& /*entry*/) {
+  return true;
+}
+
+// A node is declared lost, or the log begins empty on a node that did not have it.
+bool loses_batches(const log_placement& before, const log_placement& after) {
+  const auto is_newly_lost = [&](node_id node) {
+    return std::ranges::count(before.lost, node) == 0;
+  };
+  const auto begins_empty = [&](node_id node) {
+    return !before.on(node) && std::ranges::count(after.created, node) > 0;
+  };
+  return std::ranges::any_of(after.lost, is_newly_lost) ||
+         std::ranges::any_of(after.replicas, begins_empty);
+}
+
+bool may_lose_batches(const topology_entry& entry, const topology& places) {
+  if (const auto* placed = std::get_if<log_placed>(&entry)) {
+    const auto* before = places.find(placed->row.log);
+    return before != nullptr && loses_batches(*before, placed->row);
+  }
+  if (const auto* removed = std::get_if<node_removed>(&entry))
+    return places.find(removed->id) != nullptr &&
+           std::ranges::any_of(places.logs(),
+                               [&](const auto& each) { return each.second.on(removed->id); });
+  const auto* recovered = std::get_if<group_logs_recovered>(&entry);
+  return recovered != nullptr && recovered->count > places.group_log_recoveries();
+}
+
+} // namespace
+
+next_ids next_ids_of(const metadata& topics, const topology& places) noexcept {
+  return {topics.next_id(), places.next_log()};
+}
+
+std::vector<std::byte> encode(const bucket_entry& entry) {
+  return std::visit([](const auto& each) { return entry_bytes(each); }, entry);
+}
+
+result<bucket_entry> decode_bucket_entry(byte_view bytes) {
+  return entry_from<bucket_entry>(bytes,
+                                  [](const auto& each) { return is_sound_bucket_entry(each); });
+}
+
+result<> bucket_table::apply(const bucket_entry& entry, const metadata& topics,
+                             const topology& places) {
+  // A node that runs alone replays its journal without the placements of first partitions.
+  const auto is_known = [&](log_id log) {
+    return places.find(log) != nullptr || topics.find(topic_id{log.value}) != nullptr;
+  };
+  if (const auto* ownership = std::get_if<ownership_kept>(&entry)) {
+    if (ownership->history < ownership_.history)
+      return fail(errc::fenced);
+    ownership_ = *ownership;
+  } else if (const auto* range = std::get_if<folders_kept>(&entry)) {
+    if (folders_.size() >= kept_ranges_max && !folders_.contains(*range))
+      return fail(errc::throttled);
+    folders_.insert(*range);
+  } else if (const auto* older = std::get_if<older_objects_kept>(&entry)) {
+    if (!is_known(older->log))
+      return fail(errc::topic_not_found);
+    kept_below_[older->log] = std::max(kept_below(older->log), older->below);
+  } else if (const auto* first = std::get_if<first_record_kept>(&entry)) {
+    if (!is_known(first->log))
+      return fail(errc::topic_not_found);
+    if (first->record == record_number{})
+      first_records_.erase(first->log);
+    else
+      first_records_[first->log] = std::max(first_record(first->log), first->record);
+  } else if (const auto* lost = std::get_if<remote_log_lost>(&entry)) {
+    if (!is_known(lost->log))
+      return fail(errc::topic_not_found);
+    lost_.insert(lost->log);
+  } else {
+    folders_.clear();
+    kept_below_.clear();
+  }
+  return {};
+}
+
+void bucket_table::follow(const topology_entry& entry, const topology& places) {
+  if (has_bucket() && may_lose_batches(entry, places))
+    ++ownership_.history;
+}
+
+void bucket_table::log_deleted(log_id log) {
+  kept_below_.erase(log);
+  first_records_.erase(log);
+  lost_.erase(log);
+}
+
+encoded_entries bucket_table::snapshot() const {
+  encoded_entries entries;
+  if (has_bucket())
+    entries.push_back(entry_bytes(ownership_));
+  for (const auto& range : folders_)
+    entries.push_back(entry_bytes(range));
+  for (const auto& [log, below] : kept_below_)
+    entries.push_back(entry_bytes(older_objects_kept{log, below}));
+  for (const auto& [log, record] : first_records_)
+    entries.push_back(entry_bytes(first_record_kept{log, record}));
+  for (const auto log : lost_)
+    entries.push_back(entry_bytes(remote_log_lost{log}));
+  return entries;
+}
+
+batch_number bucket_table::kept_below(log_id log) const noexcept {
+  const auto found = kept_below_.find(log);
+  return found == kept_below_.end() ? batch_number{} : found->second;
+}
+
+record_number bucket_table::first_record(log_id log) const noexcept {
+  const auto found = first_records_.find(log);
+  return found == first_records_.end() ? record_number{} : found->second;
+}
+
+ownership_kept with_hold(ownership_kept current, bucket_hold why, next_ids next) {
+  if (current.hold == bucket_hold::none) {
+    current.hold = why;
+    current.held_at = next;
+  }
+  return current;
+}
+
+// Each range comes before its raise, so a skipped id never counts as that of a deleted log.
+id_raise plan_id_raise(next_ids from, next_ids next, std::span<const log_id> folders) {
+  next_ids behind;
+  for (const auto log : folders)
+    if (log.value < internal_logs) {
+      auto& end = log.value < first_partition_log ? behind.topic : behind.partition_log;
+      end = std::max(end, log.value + 1);
+    }
+  id_raise raise{
+      {}, {std::max(next.topic, behind.topic), std::max(next.partition_log, behind.partition_log)}};
+  for (const auto space : {&next_ids::topic, &next_ids::partition_log})
+    if (behind.*space > from.*space)
+      raise.entries.push_back(
+          entry_bytes(folders_kept{log_id{from.*space}, log_id{behind.*space}}));
+  if (behind.topic > next.topic)
+    raise.entries.push_back(encode(metadata_entry{next_topic_id{behind.topic}}));
+  if (behind.partition_log > next.partition_log)
+    raise.entries.push_back(encode(topology_entry{next_partition_log{behind.partition_log}}));
+  return raise;
+}
+
+encoded_entries plan_restored_bucket(const bucket_table& table, next_ids next,
+                                     std::span<const log_id> folders, std::uint64_t history) {
+  auto raise = plan_id_raise(next, next, folders);
+  auto held = with_hold(table.ownership(), bucket_hold::new_cluster, raise.next);
+  held.history = std::max(held.history, history);
+  raise.entries.push_back(entry_bytes(held));
+  return std::move(raise.entries);
+}
+
+encoded_entries plan_reported_start(const bucket_table& table, const topology& places, log_id log,
+                                    batch_number start, record_number first_record) {
+  encoded_entries entries;
+  const auto* placed = places.find(log);
+  if (placed == nullptr)
+    return entries;
+  if (first_record > table.first_record(log))
+    entries.push_back(entry_bytes(first_record_kept{log, first_record}));
+  if (start <= placed->start)
+    return entries;
+  auto moved = *placed;
+  moved.start = start;
+  // A replay knows an implied placement only after the whole journal, and would refuse its start.
+  entries.push_back(encode(places.is_implied(*placed) ? topology_entry{log_placed{moved}}
+                                                      : log_start_moved{log, start}));
+  return entries;
+}
+
+} // namespace lance::cluster
