@@ -22,6 +22,7 @@ inline constexpr std::uint8_t pre = 1;
 inline constexpr std::uint8_t forced = 2;
 inline constexpr std::uint8_t yes = 4; ///< granted, accepted
 inline constexpr std::uint8_t whole_file = 8;
+inline constexpr std::uint8_t rows = 8; ///< No message has this flag and the previous one.
 inline constexpr std::uint8_t idle = 16;
 inline constexpr std::uint8_t corrupted = 32;
 inline constexpr std::uint8_t resigns = 64;
@@ -168,7 +169,13 @@ struct piece_request {
   std::uint64_t file = 0; ///< The leader's list names the file by this id.
   std::uint64_t position = 0;
   bool corrupted = false; ///< The follower wants no bytes, and reports that they did not verify.
-  static void flags(auto& self, auto& io) { io(message_flag::corrupted, self.corrupted); }
+  /// The follower wants the rows of the remote part for the batches [position, file). Nodes send
+  /// this flag from format level 5 on.
+  bool rows = false;
+  static void flags(auto& self, auto& io) {
+    io(message_flag::corrupted, self.corrupted);
+    io(message_flag::rows, self.rows);
+  }
   static void layout(auto& self, auto& io) { io.all(self.file, self.position); }
 };
 
@@ -176,7 +183,8 @@ struct piece_request {
 struct piece_reply {
   std::uint64_t file = 0;
   std::uint64_t position = 0;
-  static void flags(auto&, auto&) {}
+  bool rows = false;
+  static void flags(auto& self, auto& io) { io(message_flag::rows, self.rows); }
   static void layout(auto& self, auto& io) { io.all(self.file, self.position); }
 };
 

@@ -38,11 +38,15 @@ bool lacks_less_than_snapshot(const storage::log& log, batch_number end) noexcep
 
 } // namespace
 
-batch_number safe_limit(const replica_log& known, const storage::log& log, bool unshared,
-                        batch_number wanted) {
+batch_number settled_limit(const replica_log& known, const storage::log& log, bool unshared) {
   const auto settled = std::min(known.committed_end, known.durable_end);
   const auto stable = log.producers().stable_end({settled, {}, {}}).number;
-  const auto safe = std::min(stable, batch_number{settled.value - (unshared ? 0 : 1)});
+  return std::min(stable, batch_number{settled.value - (unshared ? 0 : 1)});
+}
+
+batch_number safe_limit(const replica_log& known, const storage::log& log, bool unshared,
+                        batch_number wanted) {
+  const auto safe = settled_limit(known, log, unshared);
   return wanted <= safe ? wanted : segment_floor(log, safe);
 }
 

@@ -15,9 +15,13 @@ namespace lance::cluster {
 
 inline constexpr std::uint64_t never_due_ns = ~std::uint64_t{0};
 
-/// Returns how far a pass on this replica may go, at most to `wanted`. The batches below the result
-/// are committed, and so are the markers of their transactions. Unless the log is `unshared`, the
-/// batch at the result is committed too, so that a segment begins there on every replica.
+/// Segments that end at or below the result may enter a front part. Their batches are committed,
+/// and so are the markers of their transactions. Unless the log is `unshared`, the batch behind
+/// each of them is committed too, so that a segment begins there on every replica.
+[[nodiscard]] batch_number settled_limit(const replica_log& known, const storage::log& log,
+                                         bool unshared);
+/// Returns how far a pass on this replica may go: to `wanted`, or else to the beginning of the
+/// segment with the settled_limit().
 [[nodiscard]] batch_number safe_limit(const replica_log& known, const storage::log& log,
                                       bool unshared, batch_number wanted);
 

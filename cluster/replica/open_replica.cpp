@@ -15,6 +15,7 @@
 #include "storage/recovery/cut_log.hpp"
 #include "storage/recovery/open_log.hpp"
 #include "storage/recovery/producer_recovery.hpp"
+#include "storage/recovery/restored_log.hpp"
 #include "storage/segments/segment_files.hpp"
 
 namespace lance::cluster {
@@ -218,8 +219,10 @@ result<> opening::finish_new_start() {
   // The old `log.start` may have the same number, and must not decide against a copied snapshot.
   const bool has_snapshot = door_.exists(
       path_in(storage::compacted_directory(policy_.directory), storage::next_compacted_list_name));
+  const bool has_rows =
+      door_.exists(storage::remote_list_path(policy_.directory, storage::next_remote_list_name));
   const bool decided = *state && start && *start && (*start)->next_number == (*state)->start &&
-                       ((*start)->compacted || !has_snapshot);
+                       ((*start)->compacted || !has_snapshot) && ((*start)->remote || !has_rows);
   result<> done;
   if (decided && environment_.extents != nullptr)
     environment_.extents->forget(policy_.log);
@@ -450,6 +453,14 @@ result<> begin_replica_at(storage::disk& door, const std::string& directory,
   if (done)
     done = door.rename(next, path_in(directory, layout::replica_name));
   return done ? door.sync_directory(directory) : done;
+}
+
+result<> write_restored_replica(storage::disk& door, const std::string& directory,
+                                const storage::restored_log& what, const membership& members) {
+  const auto written = storage::write_restored_log(door, directory, what);
+  const auto state =
+      replica_state::at(what.log, what.border().number, what.last_term(), {{}, members});
+  return written ? write_replica_state(door, directory, state) : written;
 }
 
 } // namespace lance::cluster

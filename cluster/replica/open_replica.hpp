@@ -11,6 +11,10 @@
 #include "cluster/replica/replica_state.hpp"
 #include "storage/log/log.hpp"
 
+namespace lance::storage {
+struct restored_log;
+}
+
 namespace lance::cluster {
 
 struct opened_replica {
@@ -59,5 +63,11 @@ result<> write_replica_state(storage::disk& door, const std::string& directory,
 result<> begin_replica_at(storage::disk& door, const std::string& directory,
                           const replica_state& state, const storage::log_start& start,
                           byte_view producers, batch_number first, batch_number end);
+
+/// Writes a replica whose batches are all in the bucket, as storage::write_restored_log() does, and
+/// with its errors. Before other nodes may share the log, `votes.log` needs a row with at least the
+/// term of the last batch: the replica is not fit otherwise.
+result<> write_restored_replica(storage::disk& door, const std::string& directory,
+                                const storage::restored_log& what, const membership& members);
 
 } // namespace lance::cluster

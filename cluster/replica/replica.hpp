@@ -104,6 +104,8 @@ struct replica_counts {
   // And what was.
   std::uint64_t segments_dropped = 0;
   std::uint64_t bytes_dropped = 0;
+  std::uint64_t segments_offloaded = 0;
+  std::uint64_t bytes_offloaded = 0;
   std::uint64_t reopened = 0; ///< The log was closed and opened again under the same core.
 
   friend bool operator==(const replica_counts&, const replica_counts&) = default;
@@ -163,8 +165,8 @@ class replica final : private runtime::blocking_job {
   /// Goes on with whatever completed. Call after wake(), and when log().due_ns() comes.
   void settle(moment at);
   /// Whole segments of committed batches below `end` go, beside the thread; of those, the last
-  /// stays until a batch behind it is committed. One at a time. Compacted files below `end` are
-  /// deleted too.
+  /// stays until a batch behind it is committed. One at a time. Compacted files and rows of a
+  /// remote part below `end` are dropped too.
   void trim(moment at, batch_number end);
   /// From the next group on, and for what is opened anew.
   void set_policy(const storage::log_policy& policy);
@@ -204,7 +206,7 @@ class replica final : private runtime::blocking_job {
   [[nodiscard]] record_number compaction_horizon() const noexcept;
   /// A leader returns an absent follower that holds the horizon back.
   [[nodiscard]] std::optional<node_id> horizon_holder() const noexcept;
-  /// Returns whether the replica sends or receives a compacted part. Switches wait meanwhile, which
+  /// Returns whether the replica sends or receives a front part. Switches wait meanwhile, which
   /// may take minutes, so the owner cancels its pass and begins no other.
   [[nodiscard]] bool copies_compacted() const noexcept;
   /// Returns true once after one of the four values above has changed. The owner is woken then.
@@ -219,6 +221,20 @@ class replica final : private runtime::blocking_job {
   /// Returns whether the follower has not written the last piece of a compacted file yet. The owner
   /// hears of a piece through fetched(), with a range that ends at 0.
   [[nodiscard]] bool piece_in_flight(node_id to) const noexcept;
+
+  // -- tiered storage: the owner talks to the bucket -------------------------------------------
+  /// Closed segments that end at or below the result may be uploaded: they are committed, and lie
+  /// below the stable end. Returns 0 while the replica changes its log.
+  [[nodiscard]] batch_number upload_limit() const noexcept;
+  /// Returns how far this replica should offload. Unless `ignore_replicas`, a leader keeps the
+  /// segments that a follower which answers still lacks.
+  [[nodiscard]] batch_number offload_limit(bool ignore_replicas) const noexcept;
+  /// Begins to add the rows to the remote part, and trims their segments when that is durable. The
+  /// owner has seen each object itself. The rows are those of consecutive segments from
+  /// log::border() on; earlier ones are ignored. The owner is woken when the border has moved, or
+  /// the write has failed. The errors are throttled and log_opening, after which the owner retries;
+  /// unsupported below format level 5; and those of log::begin_offload().
+  result<> offload(moment at, std::vector<storage::remote_row> rows);
 
   // -- what is known ---------------------------------------------------------------------------
   [[nodiscard]] const raft& core() const noexcept { return *core_; }
@@ -240,7 +256,7 @@ class replica final : private runtime::blocking_job {
     message what;
     std::vector<std::byte> beside;
   };
-  enum class deed : std::uint8_t { none, reopen, start_over, trim, compact };
+  enum class deed : std::uint8_t { none, reopen, start_over, trim, compact, remote };
 
   // replica.cpp: one thing after the other
   void go_on();
@@ -311,7 +327,11 @@ class replica final : private runtime::blocking_job {
   [[nodiscard]] bool begin_upkeep_job();
   result<> run_compacted_job();
   void finish_compacted_job();
-  void note_upkeep_result();
+  void note_upkeep_result(bool of_remote_part);
+
+  // replica_offload.cpp has the jobs that change the remote part.
+  void submit_remote_job(storage::remote_job job);
+  void finish_remote_job();
   // blocking_job
   void run() override;
   void finish() override;

@@ -4,6 +4,7 @@
 
 #include "cluster/replica/replica.hpp"
 #include "cluster/replica/replica_compaction.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "storage/recovery/producer_recovery.hpp"
 
@@ -98,7 +99,7 @@ bool replica::usable_rebase(const rebase& body) {
                          : storage::decode_log_start(beside.first(storage::log_start_bytes));
   auto known = beside.subspan(std::min(beside.size(), storage::log_start_bytes));
   bool good = start && start->log == policy_.log && start->next_number == body.start &&
-              start->last_term == body.base_term;
+              start->last_term == body.base_term && !(start->compacted && start->remote);
   auto list = good ? snapshot_copy::list_of_rebase(*start, known) : fail(errc::bad_format);
   good = good && list;
   if (good && !known.empty()) {
@@ -111,7 +112,7 @@ bool replica::usable_rebase(const rebase& body) {
   }
   new_start_ = *start;
   new_producers_.assign(known.begin(), known.end());
-  if (!start->compacted)
+  if (!start->compacted && !start->remote)
     return true;
   // The leader repeats a rebase that the follower can neither pass on nor hold.
   const auto in_term = incoming_.what.in_term;
@@ -119,6 +120,8 @@ bool replica::usable_rebase(const rebase& body) {
     return in_term < core_->current_term();
   if (!core_->needs_start(body))
     return true;
+  if (start->remote && runtime::level_of(shared_.environment->formats) < runtime::remote_level)
+    return false; // This node has not heard of the finished upgrade yet.
   // A job of the log could delete an own file that the leader's list names too.
   if (told_fit_ && core_->leader() == incoming_.what.from && job_ == deed::none &&
       !log_->has_compacted_job({}))

@@ -139,7 +139,8 @@ void replica::update_compaction_view() {
   } else {
     state.leader.reset();
   }
-  now.limit = safe_limit(core_->log(), *log_, who_.unshared, state.told.limit);
+  if (log_->remote() == nullptr) // A log has only one kind of front part at a time.
+    now.limit = safe_limit(core_->log(), *log_, who_.unshared, state.told.limit);
   if (const auto* list = log_->compacted(); list != nullptr)
     now.horizon = std::min(std::max(state.told.horizon, list->horizon), list->clean_end);
   if (std::exchange(state.view, now) != now) {

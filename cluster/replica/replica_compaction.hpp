@@ -1,4 +1,4 @@
-// A replica keeps this state only if its log is compacted, has a compacted part, or copies one. All
+// A replica keeps this state only if its log is compacted, has a front part, or copies one. All
 // other logs pay for one pointer. Only the source files of `replica` include the header.
 #pragma once
 
@@ -10,6 +10,7 @@
 #include "cluster/replica/compaction_leader.hpp"
 #include "cluster/replica/snapshot_copy.hpp"
 #include "storage/log/compacted_job.hpp"
+#include "storage/remote/remote_job.hpp"
 
 namespace lance::cluster {
 
@@ -22,15 +23,16 @@ struct compaction_view {
   friend bool operator==(const compaction_view&, const compaction_view&) = default;
 };
 
-/// The replica changes its compacted part by one job after the other.
+/// The replica changes its front part by one job after the other.
 struct compacted_upkeep {
   storage::compacted_job job;
+  std::unique_ptr<storage::remote_job> remote;     ///< The job is under way.
   std::vector<std::string> removed_early;          ///< Only a planted bug names segments here.
   std::vector<storage::compacted_facts> discarded; ///< No list has ever named these files.
   batch_number retention_start;
   bool retention_due = false; ///< Segments may follow the files that retention has removed.
   bool discarding = false;    ///< The job deletes discarded files, and is not one of the log's.
-  bool trimming = false;      ///< The running trim removes segments that were compacted.
+  bool trimming = false;      ///< The running trim removes segments below the border.
   bool switching = false;     ///< The jobs of an accepted switch are not finished.
   std::optional<result<>> outcome;
   std::uint64_t retry_at_ns = 0; ///< The value is 0 unless a job has failed.

@@ -21,7 +21,7 @@ using storage::log_state;
 
 void replica::trim(moment at, batch_number end) {
   at_ = at;
-  if (compaction_) { // The jobs of the compacted part go first.
+  if (compaction_) { // The jobs of the front part go first.
     compaction_->upkeep.retention_start = end;
     compaction_->upkeep.retention_due = true;
     return go_on();
@@ -170,6 +170,8 @@ void replica::run() {
     job_result_ = run_reopen();
   } else if (job_ == deed::compact) {
     job_result_ = run_compacted_job();
+  } else if (job_ == deed::remote) {
+    job_result_ = compaction_->upkeep.remote->run(door);
   } else {
     auto opened = open_replica(*shared_.environment, policy_, who_);
     job_result_ = opened ? result<>{} : tl::unexpected(opened.error());
@@ -191,8 +193,8 @@ result<> replica::run_reopen() {
     const auto& begin = *out_.begin_at;
     if (shared_.environment->extents != nullptr)
       shared_.environment->extents->forget(policy_.log); // it may have had more, and lost it
-    if (new_start_.compacted)
-      done = compaction_->copy.prepare_new_start(directory);
+    if (new_start_.compacted || new_start_.remote)
+      done = compaction_->copy.prepare_new_start(directory, new_start_);
     if (done)
       done = begin_replica_at(
           door, directory,
@@ -253,10 +255,10 @@ void replica::tell_dropped() {
                   {"start", log_ ? log_->start_offset().value : 0}});
 }
 
-// Segments that were compacted do not count as deleted by retention.
+// Segments that were compacted or offloaded do not count as deleted by retention.
 void replica::finish_trim() {
   if (compaction_ && std::exchange(compaction_->upkeep.trimming, false))
-    note_upkeep_result();
+    note_upkeep_result(log_ && log_->remote() != nullptr);
   else
     tell_dropped();
   if (log_)
@@ -273,6 +275,8 @@ void replica::finish_job() {
       finish_trim();
     if (was == deed::compact)
       finish_compacted_job();
+    if (was == deed::remote)
+      finish_remote_job();
     if (was == deed::reopen && !job_result_ && !ending_)
       start_over("the log could not be reopened");
     if (was == deed::reopen && job_log_ && ending_)

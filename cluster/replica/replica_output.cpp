@@ -242,7 +242,6 @@ void replica::send_rebase(const message& what) {
   // A front part may be about to change, or the log does not start at its border yet.
   if (log_->front() != nullptr && (job_ != deed::none || log_->border() != body.start))
     return;
-  const bool compacted = log_->compacted() != nullptr;
   const auto list = snapshot_copy::list_for_rebase(*log_);
   if (!list)
     return;
@@ -253,7 +252,8 @@ void replica::send_rebase(const message& what) {
                                                         body.base_term,
                                                         {},
                                                         0,
-                                                        compacted});
+                                                        log_->compacted() != nullptr,
+                                                        log_->remote() != nullptr});
   const auto known = storage::encode_producers(
       policy_.log, body.start, first_producers_.before(body.start),
       runtime::level_of(shared_.environment->formats), known_producers_bytes_max - list->size());

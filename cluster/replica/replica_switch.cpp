@@ -62,7 +62,7 @@ void replica::submit_compacted_job() {
     owner_.wake(*this);
 }
 
-// Begins the next job that the compacted part needs. A switch has ended when none is left.
+// Begins the next job that the front part needs. A switch has ended when none is left.
 void replica::keep_up_compacted() {
   auto& upkeep = compaction_->upkeep;
   if (at_.now_ns >= upkeep.retry_at_ns)
@@ -91,6 +91,10 @@ bool replica::begin_upkeep_job() {
       owner_.wake(*this);
       return true;
     }
+  }
+  if (log_->has_remote_job(upkeep.retention_start)) {
+    submit_remote_job(log_->take_remote_job(upkeep.retention_start));
+    return true;
   }
   if (log_->has_compacted_job(upkeep.retention_start)) {
     upkeep.job = log_->take_compacted_job(upkeep.retention_start);
@@ -122,18 +126,21 @@ void replica::finish_compacted_job() {
   if (!std::exchange(state.upkeep.discarding, false))
     log_->finish_compacted_job(job);
   state.due_ns = state.aging_ns = 0;
-  note_upkeep_result();
+  note_upkeep_result(false);
 }
 
 // A pass ends at a failed trim too, because it would otherwise need the space of the whole log.
-void replica::note_upkeep_result() {
+void replica::note_upkeep_result(bool of_remote_part) {
   if (job_result_)
     return;
   auto& upkeep = compaction_->upkeep;
-  runtime::log(runtime::log_level::error, "compacted_part_not_changed",
-               {{"log", policy_.log.value},
-                {"directory", policy_.directory},
-                {"error", describe_error(job_result_.error())}});
+  const auto why = describe_error(job_result_.error());
+  if (of_remote_part)
+    runtime::log(runtime::log_level::error, "remote_part_not_changed",
+                 {{"log", policy_.log.value}, {"directory", policy_.directory}, {"error", why}});
+  else
+    runtime::log(runtime::log_level::error, "compacted_part_not_changed",
+                 {{"log", policy_.log.value}, {"directory", policy_.directory}, {"error", why}});
   upkeep.retry_at_ns = at_.now_ns + 5 * shared_.chosen.election_ns;
   if (std::exchange(upkeep.switching, false))
     upkeep.outcome = job_result_;

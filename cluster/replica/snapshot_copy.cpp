@@ -137,16 +137,23 @@ std::optional<held_rebase> snapshot_copy::request_pieces(bool fit, std::uint64_t
   if (!receiver_->complete())
     return std::nullopt;
   // The times of the marks are those of the leader's clock. The clean end is new on this node.
-  auto& list = new_list_.emplace(held.list);
-  list.marks = {{list.clean_end, who_.log()->now()}};
+  if (held.start.compacted)
+    new_list_.emplace(held.list).marks = {{held.list.clean_end, who_.log()->now()}};
   held_rebase copied{held.what, held.start, held.producers, {}};
   receiver_->cancel(now_ns);
   return copied;
 }
 
-result<> snapshot_copy::prepare_new_start(const std::string& directory) {
-  return storage::write_compacted_list(*shared_.environment->door, directory, *new_list_,
-                                       storage::next_compacted_list_name);
+result<> snapshot_copy::prepare_new_start(const std::string& directory,
+                                          const storage::log_start& start) {
+  auto& files = *shared_.environment->door;
+  if (start.compacted)
+    return storage::write_compacted_list(files, directory, *new_list_,
+                                         storage::next_compacted_list_name);
+  const auto renamed =
+      files.rename(storage::remote_list_path(directory, storage::copied_remote_list_name),
+                   storage::remote_list_path(directory, storage::next_remote_list_name));
+  return renamed ? files.sync_directory(storage::remote_directory(directory)) : renamed;
 }
 
 } // namespace lance::cluster

@@ -58,7 +58,8 @@ class snapshot_copy {
   [[nodiscard]] std::optional<held_rebase> request_pieces(bool fit, std::uint64_t now_ns);
   /// Leaves the copied list where the new start of the log installs it. Blocks, and runs on the
   /// helper thread after close().
-  [[nodiscard]] result<> prepare_new_start(const std::string& directory);
+  [[nodiscard]] result<> prepare_new_start(const std::string& directory,
+                                           const storage::log_start& start);
   /// The log has been opened again, so the copied list is no longer needed.
   void forget_list() noexcept { new_list_.reset(); }
 

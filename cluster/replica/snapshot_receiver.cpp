@@ -45,6 +45,9 @@ void snapshot_receiver::begin(held_rebase wanted, const storage::compacted_list*
     (lacked.erase(name_of(each)) > 0 ? finished_ : unwanted).push_back(each);
 
   missing_.clear();
+  rows_.reset();
+  if (held_.start.remote)
+    rows_.emplace(*environment_.door, directory_, held_.start);
   std::uint64_t bytes = 0;
   for (const auto& each : held_.list.files)
     if (lacked.contains(name_of(each))) {
@@ -64,14 +67,17 @@ void snapshot_receiver::begin(held_rebase wanted, const storage::compacted_list*
 
 void snapshot_receiver::receive(const piece_reply& piece, std::vector<std::byte> bytes,
                                 std::uint64_t now_ns) {
-  if (!active_ || pending_ || missing_.empty() || piece.file != missing_.back().id ||
-      piece.position != (file_ ? file_->position() : 0))
+  const auto asked = active_ && !pending_ ? next_request() : std::nullopt;
+  if (!asked || piece.file != asked->file || piece.position != asked->position ||
+      piece.rows != asked->rows)
     return;
-  if (bytes.empty()) // The leader has replaced the file, and its next rebase brings the new list.
+  if (bytes.empty()) // The leader's front part has changed, and its next rebase describes that.
     return cancel(now_ns);
   if (std::exchange(requests_, 0) == 1 && timeouts_ > 0)
     --timeouts_;
   due_ns_ = 0;
+  if (rows_)
+    return start([this, bytes = std::move(bytes)] { return rows_->append(bytes); });
   if (!file_)
     file_.emplace(*environment_.door, directory_, held_.what.log, missing_.back());
   start([this, bytes = std::move(bytes)] { return file_->append(bytes); });
@@ -91,11 +97,19 @@ std::optional<piece_request> snapshot_receiver::step(std::uint64_t now_ns) {
   }
   if (!active_)
     clean_up(now_ns);
-  if (!active_ || missing_.empty() || now_ns < due_ns_)
+  if (!active_ || !next_request() || now_ns < due_ns_)
     return std::nullopt;
   if (++requests_ > 1)
     timeouts_ = std::min(timeouts_ + 1, request_doublings_max);
   due_ns_ = now_ns + (election_ns_ << timeouts_);
+  return next_request();
+}
+
+std::optional<piece_request> snapshot_receiver::next_request() const noexcept {
+  if (rows_ && !rows_->complete())
+    return piece_request{held_.start.next_number.value, rows_->position(), false, true};
+  if (missing_.empty())
+    return std::nullopt;
   return piece_request{missing_.back().id, file_ ? file_->position() : 0};
 }
 
@@ -110,7 +124,8 @@ bool snapshot_receiver::ignores(term in_term, std::uint64_t now_ns) const noexce
 }
 
 std::uint64_t snapshot_receiver::due_ns() const noexcept {
-  const bool waits = !pending_ && (active_ ? !missing_.empty() : file_ || !finished_.empty());
+  const bool waits =
+      !pending_ && (active_ ? next_request().has_value() : file_ || rows_ || !finished_.empty());
   return waits ? due_ns_ : std::numeric_limits<std::uint64_t>::max();
 }
 
@@ -126,6 +141,8 @@ result<> snapshot_receiver::prepare(const file_list& unwanted, std::uint64_t byt
   auto done = remove(unwanted);
   if (done)
     done = storage::make_log_directory(files, directory_);
+  if (rows_)
+    return done;
   if (done)
     done = files.make_directories(storage::compacted_directory(directory_));
   if (done) // An earlier process may have made the directory without syncing its name.
@@ -161,7 +178,7 @@ std::optional<piece_request> snapshot_receiver::give_up(const error& why, std::u
   cancel(paused_until_ns_);
   if (storage::no_space(why))
     due_ns_ = now_ns;
-  if (why.code != errc::corrupt)
+  if (why.code != errc::corrupt || rows_)
     return std::nullopt;
   return piece_request{missing_.back().id, 0, true};
 }
@@ -173,7 +190,14 @@ void snapshot_receiver::clean_up(std::uint64_t now_ns) {
     finished_.push_back(missing_.back());
   file_.reset();
   missing_.clear();
-  start([this, unused = std::exchange(finished_, {})] { return remove(unused); });
+  const bool has_rows = rows_.has_value();
+  rows_.reset();
+  start([this, unused = std::exchange(finished_, {}), has_rows] {
+    if (has_rows)
+      (void)environment_.door->remove(
+          storage::remote_list_path(directory_, storage::copied_remote_list_name));
+    return remove(unused);
+  });
 }
 
 } // namespace lance::cluster

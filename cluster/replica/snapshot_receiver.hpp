@@ -1,6 +1,7 @@
-// A follower copies the compacted part of its leader, the snapshot, before it accepts a rebase. The
-// receiver holds the rebase meanwhile, and asks for the files one piece at a time. The files lie
-// beside the follower's own, and no list names them, so a crash leaves the old log as it was.
+// A follower copies the front part of its leader, the snapshot, before it accepts a rebase. The
+// receiver holds the rebase meanwhile, and asks for the compacted files, or for the rows of a
+// remote part, one piece at a time. The copies lie beside the follower's own files, and do not
+// count yet, so a crash leaves the old log as it was.
 //
 // A replica owns the receiver, on its thread. The helper thread writes. The owner calls step()
 // after each wake and when due_ns() comes, and destroys the receiver only while it is not busy().
@@ -12,6 +13,7 @@
 
 #include "cluster/raft/raft_message.hpp"
 #include "cluster/replica/snapshot_file.hpp"
+#include "cluster/replica/snapshot_rows.hpp"
 #include "storage/disk/cold_job.hpp"
 #include "storage/format/log_start.hpp"
 #include "storage/segments/log_policy.hpp"
@@ -45,7 +47,7 @@ class snapshot_receiver {
   [[nodiscard]] const held_rebase& held() const noexcept { return held_; }
   [[nodiscard]] bool active() const noexcept { return active_; }
   /// Returns whether all files are durable, so that the rebase may go to the Raft core.
-  [[nodiscard]] bool complete() const noexcept { return active_ && !pending_ && missing_.empty(); }
+  [[nodiscard]] bool complete() const noexcept { return active_ && !pending_ && !next_request(); }
   /// Returns whether a copy is under way or pauses after a failure. The follower then ignores the
   /// probes of that leader, because each refusal would bring another rebase.
   [[nodiscard]] bool ignores(term in_term, std::uint64_t now_ns) const noexcept;
@@ -55,6 +57,8 @@ class snapshot_receiver {
  private:
   using file_list = std::vector<storage::compacted_facts>;
 
+  /// Returns the request for the next piece, or nothing if none is missing. No job is pending.
+  [[nodiscard]] std::optional<piece_request> next_request() const noexcept;
   void start(std::function<result<>()> work);
   result<> prepare(const file_list& unwanted, std::uint64_t bytes);
   result<> remove(const file_list& files);
@@ -71,6 +75,7 @@ class snapshot_receiver {
   file_list missing_; // The last file is copied next.
   file_list finished_;
   std::optional<snapshot_file> file_; // The copy of missing_.back() is unfinished.
+  std::optional<snapshot_rows> rows_; // The held rebase has a remote part.
 
   storage::cold_job job_;
   bool pending_ = false; // A job runs, or step() has not taken its outcome.

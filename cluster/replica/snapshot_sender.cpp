@@ -6,6 +6,7 @@
 
 #include "runtime/log.hpp"
 #include "storage/compaction/compacted_list.hpp"
+#include "storage/log/remote_part.hpp"
 
 namespace lance::cluster {
 
@@ -48,7 +49,10 @@ std::optional<snapshot_sender::piece> snapshot_sender::step(const permit_source&
                  {{"log", log_.id().value},
                   {"directory", log_.directory()},
                   {"error", describe_error(outcome_.error())}});
-    doubt(done->reply.file); // The follower repeats its request after a timeout.
+    if (!done->reply.rows) // The follower repeats its request after a timeout.
+      doubt(done->reply.file);
+    else if (outcome_.error().code == errc::corrupt && log_.remote() != nullptr)
+      log_.remote()->note_corrupted_list();
   }
   for (auto& each : copies_) {
     if (each.now != stage::requested)
@@ -57,21 +61,30 @@ std::optional<snapshot_sender::piece> snapshot_sender::step(const permit_source&
     each.now = permit ? stage::sent : stage::deferred;
     if (!permit)
       continue;
-    piece next{each.node, {each.request.file, each.request.position}, {}};
-    const auto* facts = listed_file(log_, each.request.file);
-    if (facts == nullptr || each.request.position >= facts->stored.file_bytes)
+    piece next{each.node, {each.request.file, each.request.position, each.request.rows}, {}};
+    auto work = work_for(next);
+    if (!work)
       return next;
-    next.bytes.resize(
-        std::min(chosen_.append_bytes, facts->stored.file_bytes - each.request.position));
     read_ = std::move(next);
     permit_ = std::move(*permit);
-    job_.start(
-        environment_.helper,
-        [this, path = storage::compacted_path(log_.directory(), *facts)] { outcome_ = read(path); },
-        wake_);
+    job_.start(environment_.helper, std::move(work), wake_);
     break;
   }
   return std::nullopt;
+}
+
+// Returns the job that reads the piece into `read_`, or none if the log no longer has the piece.
+std::function<void()> snapshot_sender::work_for(piece& next) {
+  if (next.reply.rows && log_.remote() != nullptr)
+    return [this, directory = log_.directory(), log = log_.id()] {
+      outcome_ = read_rows(directory, log);
+    };
+  const auto* facts = next.reply.rows ? nullptr : listed_file(log_, next.reply.file);
+  if (facts == nullptr || next.reply.position >= facts->stored.file_bytes)
+    return {};
+  next.bytes.resize(std::min(chosen_.append_bytes, facts->stored.file_bytes - next.reply.position));
+  return
+      [this, path = storage::compacted_path(log_.directory(), *facts)] { outcome_ = read(path); };
 }
 
 void snapshot_sender::release(const std::vector<follower_view>& followers, batch_number end,
@@ -105,6 +118,16 @@ result<> snapshot_sender::read(const std::string& path) {
   if (!got)
     return tl::unexpected(got.error());
   return *got == read_->bytes.size() ? result<>{} : fail(errc::corrupt);
+}
+
+result<> snapshot_sender::read_rows(const std::string& directory, log_id log) {
+  auto bytes = storage::read_sent_rows(*environment_.door, directory, log,
+                                       batch_number{read_->reply.position},
+                                       batch_number{read_->reply.file}, chosen_.append_bytes);
+  if (!bytes)
+    return tl::unexpected(bytes.error());
+  read_->bytes = std::move(*bytes);
+  return {};
 }
 
 // The scrubber decides whether the file is corrupted, and a damaged leader then hands over.

@@ -1,5 +1,6 @@
-// The leader reads the pieces of its compacted files for the followers that copy them, one piece at
-// a time. The sender also knows which followers copy, because a switch would replace their files.
+// The leader reads the pieces of its compacted files, or of its remote list, for the followers that
+// copy them, one piece at a time. The sender also knows which followers copy, because a switch
+// would replace their files.
 //
 // A replica owns the sender, on its thread. The helper thread reads. The owner destroys the sender
 // only while it is not busy().
@@ -53,7 +54,9 @@ class snapshot_sender {
     stage now = stage::requested;
   };
 
+  [[nodiscard]] std::function<void()> work_for(piece& next);
   result<> read(const std::string& path);
+  result<> read_rows(const std::string& directory, log_id log);
   void doubt(std::uint64_t file);
 
   const storage::log_environment& environment_;

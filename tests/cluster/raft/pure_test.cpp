@@ -45,7 +45,8 @@ const std::set<std::string> on_disk{"open_replica",       "replica",           "
                                     "replica_jobs",       "replica_feed",      "cluster_notes",
                                     "replica_compaction", "snapshot_copy",     "replica_switch",
                                     "snapshot_file",      "snapshot_receiver", "snapshot_sender",
-                                    "compaction_leader",  "replica_checks",    "mirror_frames"};
+                                    "compaction_leader",  "replica_checks",    "mirror_frames",
+                                    "replica_offload",    "snapshot_rows"};
 
 } // namespace
 
