@@ -6,6 +6,7 @@
 
 #include "runtime/check.hpp"
 #include "storage/compaction/compacted_list.hpp"
+#include "storage/log/remote_part.hpp"
 #include "wire/byte_layout.hpp"
 
 namespace lance::actors {
@@ -28,6 +29,10 @@ wire::isolation effective_isolation(const read_request& request) noexcept {
 // Returns whether a lookup has failed because compaction has removed all batches behind its place.
 bool is_final_gap(const error& why, const storage::log& log) noexcept {
   return why.code == errc::offset_out_of_range && log.compacted() != nullptr;
+}
+
+bool is_remote(byte_offset offset, const storage::log& log) noexcept {
+  return log.remote() != nullptr && offset < log.remote()->border().offset;
 }
 
 } // namespace
@@ -159,8 +164,8 @@ void fetcher::begin_filling() {
   read_on();
 }
 
-// Retention or compaction has removed the segment during the read. The reply has what was read, or
-// the fetch is planned again within the buffers that it holds.
+// Retention, compaction or an offload has removed the segment during the read. The reply has what
+// was read, or the fetch is planned again within the buffers that it holds.
 void fetcher::go_on_after_retention() {
   if (request_->part || fetch().record)
     return end(false, errc::throttled); // the client asks for it again, with all others
@@ -298,7 +303,10 @@ void fetcher::look_up_newest_record() {
   const auto first_readable = visible_.readable_from(*log_, byte_offset{});
   if (first_readable >= visible_.end)
     return end(true);
-  const auto oldest = log_->find_offset(first_readable);
+  // A remote part passes over deleted records itself, and its first batch would need a load.
+  const auto oldest = is_remote(first_readable, *log_)
+                          ? storage::located_batch{log_->first_number(), {}}
+                          : log_->find_offset(first_readable);
   if (oldest ? oldest->number >= visible_.next : is_final_gap(oldest.error(), *log_))
     return end(true);
   if (!oldest)
@@ -319,12 +327,19 @@ result<fetcher::plan> fetcher::plan_bytes() {
     reply_->catching_up = true;
     return plan{};
   }
-  const auto begin = visible_.readable_from(*log_, wanted.start);
+  auto begin = visible_.readable_from(*log_, wanted.start);
   if (log_->compacted() != nullptr && begin < log_->compacted()->border.offset &&
       wanted.max_bytes > 0)
     return refuse_gaps();
   const auto most = std::min<std::uint64_t>(wanted.max_bytes, most_);
-  const auto end = std::min({visible, log_->readable_to(begin), byte_offset{begin.value + most}});
+  if (most > 0 && begin < visible && is_remote(begin, *log_)) {
+    const auto found = log_->find_offset(begin);
+    if (const auto held = found ? hold_piece(*found) : tl::unexpected{found.error()}; !held)
+      return tl::unexpected{held.error()};
+    begin = std::max(begin, found->entry.offset);
+  }
+  const auto last = piece != nullptr ? piece->facts().end_offset : log_->readable_to(begin);
+  const auto end = std::min({visible, last, byte_offset{begin.value + most}});
   // Nothing at all asked for: the offset is repeated, also below the log's start.
   reply_->next = most == 0 ? wanted.start : end;
   return plan{begin, std::max(begin, end), 0};
@@ -346,12 +361,14 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
   auto found = log_->find_offset(from);
   if (!found)
     return tl::unexpected{found.error()};
+  if (const auto held = hold_piece(*found); !held)
+    return tl::unexpected{held.error()};
   std::uint64_t bytes = 0;
   const auto begin = found->entry.offset;
   auto end = begin;
   reply_->start_record = std::max(found->entry.first_record, visible_.first);
   const auto in_term = reply_->records.in_term = found->entry.in_term;
-  std::shared_ptr<storage::segment> in;
+  auto in = piece != nullptr ? storage::pinned_piece::as_segment(piece) : nullptr;
   while (entries_.size() < batches_max) {
     const auto& entry = found->entry;
     if (entry.in_term != in_term && wanted.formats) // a reply tells one term
@@ -386,10 +403,24 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
   return plan{begin, end, static_cast<std::uint32_t>(entries_.size() * wire::batch_entry_bytes)};
 }
 
+// A reply that begins in the remote part comes from one piece, which the fetcher pins until it
+// ends.
+result<> fetcher::hold_piece(const storage::located_batch& first) {
+  if (log_->remote() == nullptr || first.number >= log_->border())
+    return {};
+  auto opened = log_->remote()->open_piece(first);
+  if (!opened)
+    return tl::unexpected{opened.error()};
+  piece = std::move(*opened);
+  return {};
+}
+
 result<storage::located_batch> fetcher::next_batch(batch_number previous,
                                                    std::shared_ptr<storage::segment>& in) {
   const batch_number number{previous.value + 1};
   if (in == nullptr || number >= in->facts().end_number()) {
+    if (piece != nullptr)
+      return fail(errc::offset_out_of_range);
     in.reset(); // The log may have to close this segment to open the next one.
     auto opened = log_->segment_of(number);
     if (!opened)
@@ -488,7 +519,7 @@ void fetcher::read_on() {
 void fetcher::finished(result<storage::read_outcome> outcome) {
   const bool gone =
       outcome ? outcome->start > at_ : outcome.error().code == errc::offset_out_of_range;
-  if (gone && !compacted && at_ < log_->start_offset())
+  if (gone && !compacted && !piece && at_ < log_->start_offset())
     return go_on_after_retention();
   if (!outcome && outcome.error().code == errc::corrupt)
     return end_before_damage();

@@ -75,6 +75,7 @@ class fetcher final : public storage::read_operation {
     request_.reset();
     log_ = nullptr;
     compacted.reset();
+    piece.reset();
   }
 
  private:
@@ -102,6 +103,7 @@ class fetcher final : public storage::read_operation {
   result<plan> plan_bytes();
   result<plan> plan_batches();
   result<plan> plan_segments(byte_offset from);
+  result<> hold_piece(const storage::located_batch& first);
   /// `in` keeps the segment between the calls of one plan.
   [[nodiscard]] result<storage::located_batch> next_batch(batch_number previous,
                                                           std::shared_ptr<storage::segment>& in);

@@ -403,7 +403,8 @@ void log_readers::fetched(fetcher& by) {
   }
   if (by.log()->damage().has_news())
     shard_.damage->damage_changed(*by.log());
-  if (by.begin_offset() < by.end_offset() && !by.compacted && log->is<shard_log::serving>()) {
+  if (by.begin_offset() < by.end_offset() && !by.compacted && !by.piece &&
+      log->is<shard_log::serving>()) {
     const auto& from = by.request().from;
     const auto* const fetch = of_many ? watches_.find({from.network, from.ticket}) : nullptr;
     if (fetch != nullptr && has_many_backlogs(*fetch))

@@ -13,6 +13,7 @@
 #include "actors/shard/raft_counters.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/log.hpp"
+#include "storage/log/remote_part.hpp"
 
 namespace lance::actors {
 
@@ -99,6 +100,8 @@ void log_replica::settle() {
   visible_.begin = seen.begin;
   visible_.first = seen.first;
   find_begin(files);
+  if (auto* remote = files.remote())
+    remote->hide_before(visible_.first);
   find_stable_end(files);
   // The replica finds damage in its front part when it copies or changes that.
   if (files.front() != nullptr && files.damage().has_news())
@@ -141,7 +144,8 @@ void log_replica::apply_losses() {
   replica_->set_losses(count ? losses : cluster::group_losses{});
 }
 
-// Where the index cannot be read, readers of records still see none that are deleted.
+// Where the index cannot be read, readers of records still see none that are deleted. In a remote
+// part the beginning may be only that of the segment, and the part passes over the deleted batches.
 void log_replica::find_begin(storage::log& files) {
   const auto deleted = files.producers().deleted().newest_below(visible_.next);
   if (!deleted || deleted->before <= visible_.first)
@@ -152,6 +156,9 @@ void log_replica::find_begin(storage::log& files) {
     visible_.begin = visible_.end;
   else if (const auto at = files.find_record(there); at)
     visible_.begin = at->entry.offset;
+  else if (auto* remote = files.remote(); remote != nullptr)
+    if (const auto row = remote->row_with(there))
+      visible_.begin = std::max(visible_.begin, row->facts.first_offset);
 }
 
 // The stable end moves only with the log's first record or its end, and both wake the readers.

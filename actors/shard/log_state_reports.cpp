@@ -157,11 +157,14 @@ void report_missing(shard_context& shard, const storage::log& files) {
          {"next_record", each.to.record.value},
          {"offset", each.from.offset.value},
          {"next_offset", each.to.offset.value},
-         {"remedy", is_group_log(files.id())
-                        ? cluster::internal_log_remedy(groups_name)
-                        : "another program has deleted files of this partition: stop the node, "
-                          "put them back and start it; without them consumers continue at "
-                          "next_offset"}});
+         {"remedy",
+          is_group_log(files.id()) ? cluster::internal_log_remedy(groups_name)
+          : files.remote() != nullptr && each.to.number <= files.border()
+              ? "the partition's remote part has no segments for these records, and consumers "
+                "continue at next_offset; the report ends when the partition begins behind them"
+              : "another program has deleted files of this partition: stop the node, "
+                "put them back and start it; without them consumers continue at "
+                "next_offset"}});
   if (!files.recovered().missing.empty())
     count_missing(shard);
 }

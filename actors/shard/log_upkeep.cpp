@@ -27,14 +27,13 @@ constexpr std::uint64_t recover_after_ns = 5 * s_in_ns;
 // Returns how many of the first `count` segments have no record that a named group still needs.
 std::size_t committed_segments(const storage::log& files, std::size_t count,
                                const kept_position& position) {
-  const auto is_committed = [&](const storage::segment_facts& facts) {
-    return (facts.end_offset == facts.first_offset && facts.end_record == facts.first_record) ||
+  if (count == 0)
+    return 0;
+  const auto first = files.retained_at(0);
+  return files.retained_prefix(count, [&](const storage::segment_facts& facts) {
+    return (facts.end_offset == first.first_offset && facts.end_record == first.first_record) ||
            position.passes(facts.end_offset, facts.end_record);
-  };
-  std::size_t passed = 0;
-  while (passed < count && is_committed(files.retained_at(passed)))
-    ++passed;
-  return passed;
+  });
 }
 
 } // namespace
@@ -123,10 +122,7 @@ std::size_t log_upkeep::wait_for_groups(shard_log& log, std::size_t expired) {
   else if (shard_.disk_low || holds.has_low_disk(log.config.group.wanted, now_ns))
     disk = storage::disk_level::warn;
   const auto drop = committed + segments_given_up(expired - committed, disk);
-  std::uint64_t held_bytes = 0;
-  for (auto at = drop; at < expired; ++at)
-    held_bytes += files.retained_at(at).file_bytes;
-  holds.note_held(hold, held_bytes, now_ns);
+  holds.note_held(hold, files.retained_bytes(drop, expired), now_ns);
   if (drop == committed)
     return drop;
   holds.note_abandoned(hold.kept->topic_name, position.group, now_ns);
@@ -217,8 +213,8 @@ std::optional<wire::pending_deletion> log_upkeep::pending_deletion(const shard_l
         shard_.options.holds->position_in(*hold->kept, runtime::real_clock{}.steady_ns()));
     if (committed == 0)
       return std::nullopt;
-    const auto& first = files.retained_at(0);
-    const auto& last = files.retained_at(committed - 1);
+    const auto first = files.retained_at(0);
+    const auto last = files.retained_at(committed - 1);
     deleted = {std::min(deleted.records, last.end_record.value - first.first_record.value),
                std::min(deleted.bytes, last.end_offset.value - first.first_offset.value)};
   }
@@ -270,19 +266,16 @@ record_number log_upkeep::delete_segments(shard_log& log, record_number before) 
   const auto committed = log.replica.visible();
   before = std::min(before, committed.records);
   const auto closed = files.retained_count() - (files.has_active() ? 1 : 0);
-  std::size_t drop = 0;
-  const auto may_go = [&](std::size_t at) {
-    return files.retained_at(at).end_record <= before &&
-           files.retained_at(at).end_number() <= committed.next;
+  const auto may_go = [&](const storage::segment_facts& facts) {
+    return facts.end_record <= before && facts.end_number() <= committed.next;
   };
-  while (drop < closed && may_go(drop))
-    ++drop;
-  if (drop == closed && files.has_active() && may_go(drop) &&
+  const auto drop = files.retained_prefix(closed, may_go);
+  if (drop == closed && files.has_active() && may_go(files.retained_at(drop)) &&
       files.retained_at(drop).file_bytes >= ended_bytes_min)
     shard_.send(shard_.routes.ingestion, end_segment{log.id}); // it goes the next time
   if (drop == 0)
     return files.first_record();
-  const auto& last = files.retained_at(drop - 1);
+  const auto last = files.retained_at(drop - 1);
   const auto start = last.end_number();
   const auto first = last.end_record;
   if (drop == files.retained_count())

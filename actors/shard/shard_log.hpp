@@ -67,7 +67,8 @@ struct shard_log {
   /// Returns whether files are still to be deleted. The log's files must be open.
   [[nodiscard]] bool awaits_trim() const noexcept {
     return retention.decided_start > files->start_number() ||
-           (files->compacted() != nullptr && files->has_compacted_job(retention.decided_start));
+           (files->compacted() != nullptr && files->has_compacted_job(retention.decided_start)) ||
+           files->has_remote_job(retention.decided_start);
   }
 
   /// Brings `memory` up to date.
