@@ -67,8 +67,7 @@ bool settle_list(const opening_log& log, const list_summary& summary,
 } // namespace
 
 void report_damaged_remote_part(const log_policy& policy, std::string_view reason) {
-  const auto repair =
-      "lnc segment repair " + runtime::shell_word(remote_directory(policy.directory));
+  const auto folder = runtime::shell_word(remote_directory(policy.directory));
   runtime::log(runtime::log_level::error, "remote_part_damaged",
                {{"log", policy.log.value},
                 {"reason", reason},
@@ -76,8 +75,8 @@ void report_damaged_remote_part(const log_policy& policy, std::string_view reaso
                 {"remedy", policy.replicated
                                ? "none; this replica is rebuilt from the others"
                                : "stop the server, and put the list back; or accept the loss of "
-                                 "its missing rows with: " +
-                                     repair}});
+                                 "its missing rows with: lnc segment repair " +
+                                     folder}});
 }
 
 result<> recover_remote_part(opening_log& log) {

@@ -9,6 +9,7 @@
 
 #include "client/cli/commands/inspect_compacted.hpp"
 #include "client/cli/commands/inspect_files.hpp"
+#include "client/cli/commands/inspect_remote.hpp"
 #include "client/cli/commands/inspect_wal.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/json_text.hpp"
@@ -87,8 +88,12 @@ exit_code verify(context& shared, const std::string& path) {
     return not_found(shared, path);
   const auto door = storage::make_posix_disk({.owner_of_directory = true});
   note_waiting_wal(shared, *door, path);
-  auto paths = log_of_compacted_list(path).empty() ? segments_at(path) : std::vector<std::string>{};
-  const auto of_lists = verify_compacted_lists(shared, *door, path, paths);
+  auto paths = log_of_compacted_list(path).empty() && log_of_remote_list(path).empty()
+                   ? segments_at(path)
+                   : std::vector<std::string>{};
+  auto of_lists = verify_compacted_lists(shared, *door, path, paths);
+  if (const auto of_rows = verify_remote_lists(shared, *door, path); of_rows != exit_code::done)
+    of_lists = of_rows;
   std::optional<examined_segment> before;
   std::size_t damaged = 0;
   std::size_t wrong_indexes = 0;

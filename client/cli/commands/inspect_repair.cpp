@@ -6,6 +6,7 @@
 
 #include "client/cli/commands/inspect_compacted.hpp"
 #include "client/cli/commands/inspect_files.hpp"
+#include "client/cli/commands/inspect_remote.hpp"
 #include "client/cli/commands/inspect_wal.hpp"
 #include "client/cli/output/json_text.hpp"
 #include "runtime/shell_word.hpp"
@@ -13,6 +14,7 @@
 #include "storage/format/layout.hpp"
 #include "storage/integrity/compacted_check.hpp"
 #include "storage/recovery/repair.hpp"
+#include "storage/remote/remote_list.hpp"
 
 namespace lance::client::cli {
 
@@ -126,7 +128,17 @@ exit_code repair_file(context& shared, storage::disk& door, const std::string& p
   return damaged && !done ? exit_code::damaged : exit_code::done;
 }
 
+exit_code repair_remote_part(context& shared, const std::string& log, bool dry_run) {
+  const auto door = storage::make_posix_disk({.owner_of_directory = true});
+  std::unique_ptr<storage::file_lock> held;
+  return lock_data_dir(*door, storage::remote_directory(log), held)
+             ? repair_remote_list(shared, *door, log, dry_run)
+             : broker_runs(shared, log);
+}
+
 exit_code repair(context& shared, const std::string& path, bool dry_run) {
+  if (const auto log = log_of_remote_list(path); !log.empty())
+    return repair_remote_part(shared, log, dry_run);
   const auto log = log_of_compacted_list(path);
   if (log.empty() && !exists(path))
     return not_found(shared, path);
@@ -163,8 +175,8 @@ void add_repair(CLI::App& segment, context& shared) {
   auto options = std::make_shared<repair_options>();
   command
       ->add_option("path", options->path,
-                   "a segment or compacted file; a log's directory 'compacted'; or a data "
-                   "directory, its write-ahead log or a file 'deferred'")
+                   "a segment or compacted file; a log's directory 'compacted' or 'remote'; "
+                   "or a data directory, its write-ahead log or a file 'deferred'")
       ->required();
   command->add_flag("--dry-run", options->dry_run, "show what would be done, but change nothing");
   command->callback([&shared, options] {
