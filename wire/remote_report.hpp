@@ -1,5 +1,6 @@
-// The node report `remote` says how a node stands with its bucket. The query is empty. The body is
-// JSON, and readers ignore unknown members. The functions are pure, for any thread.
+// The node report `remote` says how a node stands with its bucket. With the name of a topic as its
+// query, it has only `partitions`. The body is JSON, and readers ignore unknown members. The
+// functions are pure, for any thread.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
 #include "wire/layout.hpp"
+#include "wire/remote_status.hpp"
 
 namespace lance::wire {
 
@@ -67,11 +69,24 @@ struct remote_segment {
   }
 };
 
+struct remote_partition {
+  std::uint32_t partition = 0;
+  std::uint64_t local_bytes = 0;
+  remote_status remote{};
+  static void layout(auto& self, auto& io) {
+    io("partition", self.partition);
+    io("local_bytes", self.local_bytes);
+    io("remote", self.remote);
+  }
+};
+
 struct remote_report {
   remote_standing standing = remote_standing::no_bucket;
   std::uint64_t standing_ms = 0; ///< The node has had the standing for so long.
-  std::string url{};             ///< This member and the next are keys of [remote].
+  std::string url{};             ///< This member and the next two are keys of [remote].
   std::string endpoint{};
+  std::uint64_t state_s = 0;
+  bool has_tiered_topics = false;
   std::string owner{}; ///< The object `owner` has this uuid of a cluster.
   std::uint64_t history = 0;
   std::optional<std::uint64_t> answer_age_ms{};  ///< A request last succeeded so long ago.
@@ -91,11 +106,14 @@ struct remote_report {
   std::uint64_t kept_folders = 0;
   /// At its present growth, the disk refuses writes in so many seconds.
   std::optional<std::uint64_t> disk_full_secs{};
+  std::vector<remote_partition> partitions{}; ///< The node leads these partitions of the topic.
   static void layout(auto& self, auto& io) {
     io("standing", self.standing);
     io("standing_ms", self.standing_ms);
     io("url", self.url);
     io("endpoint", self.endpoint);
+    io("state_s", self.state_s);
+    io("has_tiered_topics", self.has_tiered_topics);
     io("owner", self.owner);
     io("history", self.history);
     io("answer_age_ms", self.answer_age_ms, {.sparse = true});
@@ -109,6 +127,7 @@ struct remote_report {
     io("unreadable", self.unreadable);
     io("kept_folders", self.kept_folders);
     io("disk_full_secs", self.disk_full_secs, {.sparse = true});
+    io("partitions", self.partitions, {.sparse = true});
   }
 };
 

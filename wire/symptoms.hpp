@@ -13,6 +13,7 @@
 #include "runtime/types.hpp"
 #include "wire/group_causes.hpp"
 #include "wire/layout.hpp"
+#include "wire/remote_report.hpp"
 
 namespace lance::wire {
 
@@ -178,6 +179,7 @@ struct disk_symptoms {
   std::string largest_topic{}; ///< The topic is the largest that the caller may see.
   std::uint64_t largest_bytes = 0;
   std::uint32_t largest_partitions = 0; ///< The node has so many partitions of the topic.
+  bool largest_is_tiered = false;
   static void layout(auto& self, auto& io) {
     io("total_bytes", self.total_bytes);
     io("free_bytes", self.free_bytes);
@@ -187,6 +189,7 @@ struct disk_symptoms {
     io("largest_topic", self.largest_topic, {.sparse = true});
     io("largest_bytes", self.largest_bytes, {.sparse = true});
     io("largest_partitions", self.largest_partitions, {.sparse = true});
+    io("largest_is_tiered", self.largest_is_tiered, {.sparse = true});
   }
 };
 
@@ -244,6 +247,8 @@ struct node_symptoms {
   bool keeps_groups = false;
   std::vector<warning> warnings{};
   std::uint32_t omitted_warnings = 0;
+  /// The report is absent if the node has no bucket and no topic is tiered.
+  std::optional<remote_report> remote{};
   static void layout(auto& self, auto& io) {
     io("version", self.version);
     io("groups", self.groups);
@@ -255,6 +260,7 @@ struct node_symptoms {
     io("keeps_groups", self.keeps_groups, {.sparse = true});
     io("warnings", self.warnings, {.sparse = true});
     io("omitted_warnings", self.omitted_warnings, {.sparse = true});
+    io("remote", self.remote, {.sparse = true});
   }
 };
 

@@ -119,6 +119,7 @@ struct route {
 [[nodiscard]] std::span<const route> client_routes();
 [[nodiscard]] std::span<const route> topic_routes();
 [[nodiscard]] std::span<const route> mirror_routes();
+[[nodiscard]] std::span<const route> remote_routes();
 [[nodiscard]] std::span<const route> record_routes();
 [[nodiscard]] std::span<const route> change_routes();
 

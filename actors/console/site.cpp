@@ -36,9 +36,9 @@ const asset* find_asset(std::string_view path) {
 }
 
 const route* find_site_route(std::string_view path, bool posts) {
-  for (const auto table :
-       {now_routes(), node_routes(), access_routes(), group_routes(), history_routes(),
-        client_routes(), topic_routes(), mirror_routes(), record_routes(), change_routes()})
+  for (const auto table : {now_routes(), node_routes(), access_routes(), group_routes(),
+                           history_routes(), client_routes(), topic_routes(), mirror_routes(),
+                           remote_routes(), record_routes(), change_routes()})
     for (const auto& each : table)
       if (each.path == path && each.kind != (posts ? route_kind::overview : route_kind::change))
         return &each;

@@ -9,6 +9,7 @@
 #include "actors/console/parameters.hpp"
 #include "actors/console/partition_rates.hpp"
 #include "actors/console/refresh_time.hpp"
+#include "client/admin/remote_reports.hpp"
 #include "client/admin/retention.hpp"
 #include "cluster/health/judge.hpp"
 #include "runtime/clock.hpp"
@@ -63,6 +64,20 @@ json topic_summary(const request& asked, const wire::topic_description& topic,
     row["durability"] = wire::to_text(*policy.durability);
   if (const auto bytes = client::stored_bytes(topic))
     row.update({{"bytes", *bytes}, {"records", client::stored_records(topic)}});
+  return row;
+}
+
+// The sums are left out unless all partitions are known.
+json with_remote_sums(json row, const wire::topic_description& topic) {
+  std::uint64_t local = 0;
+  std::uint64_t remote = 0;
+  for (const auto& each : topic.partitions) {
+    if (!each.remote)
+      return row;
+    local += each.bytes;
+    remote += each.remote->bytes;
+  }
+  row.update({{"local_bytes", local}, {"remote_bytes", remote}});
   return row;
 }
 
@@ -170,6 +185,10 @@ json topic_partition_json(const wire::partition_info& one,
                 {"end_record", one.first_record.value + one.records},
                 {"records", one.records},
                 {"bytes", client::stored_bytes(one)}});
+  if (one.remote)
+    row.update({{"local_first_record", one.remote->local_first.value},
+                {"local_bytes", one.bytes},
+                {"remote_bytes", one.remote->bytes}});
   if (one.leader)
     row["leader"] = one.leader->value;
   if (!one.replicas.empty())
@@ -207,9 +226,13 @@ response get_topic(const request& asked) {
   if (const auto wrong = given.error())
     return *wrong;
   client::admin server{for_topic_details(asked.node)};
-  const auto topic = server.describe_topic(name);
+  auto topic = server.describe_topic(name);
   if (!topic)
     return tl::unexpected{topic.error()};
+  // The leaders are asked only if the describing node lacks a replica, since that costs them more.
+  const auto lacks_part = [](const auto& one) { return !one.remote && one.leader; };
+  if (client::uses_bucket(*topic) && std::ranges::any_of(topic->partitions, lacks_part))
+    client::add_remote_parts(server, *topic); // The page shows a missing size as unknown.
   std::vector<json> all(topic->partitions.size(), json::object());
   const bool rated = add_partition_rates(asked, *topic, all);
   wire::cluster_description places;
@@ -223,7 +246,8 @@ response get_topic(const request& asked) {
        member_column(all, "first_record"), member_column(all, "end_record"),
        member_column(all, "records", outlier_count), member_column(all, "bytes", outlier_bytes),
        member_column(all, "records_per_s", outlier_rate),
-       member_column(all, "bytes_per_s", outlier_byte_rate)});
+       member_column(all, "bytes_per_s", outlier_byte_rate), member_column(all, "local_bytes"),
+       member_column(all, "remote_bytes")});
   if (!order)
     return tl::unexpected{order.error()};
   auto rows = json::array();
@@ -232,7 +256,7 @@ response get_topic(const request& asked) {
   const auto policy = wire::with_limits_of(asked.configured, topic->topic.policy);
   const bool hidden = topic->topic.settings_hidden;
   return json_answer(
-      {{"topic", topic_summary(asked, *topic, topic_rates(asked))},
+      {{"topic", with_remote_sums(topic_summary(asked, *topic, topic_rates(asked)), *topic)},
        {"retention", hidden ? "an ACL hides the settings of this topic from you"
                             : client::retention_text(policy)},
        {"keep_for", hidden ? std::vector<std::string>{} : wire::kept_groups(policy.settings)},

@@ -7,6 +7,7 @@
 
 #include "actors/net/own_node.hpp"
 #include "runtime/memory_shares.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::actors {
 
@@ -132,9 +133,9 @@ void add_group_warnings(wire::node_symptoms& to, const lag_book::groups& groups,
 symptom_reporter::symptom_reporter(client::dialer own_node, const lag_book& lags,
                                    const runtime::metrics_registry& metrics,
                                    std::string certificate_file, const share_board& shares,
-                                   replica_source replicas)
+                                   remote_reporter& remote, replica_source replicas)
     : own_node_(std::move(own_node)), lags_(lags), metrics_(metrics),
-      certificate_file_(std::move(certificate_file)), shares_(shares),
+      certificate_file_(std::move(certificate_file)), shares_(shares), remote_(remote),
       ask_replicas_(std::move(replicas)) {}
 
 void symptom_reporter::sample() {
@@ -178,6 +179,7 @@ result<std::string> symptom_reporter::report(const report_call& call) {
   if (!query->all_groups && query->group.empty()) {
     add_shares(found, call.visible);
     add_warnings(found, call);
+    found.remote = remote_.symptoms(call);
   } else if (!query->group.empty() && call.visible.has_group(query->group)) {
     add_group_warnings(found, *lags_.last(), query->group, call.visible);
   }
@@ -269,7 +271,9 @@ void symptom_reporter::find_topic_users() {
 
 void symptom_reporter::add_largest_topic(wire::disk_symptoms& disk,
                                          const visible_names& visible) const {
-  const auto storage = client::admin{to_own_node(own_node_, storage_patience)}.describe_storage();
+  client::admin node{to_own_node(own_node_, storage_patience)};
+  const client::admin::one_deadline bounded{node};
+  const auto storage = node.describe_storage();
   if (!storage)
     return; // The problem then names the command that lists the topics.
   if (visible.has_all_topics())
@@ -288,6 +292,10 @@ void symptom_reporter::add_largest_topic(wire::disk_symptoms& disk,
       disk.largest_partitions = partitions;
     }
   }
+  wire::topic_policy policy;
+  disk.largest_is_tiered = disk.largest_partitions > 0 &&
+                           node.partitions(disk.largest_topic, policy) &&
+                           wire::is_tiered(policy.settings);
 }
 
 } // namespace lance::actors

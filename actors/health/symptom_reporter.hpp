@@ -14,6 +14,7 @@
 #include "actors/groups/share_board.hpp"
 #include "actors/health/ack_trend.hpp"
 #include "actors/health/key_sampler.hpp"
+#include "actors/health/remote_reporter.hpp"
 #include "actors/messages/partition_facts.hpp"
 
 namespace lance::actors {
@@ -26,11 +27,11 @@ class symptom_reporter {
   /// A source appends the node's warnings of one subject. It runs on several threads at once.
   using warning_source = std::function<void(const report_call&, std::vector<wire::warning>&)>;
 
-  /// `lags`, `metrics` and `shares` outlive the reporter. `certificate_file` is the setting
-  /// tls.cert.
+  /// `lags`, `metrics`, `shares` and `remote` outlive the reporter. `certificate_file` is the
+  /// setting tls.cert.
   symptom_reporter(client::dialer own_node, const lag_book& lags,
                    const runtime::metrics_registry& metrics, std::string certificate_file,
-                   const share_board& shares, replica_source replicas);
+                   const share_board& shares, remote_reporter& remote, replica_source replicas);
 
   /// All sources must be added before the first report.
   void add_source(warning_source source) { sources_.push_back(std::move(source)); }
@@ -54,6 +55,7 @@ class symptom_reporter {
   const runtime::metrics_registry& metrics_;
   const std::string certificate_file_;
   const share_board& shares_;
+  remote_reporter& remote_;
   const replica_source ask_replicas_;
   std::vector<warning_source> sources_;
   std::mutex topics_mutex_; ///< The mutex guards the next four members.

@@ -91,6 +91,11 @@ void remote_board::set_kept_folders(std::uint64_t count) {
   fixed_.kept_folders = count;
 }
 
+void remote_board::set_tiered_topics(bool any) {
+  const std::lock_guard lock{guard_};
+  fixed_.has_tiered_topics = any;
+}
+
 // A streak lasts from its first failure to its last, so a single failure never grows into an alarm.
 std::optional<wire::failed_store_request> remote_board::worst_failure(std::uint64_t now_ns) const {
   std::optional<wire::failed_store_request> worst;

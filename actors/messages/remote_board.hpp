@@ -79,6 +79,7 @@ class remote_board {
   void set_state_stored(log_id log, std::optional<std::uint64_t> at_ns);
   /// A node that does not lead `__meta` notes 0.
   void set_kept_folders(std::uint64_t count);
+  void set_tiered_topics(bool any);
 
   /// The report has no names of topics, and no forecast for the disk.
   [[nodiscard]] wire::remote_report report(std::uint64_t now_ns) const;

@@ -108,9 +108,10 @@ struct metadata_options {
   std::function<void(bool writable)> journal_writable = [](bool) {};
   /// This node has memory for so many replicas of partitions.
   std::uint64_t partitions_max = cluster::placements_max;
-  /// The function hears every second how many replicas this node has, and whether a version in
-  /// which consumer groups expire has founded the cluster.
-  std::function<void(std::size_t replicas, bool is_new)> tell_tables = [](std::size_t, bool) {};
+  /// The function hears every second how many replicas this node has, whether a version in
+  /// which consumer groups expire has founded the cluster, and whether a topic is tiered.
+  std::function<void(std::size_t replicas, bool is_new, bool any_tiered)> tell_tables =
+      [](std::size_t, bool, bool) {};
   member_options member{};
   tee_rules tees{};
   storage::log_extents* extents = nullptr; ///< The extents outlive the actor.

@@ -8,6 +8,7 @@
 #include "cluster/health/impaired_nodes.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::actors {
 
@@ -161,8 +162,13 @@ void metadata_actor::node_part::tick() {
   connected_.say(own_condition());
   search_.tick();
   tell_age();
-  if (notes_ && journal_.complete())
-    actor_.options_.tell_tables(actor_.cluster_->replica_count(), is_new_cluster());
+  if (!notes_ || !journal_.complete())
+    return;
+  const bool any_tiered =
+      std::ranges::any_of(actor_.contents_.topics.topics(), [](const auto& each) {
+        return wire::is_tiered(each.second.policy.settings);
+      });
+  actor_.options_.tell_tables(actor_.cluster_->replica_count(), is_new_cluster(), any_tiered);
 }
 
 // -- the table of nodes ----------------------------------------------------------------------
@@ -292,6 +298,8 @@ void metadata_actor::node_part::report_upgrade() {
               "refused";
   if (level < runtime::mirrors_level)
     meaning += "; mirrors cannot be created";
+  if (level < runtime::remote_level)
+    meaning += "; topics cannot be tiered, and nothing is stored in a bucket";
   runtime::log(
       log_level::info, "upgrade_not_finished",
       {{"formats", level}, {"meaning", meaning}, {"command", "lnc cluster upgrade --finish"}});

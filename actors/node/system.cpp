@@ -288,7 +288,8 @@ http_extras server::parts::open_console(const config::config& values) {
 http_providers server::parts::http_pages() {
   http_providers pages;
   pages.metrics_text = [this] {
-    return metrics.text() + kafka_requests->text() + actors->mirror_metrics_text();
+    return metrics.text() + kafka_requests->text() + actors->mirror_metrics_text() +
+           actors->remote_metrics_text();
   };
   pages.group_metrics_text = [this] { return lag_metrics(*actors->lags().last()); };
   pages.groups_text = [this] { return lag_json(*actors->lags().last()); };

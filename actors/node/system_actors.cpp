@@ -21,6 +21,7 @@
 #include "actors/node/build_commit.hpp"
 #include "actors/ops/node_settings.hpp"
 #include "actors/ops/partition_metrics.hpp"
+#include "actors/ops/remote_metrics.hpp"
 #include "actors/ops/upkeep_actor.hpp"
 #include "actors/shard/ingestion_actor.hpp"
 #include "actors/shard/storage_actor.hpp"
@@ -228,7 +229,9 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
       values.node.max_partitions != 0
           ? values.node.max_partitions
           : runtime::memory_shares::partitions_within(with_.chosen.memory_limit_bytes());
-  options.tell_tables = [this, most = options.partitions_max](std::size_t replicas, bool is_new) {
+  options.tell_tables = [this, most = options.partitions_max](std::size_t replicas, bool is_new,
+                                                              bool any_tiered) {
+    remote_board_.set_tiered_topics(any_tiered);
     shares_.change([&](node_shares& to) {
       to.partitions = static_cast<double>(replicas) / static_cast<double>(most);
       to.new_cluster = is_new;
@@ -276,8 +279,12 @@ void node_actors::provide_health(const config::config& values) {
 }
 
 void node_actors::spawn_groups(const config::config& values) {
+  remote_reporter_.emplace(remote_board_, with_.metrics, values.disk.stop_writes,
+                           values.remote.state_s, [this] { return ask_for_replicas(); });
+  reports_.provide(std::string{wire::remote_report_kind},
+                   [this](const report_call& call) { return remote_reporter_->report(call); });
   symptoms_ = std::make_unique<symptom_reporter>(dial_own_node(networks_), lags_, with_.metrics,
-                                                 values.tls.cert, shares_,
+                                                 values.tls.cert, shares_, *remote_reporter_,
                                                  [this] { return ask_for_replicas(); });
   symptoms_->add_source([this](const report_call&, std::vector<wire::warning>& to) {
     add_hold_warnings(holds_, runtime::real_clock{}.steady_ns(), to);
@@ -289,7 +296,11 @@ void node_actors::spawn_groups(const config::config& values) {
   lag_watch_ = std::make_unique<lag_watch>(
       dial_own_node(networks_), lags_, with_.metrics.make_set(), with_.memory.shares.groups.limit(),
       wire::retention{values.retention.max_age_s, values.retention.max_bytes},
-      [this] { symptoms_->sample(); });
+      [this, has_bucket = values.remote.enabled()] {
+        symptoms_->sample();
+        if (has_bucket)
+          remote_reporter_->sample();
+      });
   group_actor_options options;
   options.settings = {with_.disk.directory->identity().id,
                       static_cast<std::uint32_t>(values.groups.session_timeout_ms),
@@ -344,6 +355,10 @@ void node_actors::spawn_mirrors(const config::config& values) {
 
 std::string node_actors::mirror_metrics_text() const {
   return mirror_metrics_.text(runtime::real_clock{}.steady_ns());
+}
+
+std::string node_actors::remote_metrics_text() const {
+  return actors::remote_metrics_text(remote_board_, runtime::real_clock{}.steady_ns());
 }
 
 // -- who knows whom --------------------------------------------------------------------------

@@ -97,6 +97,7 @@ class node_actors {
   [[nodiscard]] std::optional<std::string> describe_partitions() const;
   /// Any thread may call the function.
   [[nodiscard]] std::string mirror_metrics_text() const;
+  [[nodiscard]] std::string remote_metrics_text() const;
   /// How far consumer groups lag. Any thread.
   [[nodiscard]] const lag_book& lags() const noexcept { return lags_; }
   [[nodiscard]] const share_board& shares() const noexcept { return shares_; }
@@ -135,6 +136,7 @@ class node_actors {
   retention_holds holds_;
   mirror_metrics mirror_metrics_;
   remote_board remote_board_;
+  std::optional<remote_reporter> remote_reporter_;
   client_table clients_;
   std::unique_ptr<history::recorder> history_; ///< A node without a console keeps no history.
   std::optional<history_judge> history_judge_;

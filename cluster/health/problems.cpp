@@ -517,6 +517,8 @@ void unfinished_upgrade(const health_facts& facts, std::vector<finding>& to) {
                  "refused";
   if (status.newest_formats >= runtime::mirrors_level && status.formats < runtime::mirrors_level)
     what_waits += "; mirrors cannot be created";
+  if (status.newest_formats >= runtime::remote_level && status.formats < runtime::remote_level)
+    what_waits += "; topics cannot be tiered, and nothing is stored in a bucket";
   if (status.formats < status.newest_formats && status.newest_formats >= runtime::kafka_level)
     to.push_back(
         advice(about_nodes("upgrade_not_finished", "upgrade not finished: until then " + what_waits,

@@ -14,6 +14,7 @@ import { poll } from "../lib/poll.js";
 import { isUrgent } from "../lib/problem.js";
 import { route } from "../lib/route.js";
 import { table } from "../lib/table.js";
+import { bucketSection } from "./bucket.js";
 import { clusterPlots } from "./cluster_plots.js";
 
 /**
@@ -111,6 +112,7 @@ export function nodesPage(params) {
   return [
     heading("Nodes"),
     loaded(answer, (now) => [warnings(now.notices), nodeTable(now)]),
+    bucketSection(),
     section(
       params.node ? `Activity of node ${params.node}` : "Activity of all nodes",
       clusterPlots(params),

@@ -36,7 +36,8 @@ import { mirrorNotice } from "./mirrors.js";
 /**
  * @typedef {{partition: number, state: string, leader?: number, replicas?: number[],
  *   in_sync?: number[], first_record?: Integer, end_record?: Integer, records?: Integer,
- *   bytes?: Integer, records_per_s?: number, bytes_per_s?: number}} Partition
+ *   bytes?: Integer, records_per_s?: number, bytes_per_s?: number, local_bytes?: Integer,
+ *   remote_bytes?: Integer}} Partition
  * @typedef {{topic: Topic, retention: string, total: number, command: string,
  *   partitions: Partition[], settings: {name: string, value?: string, default?: string,
  *   set: boolean, no_effect?: string}[], outliers: Record<string, number>,
@@ -126,6 +127,7 @@ function replicaBadges({ replicas, in_sync }) {
 /** @param {string} name @param {Partition[]} partitions @param {Record<string, number>} outliers */
 function partitionTable(name, partitions, outliers) {
   const clustered = partitions.some((each) => each.replicas);
+  const copied = partitions.some((each) => each.remote_bytes != null);
   const title = (/** @type {Partition} */ { partition }) =>
     may("consume", name)
       ? link("records", { name, partition }, `${name}/${partition}`)
@@ -150,6 +152,8 @@ function partitionTable(name, partitions, outliers) {
     ["End offset", (each) => each.end_record ?? UNKNOWN, "number", "end_record"],
     ["Records", (each) => count(each.records), "number", "records"],
     ["Size", (each) => bytes(each.bytes), "number", "bytes"],
+    copied && ["Local", (each) => bytes(each.local_bytes), "number", "local_bytes"],
+    copied && ["Remote", (each) => bytes(each.remote_bytes), "number", "remote_bytes"],
     ["Records in", (each) => rate(each.records_per_s), "number", "records_per_s"],
     ["Bytes in", (each) => byteRate(each.bytes_per_s), "number", "bytes_per_s"],
   ];
@@ -169,6 +173,8 @@ export function topicPage({ name = "" }) {
       figures({
         Records: count(topic.records),
         Size: bytes(topic.bytes),
+        "Local part": topic.local_bytes != null && bytes(topic.local_bytes),
+        "Remote part": topic.remote_bytes != null && bytes(topic.remote_bytes),
         Partitions: count(topic.partitions),
         Replicas: count(topic.replicas),
         Keeps: topic.keeps ?? UNKNOWN,

@@ -26,7 +26,7 @@ import { createTopic } from "../lib/topic_changes.js";
  *   mode?: string, durability?: string, keeps?: string, records?: Integer, bytes?: Integer,
  *   records_per_s?: number, bytes_per_s?: number, unavailable?: number, problem?: string,
  *   max_age_secs?: Integer | null, max_bytes?: Integer | null, compact?: boolean | null,
- *   readable?: boolean}} Topic
+ *   readable?: boolean, local_bytes?: Integer, remote_bytes?: Integer}} Topic
  * @typedef {{total: number, command: string, topics: Topic[], undescribed: number,
  *   outliers: Record<string, number>}} Topics
  */

@@ -1,0 +1,128 @@
+#include "actors/health/remote_reporter.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/clock.hpp"
+
+namespace lance::actors {
+
+namespace {
+
+/// Health waits 1.5 s for a report.
+constexpr std::chrono::milliseconds remote_names_patience{500};
+constexpr std::chrono::seconds remote_partitions_patience{3};
+/// A list of all replicas costs their shards some time, so unknown logs ask for it only so often.
+constexpr std::uint64_t remote_names_pause_ms = 2'000;
+
+std::uint64_t remote_clock_ms() {
+  return runtime::real_clock{}.steady_ns() / ms_in_ns;
+}
+
+// Returns for how long the node has not freed its disk, as far as it knows, or else 0.
+std::uint64_t hindered_ms(const wire::remote_report& report) noexcept {
+  const auto& failure = report.failure;
+  return std::max({failure && failure->lasts_ms ? *failure->lasts_ms + failure->age_ms : 0,
+                   report.oldest_waiting ? report.oldest_waiting->age_ms : 0,
+                   report.standing != wire::remote_standing::owner ? report.standing_ms : 0});
+}
+
+} // namespace
+
+remote_reporter::remote_reporter(const remote_board& board,
+                                 const runtime::metrics_registry& metrics, double stop_writes,
+                                 std::uint64_t state_s, replica_source replicas)
+    : board_(board), metrics_(metrics), stop_writes_(stop_writes), state_s_(state_s),
+      ask_replicas_(std::move(replicas)) {}
+
+std::optional<std::uint64_t> remote_reporter::room_bytes() const {
+  const auto total = metrics_.value(runtime::gauge::disk_total_bytes);
+  if (total == 0) // The node has not looked at its disk yet.
+    return std::nullopt;
+  const auto room = metrics_.value(runtime::gauge::disk_free_bytes) - total * (1 - stop_writes_);
+  return static_cast<std::uint64_t>(std::max(room, 0.0));
+}
+
+void remote_reporter::sample() {
+  const std::lock_guard lock{disk_mutex_};
+  if (const auto room = room_bytes())
+    disk_.sample(remote_clock_ms(), *room);
+}
+
+// The id of a log never returns, so a name that is known stays right.
+void remote_reporter::add_name(wire::remote_segment& to, const visible_names& visible) {
+  const std::lock_guard lock{names_mutex_};
+  if (!names_.contains(to.log)) {
+    const bool asks = !replicas_.valid() && remote_clock_ms() >= replicas_due_ms_;
+    if (asks) {
+      replicas_due_ms_ = remote_clock_ms() + remote_names_pause_ms;
+      replicas_ = ask_replicas_();
+    }
+    const auto patience = asks ? remote_names_patience : std::chrono::milliseconds{0};
+    if (replicas_.valid() && replicas_.wait_for(patience) == std::future_status::ready) {
+      names_.clear();
+      for (auto& each : replicas_.get())
+        names_[each.facts.log] = {std::move(each.topic), each.facts.partition};
+    }
+  }
+  const auto known = names_.find(to.log);
+  if (known == names_.end() || !visible.has(known->second.topic)) {
+    to = {.log = to.log, .age_ms = to.age_ms};
+    return;
+  }
+  to.topic = known->second.topic;
+  to.partition = known->second.partition;
+}
+
+wire::remote_report remote_reporter::shown_report(const report_call& call) {
+  auto made = board_.report(runtime::real_clock{}.steady_ns());
+  if (made.standing == wire::remote_standing::no_bucket)
+    return made;
+  made.state_s = state_s_;
+  if (const auto room = room_bytes()) {
+    const std::lock_guard lock{disk_mutex_};
+    const auto window_ms = hindered_ms(made);
+    made.disk_full_secs = disk_.secs_left(remote_clock_ms(), *room,
+                                          window_ms > 0 ? window_ms : disk_forecast::kept_ms);
+  }
+  if (made.oldest_waiting)
+    add_name(*made.oldest_waiting, call.visible);
+  for (auto& each : made.unreadable)
+    add_name(each, call.visible);
+  if (call.rights.has(cluster::rights::describe_cluster))
+    return made;
+  made.url = made.endpoint = made.owner = {};
+  if (made.failure) {
+    made.failure->answer = "the store's answer needs the right to describe the cluster";
+    made.failure->remedy.clear();
+  }
+  return made;
+}
+
+std::optional<wire::remote_report> remote_reporter::symptoms(const report_call& call) {
+  auto made = shown_report(call);
+  if (made.standing == wire::remote_standing::no_bucket && !made.has_tiered_topics)
+    return std::nullopt;
+  return made;
+}
+
+result<std::string> remote_reporter::report_partitions(std::string_view topic) const {
+  auto replicas = ask_replicas_();
+  if (!replicas.valid() ||
+      replicas.wait_for(remote_partitions_patience) != std::future_status::ready)
+    return fail(errc::timed_out);
+  wire::remote_report made;
+  for (const auto& each : replicas.get())
+    if (each.topic == topic && each.leads && each.facts.remote)
+      made.partitions.push_back({each.facts.partition, each.facts.bytes, *each.facts.remote});
+  return encode(made);
+}
+
+result<std::string> remote_reporter::report(const report_call& call) {
+  if (call.query.empty() ? !call.rights.has(cluster::rights::describe_cluster)
+                         : !call.visible.has(call.query))
+    return fail(errc::not_authorized);
+  return call.query.empty() ? encode(shown_report(call)) : report_partitions(call.query);
+}
+
+} // namespace lance::actors
