@@ -11,6 +11,7 @@
 #include "client/health/group_problems.hpp"
 #include "client/health/mirror_problems.hpp"
 #include "client/health/node_problems.hpp"
+#include "client/health/remote_problems.hpp"
 #include "client/health/share_problems.hpp"
 #include "client/records/units.hpp"
 #include "wire/byte_layout.hpp"
@@ -162,9 +163,13 @@ diagnosis diagnose(const connection_options& servers, const cluster_findings& fo
   made.time_ms = runtime::real_clock{}.wall_ns() / ms_in_ns;
   if (!found.notice.empty())
     made.symptoms.notices.push_back("The node " + found.notice);
-  const bool degraded = std::ranges::any_of(found.findings, &wire::finding::degraded);
+  made.findings = found.findings;
+  std::ranges::move(unreadable_objects(made.symptoms), std::back_inserter(made.findings));
+  const bool degraded = std::ranges::any_of(made.findings, &wire::finding::degraded);
   const bool reports = !made.symptoms.nodes.empty();
   made.problems = node_problems(found, made.symptoms, made.time_ms);
+  std::ranges::move(remote_problems(made.symptoms, made.time_ms),
+                    std::back_inserter(made.problems));
   std::vector<wire::transaction_info> open;
   if (std::ranges::any_of(found.findings,
                           [](const auto& each) { return each.kind.starts_with("transaction_"); }))

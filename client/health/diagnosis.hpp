@@ -1,5 +1,5 @@
 // Sums up a cluster in one sentence and a list of problems, for `lnc cluster health` and for the
-// console. Only the servers' findings decide whether the cluster is healthy.
+// console. Only findings decide whether the cluster is healthy.
 #pragma once
 
 #include "client/health/problem.hpp"
@@ -15,6 +15,8 @@ struct diagnosis {
   std::vector<problem> problems{};
   std::size_t omitted_problems = 0;
   cluster_symptoms symptoms{};
+  /// The list has the given findings, and those on the bucket that follow from the symptoms.
+  std::vector<wire::finding> findings{};
   static void layout(auto& self, auto& io) {
     io("state", self.state);
     io("healthy", self.healthy);

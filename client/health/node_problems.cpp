@@ -16,13 +16,6 @@ namespace {
 /// The alert rule for Prometheus warns as early.
 constexpr std::uint64_t certificate_notice_secs = 14 * std::uint64_t{86'400};
 
-std::string node_words(const std::vector<node_id>& nodes) {
-  std::string text = nodes.size() == 1 ? "node " : "nodes ";
-  for (std::size_t i = 0; i < nodes.size(); ++i)
-    text += (i == 0 ? "" : i + 1 == nodes.size() ? " and " : ", ") + std::to_string(nodes[i].value);
-  return text;
-}
-
 // Versions before 0.5.0 name the nodes and partitions of a finding only as `node 3` and `orders/0`.
 wire::finding with_released_concerns(wire::finding finding, wire::problem_subject subject) {
   if (!finding.nodes.empty() || !finding.partitions.empty())
@@ -222,6 +215,15 @@ class node_advisor {
                    {"Show who writes most", "lnc client list"}};
   }
 
+  static void free_tiered_topic(problem& to, const std::string& topic, std::uint64_t mebibytes) {
+    to.remedy = "The topic is tiered. Check that its segments reach the bucket, and shorten its "
+                "local retention, or enlarge the disk. The node needs no restart.";
+    to.commands = {{"Keep only this size of each partition of " + topic + " on the disks",
+                    lnc_line("topic set", topic,
+                             "--setting local.retention.bytes=" + std::to_string(mebibytes * MiB))},
+                   {"Show the bucket", "lnc remote status"}};
+  }
+
   // Records are proposed for deletion only if topics are known to take most of the disk.
   void explain_disk(problem& to) const {
     to.remedy = "Find out whether topics or other files fill the disk, or enlarge it. The node "
@@ -241,6 +243,8 @@ class node_advisor {
                   "enlarge the disk. The node needs no restart.";
       const auto half =
           std::max<std::uint64_t>(1, disk.largest_bytes / disk.largest_partitions / 2 / MiB);
+      if (disk.largest_is_tiered) // A limit of this size would delete most of the remote part.
+        return free_tiered_topic(to, disk.largest_topic, half);
       to.commands.insert(to.commands.begin(),
                          {"Delete the oldest records of " + disk.largest_topic +
                               ", down to this size for each partition",
@@ -325,6 +329,13 @@ class node_advisor {
 };
 
 } // namespace
+
+std::string node_words(const std::vector<node_id>& nodes) {
+  std::string text = nodes.size() == 1 ? "node " : "nodes ";
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    text += (i == 0 ? "" : i + 1 == nodes.size() ? " and " : ", ") + std::to_string(nodes[i].value);
+  return text;
+}
 
 std::vector<problem> node_problems(const cluster_findings& found, const cluster_symptoms& symptoms,
                                    std::uint64_t now_ms) {

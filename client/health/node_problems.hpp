@@ -7,6 +7,8 @@
 
 namespace lance::client {
 
+/// Returns `node 2`, or `nodes 1, 2 and 3`.
+[[nodiscard]] std::string node_words(const std::vector<node_id>& nodes);
 /// Within each severity, a cause precedes its consequences.
 [[nodiscard]] std::vector<problem> node_problems(const cluster_findings& found,
                                                  const cluster_symptoms& symptoms,

@@ -60,13 +60,13 @@ void add_sizes_to_advice(std::vector<wire::finding>& findings, const connection_
 }
 
 // Scripts read the findings from stdout, so the further problems are notices.
-void show_warnings(context& shared, const diagnosis& seen, const cluster_picture& picture) {
+void show_warnings(context& shared, const diagnosis& seen) {
   // A flood of one kind must not scroll the first problems off the terminal.
   constexpr std::ptrdiff_t shown_per_kind_max = 5;
   std::vector<std::string> kinds;
   bool first = true;
   for (const auto& each : seen.problems) {
-    const bool printed = std::ranges::count(picture.findings, each.kind, &wire::finding::kind) > 0;
+    const bool printed = std::ranges::count(seen.findings, each.kind, &wire::finding::kind) > 0;
     if (each.severity == problem_severity::advice && !printed &&
         wire::problem_kind_of(each.kind).listed)
       shared.notice(each.title + ". " + each.cause + " " + each.remedy);
@@ -96,24 +96,24 @@ void show_warnings(context& shared, const diagnosis& seen, const cluster_picture
 }
 
 exit_code show_health(context& shared, const cluster_picture& picture, deadline until) {
-  const bool wrong = cluster::degraded(picture.findings);
-  if (!wrong && !picture.notice.empty())
+  if (!cluster::degraded(picture.findings) && !picture.notice.empty())
     return exit_code::unavailable; // the notice has said why
   auto servers = shared.connection();
   servers.until = deadline::earlier(until, deadline::after(health_wait));
   const auto seen = diagnose(servers, picture);
+  const bool wrong = cluster::degraded(seen.findings);
   if (shared.json) {
     auto object = wire::json_writer::value_of(seen);
-    object["findings"] = nlohmann::json::parse(wire::encode(picture.findings));
+    object["findings"] = nlohmann::json::parse(wire::encode(seen.findings));
     shared.io.out.put(printable_json(wire::dump(object)) + "\n");
   } else {
     const auto nodes = picture.status.node_count;
-    shared.io.out.put(printable(wrong ? "degraded\n" + lines_of(without_advice(picture.findings))
+    shared.io.out.put(printable(wrong ? "degraded\n" + lines_of(without_advice(seen.findings))
                                       : "healthy: " + std::to_string(nodes) +
                                             (nodes == 1 ? " node\n" : " nodes\n")));
     shared.io.out.put(printable(lines_of(urgent_advice(picture.findings))));
     shared.io.out.flush();
-    show_warnings(shared, seen, picture);
+    show_warnings(shared, seen);
   }
   return wrong ? exit_code::failed : exit_code::done;
 }

@@ -23,6 +23,7 @@ void add_client(CLI::App& app, context& shared);
 void add_cluster(CLI::App& app, context& shared);
 void add_tee(CLI::App& app, context& shared);
 void add_mirror(CLI::App& app, context& shared);
+void add_remote(CLI::App& app, context& shared);
 void add_user(CLI::App& app, context& shared);
 void add_quota(CLI::App& app, context& shared);
 void add_apply(CLI::App& app, context& shared);
@@ -39,8 +40,9 @@ void add_completion(CLI::App& app, context& shared);
 
 /// In the order help lists them.
 inline constexpr std::array online_commands{
-    add_produce, add_consume, add_topic,   add_group,   add_transaction, add_client,  add_cluster,
-    add_tee,     add_mirror,  add_user,    add_quota,   add_apply,       add_bench,   add_export,
-    add_import,  add_backup,  add_restore, add_context, add_login,       add_support, add_demo};
+    add_produce, add_consume, add_topic,   add_group,  add_transaction, add_client,
+    add_cluster, add_tee,     add_mirror,  add_remote, add_user,        add_quota,
+    add_apply,   add_bench,   add_export,  add_import, add_backup,      add_restore,
+    add_context, add_login,   add_support, add_demo};
 
 } // namespace lance::client::cli

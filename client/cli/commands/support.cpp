@@ -22,11 +22,13 @@
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/cluster_text.hpp"
 #include "client/cli/output/mirror_text.hpp"
+#include "client/cli/output/remote_text.hpp"
 #include "client/cli/servers/cluster_look.hpp"
 #include "client/cli/servers/contexts.hpp"
 #include "client/cli/servers/http_get.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/program_place.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::client::cli {
 
@@ -85,6 +87,7 @@ class support_file {
     add_status();
     add_topics();
     add_mirrors();
+    add_bucket();
     add_configuration();
     add_doctor();
     add_metrics();
@@ -179,6 +182,17 @@ class support_file {
       return miss("mirrors", to_text(list.error()));
     if (!list->links.empty() || !list->topics.empty())
       add("mirrors", without_secrets(mirror_status_text(*list)));
+  }
+
+  // A cluster without a bucket gets no section.
+  void add_bucket() {
+    admin server{servers_};
+    if (!unreachable_.empty() || !server.offers(wire::remote_feature))
+      return;
+    const auto reports = ask_remote_reports(server);
+    if (!reports)
+      return miss("bucket", to_text(reports.error()));
+    add("bucket", without_secrets(remote_status_text(*reports)));
   }
 
   // --- of the node on this machine -------------------------------------------------------------

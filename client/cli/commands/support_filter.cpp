@@ -16,7 +16,7 @@ namespace lance::client::cli {
 namespace {
 
 // Texts that say where a node listens and stores, or that are one of a few words.
-constexpr std::array<std::string_view, 22> plain_settings{
+constexpr std::array<std::string_view, 26> plain_settings{
     "node.data_dir",     "node.ready_file",    "network.bind",
     "network.peer_bind", "network.advertised", "network.nic_pci_addr",
     "http.bind",         "metrics.bind",       "io.backend",
@@ -24,7 +24,8 @@ constexpr std::array<std::string_view, 22> plain_settings{
     "replication.peers", "durability.level",   "tls.min_version",
     "cluster.id",        "cluster.rack",       "log.level",
     "log.format",        "kafka.bind",         "kafka.alone",
-    "auth.principals"};
+    "auth.principals",   "remote.url",         "remote.endpoint",
+    "remote.region",     "remote.credentials"};
 
 // The support file shows the values of these keys of [[auth.issuer]], which hold no secret.
 constexpr std::array<std::string_view, 5> plain_issuer_keys{"audience", "audience_claim",

@@ -8,6 +8,7 @@
 
 #include "client/admin/admin.hpp"
 #include "client/admin/mirrors.hpp"
+#include "client/admin/remote_reports.hpp"
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/commands/topic_list.hpp"
 #include "client/cli/commands/topic_set.hpp"
@@ -30,6 +31,8 @@ struct topic_options {
   std::string name;
   std::optional<std::uint32_t> partitions;
   std::uint32_t more = 0;
+  std::uint32_t partition = 0;
+  std::uint64_t before = 0;
   std::optional<std::uint32_t> replicas;
   std::optional<std::string> mode;
   std::optional<std::string> durability;
@@ -194,6 +197,9 @@ exit_code describe(context& shared, const topic_options& options) {
   const auto cluster = cluster_of(server, *topic);
   take_deletions(shared, *topic);
   leader_compactions{shared.brief()}.complete(*topic);
+  if (uses_bucket(*topic))
+    for (const auto& each : add_remote_parts(server, *topic))
+      shared.notice(printable_in_line(each));
   const auto mirror =
       server.offers(wire::mirrors_feature) ? mirror_of(shared, options.name) : wire::mirror_list{};
   const bool tabular = options.table || (!options.in_full && shared.io.output_is_terminal());
@@ -225,6 +231,54 @@ exit_code remove(context& shared, const topic_options& options) {
     return shared.give_up(deleted.error());
   shared.answer("{\"deleted\":\"" + options.name + "\"}", // a name needs no escapes
                 "deleted " + options.name);
+  return exit_code::done;
+}
+
+// Kafka's DeleteRecords refuses the same topics. The question to the operator has no time limit,
+// so each request gets its own.
+exit_code delete_first_records(context& shared, const topic_options& options) {
+  admin server{shared.connection()};
+  const auto topic = server.describe_topic(options.name);
+  if (!topic)
+    return shared.give_up(topic.error());
+  const auto name = options.name + "/" + std::to_string(options.partition);
+  const auto row =
+      std::ranges::find(topic->partitions, options.partition, &wire::partition_info::partition);
+  if (row == topic->partitions.end())
+    return shared.give_up(trouble{exit_code::not_found, "there is no partition " + name});
+  const auto& settings = topic->topic.policy.settings;
+  if (wire::is_compacted(settings) && !wire::has_retention(settings))
+    return shared.give_up(
+        trouble{exit_code::failed,
+                "topic '" + options.name +
+                    "' has cleanup.policy=compact, and keeps the newest record of each key"});
+  if (server.offers(wire::mirrors_feature))
+    for (const auto& each : mirror_of(shared, options.name).topics)
+      if (!each.row.is_forked())
+        return shared.give_up(
+            trouble{exit_code::failed,
+                    "topic '" + options.name + "' is a mirror: delete the records at its source"});
+  if (!wire::has_known_ends(*row))
+    return shared.give_up(trouble{exit_code::unavailable, "no leader answers for " + name});
+  const auto first = row->first_record.value;
+  const auto end = first + row->records + row->missing_records;
+  if (options.before > end)
+    return shared.wrong_usage("topic delete-records: --before lies behind the end of " + name +
+                              ", which is " + std::to_string(end));
+  const auto count = options.before - std::min(options.before, first);
+  if (count > 0) {
+    if (!shared.confirmed("the oldest " + show_count(count, "record") + " of " + name, options.yes))
+      return exit_code::failed;
+    if (const auto done = server.delete_records(row->log, record_number{options.before}); !done)
+      return shared.give_up(done.error());
+  }
+  const auto begin = std::max(first, options.before);
+  shared.answer(nlohmann::json{{"topic", options.name},
+                               {"partition", options.partition},
+                               {"first_record", begin},
+                               {"deleted", count}},
+                "deleted " + show_count(count, "record") + "; " + name + " begins at " +
+                    show_record(begin));
   return exit_code::done;
 }
 
@@ -357,6 +411,16 @@ void add_topic(CLI::App& app, context& shared) {
   auto* unfenced =
       topic->add_subcommand("unfence", "make a topic writable again after a failed disk write");
   act(*unfenced, shared, add_name(*unfenced, names_a_topic()), unfence);
+
+  auto* trimmed =
+      topic->add_subcommand("delete-records", "delete the oldest records of a partition");
+  options = add_name(*trimmed, is_topic_name());
+  trimmed->add_option("--partition", options->partition, "number of the partition")->required();
+  trimmed->add_option("--before", options->before, "the first record that stays: Kafka's offset")
+      ->type_name("RECORD")
+      ->required();
+  trimmed->add_flag("-y,--yes", options->yes, "do not ask for confirmation");
+  act(*trimmed, shared, std::move(options), delete_first_records);
 
   auto* deleted = topic->add_subcommand("delete", "delete a topic and its data");
   options = add_name(*deleted, is_topic_name());

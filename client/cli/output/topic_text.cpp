@@ -58,6 +58,14 @@ void add_partition(fact_lines& to, const wire::partition_info& one,
            number(one.missing_records) + " records, whose files another program deleted");
   if (one.compaction)
     add_compaction(to, *one.compaction);
+  if (const auto& remote = one.remote) {
+    to.add("  remote part",
+           show_count(remote->segments, "segment") + ", " + show_bytes(remote->bytes));
+    to.add("  local part",
+           show_bytes(one.bytes) + ", from number " + number(remote->local_first.value));
+    if (remote->uploaded_end)
+      to.add("  uploaded", "below number " + number(remote->uploaded_end->value));
+  }
   if (one.state == wire::partition_elsewhere)
     return; // of its files the node that was asked knows nothing
   to.add("  segments", one.segments);
@@ -185,6 +193,13 @@ std::string line_per_partition(const wire::topic_description& topic,
        show_record},
       {"RECORDS", if_reached([](const row& one) { return one.records; })},
       {"SIZE", if_reached([](const row& one) { return stored_bytes(one); }), show_bytes}};
+  if (std::ranges::any_of(topic.partitions,
+                          [](const row& one) { return one.remote.has_value(); })) {
+    columns.emplace_back("LOCAL",
+                         [](const row& one) { return one.remote ? show_bytes(one.bytes) : "-"; });
+    columns.emplace_back("REMOTE", &row::remote,
+                         [](const wire::remote_status& part) { return show_bytes(part.bytes); });
+  }
   if (std::ranges::any_of(topic.partitions, [](const row& one) { return !one.replicas.empty(); })) {
     columns.emplace_back("LEADER", &row::leader);
     columns.emplace_back("REPLICAS", [](const row& one) { return node_list(one.replicas); });
