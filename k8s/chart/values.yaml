@@ -148,6 +148,30 @@ mirror:
   # Links may connect to these hosts, addresses and networks. An empty list allows public addresses.
   targets: []
 
+# Tiered storage keeps old segments, and the state of the cluster, in an S3 bucket.
+remote:
+  # The url has the form s3://BUCKET/PREFIX. Each cluster needs a prefix of its own.
+  url: ""
+  # The endpoint is the address of the S3 server, such as https://s3.eu-west-1.amazonaws.com.
+  endpoint: ""
+  region: us-east-1
+  pathStyle: true
+  # The endpoints may begin with http://.
+  allowPlaintext: false
+  # The Secret has the key ca.crt, which replaces the system's authorities for both endpoints.
+  caSecret: ""
+  # The Secret has the key credentials: a file with aws_access_key_id and aws_secret_access_key.
+  credentialsSecret: ""
+  # Instead of a Secret, the nodes exchange a token of their service account at stsEndpoint.
+  webIdentity:
+    stsEndpoint: ""
+    roleArn: ""
+    audience: sts.amazonaws.com
+  # The cache for records from the bucket lies on the volume, and may take half of it at most.
+  cacheSize: 1Gi
+  # All topics are uploaded, so that the bucket can restore them.
+  copyAll: false
+
 monitoring:
   # A ServiceMonitor and a PrometheusRule need the Prometheus operator.
   serviceMonitor: false
@@ -168,6 +192,8 @@ networkPolicy:
     - namespaceSelector: {matchLabels: {lance.console: "true"}}
   # Nodes reach the port of registry.url at these peers, or anywhere if the list is empty.
   registry: []
+  # Nodes reach the ports of the bucket's endpoints at these peers, or anywhere if the list is empty.
+  remote: []
   # Mirrors, and tees to other clusters and services, need further egress rules.
   extraEgress: []
 

@@ -37,6 +37,12 @@ console:
   trustedProxies: [10.0.0.0/8, 192.0.2.7]
   ingress: {enabled: true, className: edge, host: ops.example.com, path: /lance/, tlsSecret: ops}
 registry: {url: "https://schemas.shop:8444/apis/ccompat/v7", user: lance, passwordSecret: schemas, caSecret: schemas-ca}
+remote:
+  url: s3://lance/shop
+  endpoint: https://s3.shop:9000
+  webIdentity: {stsEndpoint: "https://sts.example.com", roleArn: "arn:aws:iam::123456789012:role/lance"}
+  cacheSize: 1.5Gi
+  copyAll: true
 monitoring: {serviceMonitor: true, labels: {release: prometheus}}
 networkPolicy:
   clients: [{namespaceSelector: {matchLabels: {team: shop}}}]

@@ -15,6 +15,8 @@ import harness
 from rendered import ALL_VALUES, chart, one
 from sandbox import COMMANDS, MANUAL, ROOT, package
 
+BUCKET = "remote.url=s3://lance/shop,remote.endpoint=https://s3.shop:9000"
+
 
 def pod_templates(objects):
     return [each if each["kind"] == "Pod" else each["spec"]["template"] for each in objects
@@ -62,6 +64,9 @@ class Chart(harness.Test):
                 ("apply.prune={topics}", "allowDeletion"),
                 ("apply.prune={topics},apply.allowDeletion=true", "all topics"),
                 ("config.tls.require_client_cert=true", "Jobs"),
+                ("remote.url=s3://a", "remote.endpoint"), ("remote.copyAll=true", "remote.url"),
+                (BUCKET, "exactly one"), (f"{BUCKET},remote.endpoint=http://s3", "allowPlaintext"),
+                (f"{BUCKET},remote.credentialsSecret=a,remote.cacheSize=11G", "half of storage"),
                 ("console.ingress.enabled=true", "trustedProxies")):
             with self.subTest(values), self.assertRaisesRegex(AssertionError, named):
                 chart("--set", values)
@@ -182,6 +187,26 @@ class Chart(harness.Test):
                       pod["metadata"]["annotations"]["lance/config"])
         plain = one(chart(), "StatefulSet")["spec"]["template"]
         self.assertNotIn("mirror", plain["metadata"]["annotations"]["lance/config"])
+
+    def test_nodes_reach_the_bucket_and_have_the_files_that_the_section_names(self):
+        with_secrets = ("--set", f"{BUCKET},remote.credentialsSecret=keys,remote.caSecret=ca,"
+                                 "remote.pathStyle=false,networkPolicy.remote[0].ipBlock.cidr=192.0.2.0/24")
+        for options, keys, ports in ((with_secrets, {"ca", "credentials_file"}, [9000]),
+                                     (ALL_VALUES, {"token_file"}, [9000, 443])):
+            objects = chart(*options)
+            remote = tomllib.loads(node_file(objects, "config"))["remote"]
+            pod = rendered.pod(objects)
+            mounts = {each["name"]: each["mountPath"] for each in pod["containers"][0]["volumeMounts"]}
+            files = {f"{mounts[volume['name']]}/{item.get('serviceAccountToken', item)['path']}"
+                     for volume in pod["volumes"] if volume["name"].startswith("remote-")
+                     for item in volume.get("secret", {}).get("items") or volume["projected"]["sources"]}
+            self.assertEqual(files, {remote[key] for key in keys})
+            egress = one(objects, "NetworkPolicy", "lance-nodes")["spec"]["egress"]
+            peers = {"to": [{"ipBlock": {"cidr": "192.0.2.0/24"}}]} if options is with_secrets else {}
+            for port in ports:
+                self.assertIn({"ports": [{"port": port}]} | peers, egress)
+            self.assertEqual((remote["path_style"], remote["cache_bytes"]),
+                             (False, 1 << 30) if options is with_secrets else (True, 3 << 29))
 
     def test_the_certificate_has_every_name_that_clients_use(self):
         spec = one(chart(*ALL_VALUES), "Certificate")["spec"]

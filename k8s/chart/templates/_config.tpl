@@ -50,6 +50,16 @@
 {{- end -}}
 {{- $_ := set $config "mirror" $mirror -}}
 {{- end -}}
+{{- with include "lance.remote" . | fromJson -}}
+{{- $remote := dict "url" .url "endpoint" .endpoint "region" .region "path_style" .pathStyle "cache_bytes" (include "lance.bytes" .cacheSize | int64) -}}
+{{- range $key, $value := dict "allow_plaintext" .allowPlaintext "copy_all" .copyAll "ca" (and .caSecret "/etc/lance-remote-ca/ca.crt") "credentials_file" (and .credentialsSecret "/etc/lance-remote-credentials/credentials") "role_arn" .roleArn -}}
+{{- if $value }}{{ $_ := set $remote $key $value }}{{ end -}}
+{{- end -}}
+{{- with .stsEndpoint -}}
+{{- $_ := merge $remote (dict "credentials" "web_identity" "sts_endpoint" . "token_file" "/etc/lance-remote-token/token") -}}
+{{- end -}}
+{{- $_ := set $config "remote" $remote -}}
+{{- end -}}
 {{- range $section, $keys := mergeOverwrite $config .Values.config -}}
 {{- if $keys }}
 [{{ $section }}]
@@ -83,6 +93,34 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- end }}
+
+{{/* The template prints the values of tiered storage as one flat JSON object, which is empty without a
+bucket. It adds the defaults, because `helm upgrade --reuse-values` of an older release has none. */}}
+{{- define "lance.remote" -}}
+{{- $flat := dict -}}
+{{- if (.Values.remote).url -}}
+{{- $flat = dict "endpoint" "" "region" "us-east-1" "pathStyle" true "cacheSize" "1Gi" "audience" "sts.amazonaws.com" -}}
+{{- range list (omit .Values.remote "webIdentity") (.Values.remote.webIdentity | default dict) -}}
+{{- range $key, $value := . }}{{ $_ := set $flat $key $value }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $flat -}}
+{{- end }}
+
+{{/* The template prints the bytes of a size such as 20Gi or 1.5T. */}}
+{{- define "lance.bytes" -}}
+{{- $bytes := regexFind "^[0-9.]+" . | float64 -}}
+{{- range until (get (dict "M" 2 "G" 3 "T" 4 "P" 5) (regexFind "[MGTP]" .)) -}}
+{{- $bytes = mulf $bytes (hasSuffix "i" $ | ternary 1024 1000) -}}
+{{- end -}}
+{{- int64 $bytes -}}
+{{- end }}
+
+{{/* The template prints the port of an address that begins with http:// or https://. */}}
+{{- define "lance.portOf" -}}
+{{- $url := urlParse . -}}
+{{- regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default (eq $url.scheme "https" | ternary 443 80) -}}
 {{- end }}
 
 {{/* The template prints "true" if pods may log in with their service accounts. */}}

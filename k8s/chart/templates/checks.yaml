@@ -40,6 +40,27 @@
 {{- if and .console.ingress.enabled (not (and .console.enabled .console.ingress.host .console.trustedProxies)) -}}
 {{- fail "console.ingress.enabled needs console.enabled, console.ingress.host, and the network of the ingress controller in console.trustedProxies" -}}
 {{- end -}}
+{{- with include "lance.remote" $ | fromJson -}}
+{{- if not .endpoint -}}
+{{- fail "remote.url needs remote.endpoint, the address of the S3 server" -}}
+{{- end -}}
+{{- if and (not .allowPlaintext) (or (hasPrefix "http://" .endpoint) (hasPrefix "http://" (.stsEndpoint | default ""))) -}}
+{{- fail "an endpoint of remote has no encryption: use https://, or set remote.allowPlaintext=true" -}}
+{{- end -}}
+{{- if ne 1 (list .credentialsSecret .stsEndpoint (dig "remote" "credentials" "" $.Values.config) | compact | len) -}}
+{{- fail "remote.url needs exactly one of remote.credentialsSecret, remote.webIdentity.stsEndpoint and config.remote.credentials" -}}
+{{- end -}}
+{{- if and .roleArn (not .stsEndpoint) -}}
+{{- fail "remote.webIdentity.roleArn needs remote.webIdentity.stsEndpoint" -}}
+{{- end -}}
+{{- if gt (mul 2 (include "lance.bytes" .cacheSize)) (include "lance.bytes" $.Values.storage.size | int64) -}}
+{{- fail (printf "remote.cacheSize=%s would take more than half of storage.size=%s" .cacheSize $.Values.storage.size) -}}
+{{- end -}}
+{{- else -}}
+{{- if or (.remote).endpoint (.remote).credentialsSecret (.remote).copyAll -}}
+{{- fail "the values of remote have no effect without remote.url" -}}
+{{- end -}}
+{{- end -}}
 {{- if dig "tls" "require_client_cert" false .config -}}
 {{- fail "config.tls.require_client_cert would shut out the chart's Jobs, which log in with a token" -}}
 {{- end -}}

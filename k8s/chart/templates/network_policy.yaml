@@ -51,9 +51,15 @@ spec:
     # The nodes fetch the keys of issuers, and the Kubernetes API may be one of them.
     - ports: [{port: 443}{{ if include "lance.trustsAccounts" $ }}, {port: 6443}{{ end }}]
     {{- end }}
+    {{- $remote := include "lance.remote" $ | fromJson }}
+    {{- range list $remote.endpoint $remote.stsEndpoint | compact | uniq }}
+    - ports: [{port: {{ include "lance.portOf" . }}}]
+      {{- with $.Values.networkPolicy.remote }}
+      to: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
     {{- if $.Values.registry.url }}
-    {{- $url := urlParse $.Values.registry.url }}
-    - ports: [{port: {{ regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default (eq $url.scheme "https" | ternary 443 80) }}}]
+    - ports: [{port: {{ include "lance.portOf" $.Values.registry.url }}}]
       {{- with .registry }}
       to: {{- toYaml . | nindent 8 }}
       {{- end }}

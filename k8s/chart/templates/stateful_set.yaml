@@ -1,5 +1,6 @@
 {{- $name := include "lance.name" . -}}
 {{- $selector := dict "matchLabels" (include "lance.selector" . | fromYaml) -}}
+{{- $remote := include "lance.remote" . | fromJson -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -121,7 +122,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/lance}
             - {name: settings, mountPath: /etc/lance, readOnly: true}
-            {{- range $volume, $used := dict "tls" .Values.tls.enabled "admin" .Values.auth.enabled "zone" .Values.zones.fromNode "registry-password" .Values.registry.passwordSecret "registry-ca" .Values.registry.caSecret "mirror" (.Values.mirror).credentialsSecret "account" (include "lance.trustsAccounts" .) }}
+            {{- range $volume, $used := dict "tls" .Values.tls.enabled "admin" .Values.auth.enabled "zone" .Values.zones.fromNode "registry-password" .Values.registry.passwordSecret "registry-ca" .Values.registry.caSecret "mirror" (.Values.mirror).credentialsSecret "remote-ca" $remote.caSecret "remote-credentials" $remote.credentialsSecret "remote-token" $remote.stsEndpoint "account" (include "lance.trustsAccounts" .) }}
             {{- if $used }}
             - {name: {{ $volume }}, mountPath: /etc/lance-{{ $volume }}, readOnly: true}
             {{- end }}
@@ -147,6 +148,16 @@ spec:
         {{- end }}
         {{- with (.Values.mirror).credentialsSecret }}
         - {name: mirror, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
+        {{- end }}
+        {{- with $remote.caSecret }}
+        - {name: remote-ca, secret: {secretName: {{ quote . }}, defaultMode: 0440, items: [{key: ca.crt, path: ca.crt}]}}
+        {{- end }}
+        {{- with $remote.credentialsSecret }}
+        - {name: remote-credentials, secret: {secretName: {{ quote . }}, defaultMode: 0440, items: [{key: credentials, path: credentials}]}}
+        {{- end }}
+        {{- if $remote.stsEndpoint }}
+        - name: remote-token
+          projected: {sources: [{serviceAccountToken: {path: token, audience: {{ quote $remote.audience }}, expirationSeconds: 3600}}]}
         {{- end }}
         {{- if .Values.zones.fromNode }}
         - {name: zone, emptyDir: {sizeLimit: 8Mi}}
