@@ -109,7 +109,7 @@ groups:
           runbook: >-
             At disk.stop_writes producers are rejected. Check that topics have a size limit (lnc topic describe), and
             that the sum of these limits, times the number of replicas, fits on the disks. Otherwise enlarge the
-            disks.
+            disks. For a tiered topic the local retention counts, as long as its uploads work (lnc remote status).
       - alert: LanceLogFenced
         expr: lance_fenced_logs > 0
         labels: {severity: critical}
@@ -296,3 +296,41 @@ groups:
           runbook: >-
             lnc mirror status lists the ranges. Tell the readers of these topics. A longer retention at the source,
             or a higher --rate of the link, prevents further gaps.
+      - alert: LanceBucketFails
+        expr: lance_remote_failing_seconds > 0 or lance_remote_backlog_age_seconds > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "requests of {{ $labels.instance }} to the bucket fail, or its uploads lag"
+          runbook: >-
+            Producers and readers of local records are not affected, but tiered topics free no disk space, and a
+            restore would lack the newer records. lnc cluster health names the answer of the store, the oldest waiting
+            segment, and the day on which the disk is full. The node retries automatically.
+      - alert: LanceBucketReadOnly
+        expr: lance_remote_writable == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not write to the bucket"
+          runbook: >-
+            The node uploads nothing, and frees no disk space. lnc remote status shows its standing: it lacks the
+            section [remote], cannot read the owner of the bucket, waits for the end of an upgrade, or is not the
+            owner. After a restore, run lnc remote adopt, but only if no other cluster uses the bucket.
+      - alert: LanceBucketStateOld
+        expr: lance_remote_state_age_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the state that {{ $labels.instance }} stores in the bucket is {{ $value | humanizeDuration }} old"
+          runbook: >-
+            A restore from the bucket would lack the newer changes of topics, users and offsets. lnc cluster health
+            names the cause. Raise the limit of this rule if remote.state_s is above 5 minutes.
+      - alert: LanceObjectUnreadable
+        expr: lance_remote_unreadable_segments > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read {{ $value }} segments from the bucket"
+          runbook: >-
+            Their objects are missing or corrupted, and consumers fail at these records. Check the lifecycle rules of
+            the bucket, and restore the objects from their versions. lnc cluster health names the records, and prints
+            the lnc topic delete-records that accepts the loss.

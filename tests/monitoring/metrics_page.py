@@ -17,7 +17,8 @@ PATHS = ("/metrics", "/metrics/partitions", "/metrics/groups")
 # Of series that a node without groups does not have.
 LABELS = (("_group_lag_", ["group", "topic", "partition"]), ("_group_(members|generation|total_|max_|omitted_|missed_|last_gap_|retention_)", ["group"]),
           ("_kafka_request_errors_", ["request", "error"]), ("_kafka_request_seconds$", ["request"]),
-          ("_mirror_topics$", ["link", "state"]), ("^lance_mirror_", ["link"]))
+          ("_mirror_topics$", ["link", "state"]), ("^lance_mirror_", ["link"]),
+          ("_remote_requests_", ["request", "outcome"]))
 UNITS = (("_bytes_per_second$", "bytes/s"), ("_per_second$", "/s"), ("_seconds$", "s"), ("_bytes(_|$)", "bytes"), ("_ratio$", "0 to 1"), ("_leader_id$", "a node's number"),
          ("_term$", "a number"), ("_watermark$", "0, 1 or 2"), ("", "count"))
 

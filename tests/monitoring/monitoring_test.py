@@ -72,6 +72,10 @@ FIRES = {
     "LanceMirrorStopped": ({'lance_mirror_topics{link="a",state="stopped"}': "1" + FLAT,
                             'lance_mirror_topics{link="a",state="own"}': "1" + FLAT}, 6),
     "LanceMirrorGap": ({'lance_mirror_gap_records_total{link="a"}': "0+1x90"}, 5),
+    "LanceBucketFails": ({"lance_remote_failing_seconds": "30+60x90"}, 6),
+    "LanceBucketReadOnly": ({"lance_remote_writable": "0" + FLAT}, 16),
+    "LanceBucketStateOld": ({"lance_remote_state_age_seconds": "901" + FLAT}, 6),
+    "LanceObjectUnreadable": ({"lance_remote_unreadable_segments": "1" + FLAT}, 1),
 }
 
 
