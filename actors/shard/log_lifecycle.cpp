@@ -155,6 +155,7 @@ cluster::replica_identity log_lifecycle::identity_of(const open_log& wanted) con
   who.unshared = who.unshared_past && chosen.alone;
   who.left_others = who.unshared_past && home.once_shared();
   who.start = wanted.group.start;
+  who.from_bucket = wanted.group.from_bucket;
   return who;
 }
 

@@ -78,6 +78,7 @@ result<entry_kind> kind_of(byte_view entry) noexcept {
   case entry_kind::kept_objects_given_up:
   case entry_kind::first_record_kept:
   case entry_kind::remote_log_lost:
+  case entry_kind::log_restored:
     return entry.size() <= entry_bytes_max ? result<entry_kind>{kind} : fail(errc::bad_format);
   }
   return fail(errc::bad_format);

@@ -68,12 +68,13 @@ enum class entry_kind : std::uint8_t {
   mirror_topic_kept = 0x35,
   mirror_marks_changed = 0x36,
   mirror_offsets_saved = 0x37,
-  ownership_kept = 0x38, ///< This kind and the next five need format level 5.
+  ownership_kept = 0x38, ///< This kind and the next six need format level 5.
   folders_kept = 0x39,
   older_objects_kept = 0x3a,
   kept_objects_given_up = 0x3b,
   first_record_kept = 0x3c,
   remote_log_lost = 0x3d,
+  log_restored = 0x3e,
   topic_with_settings_created = 0x50, ///< from format level 3 on, as the next two
   topic_with_settings_kept = 0x51,
   settings_changed = 0x52,
@@ -112,7 +113,7 @@ enum class entry_family : std::uint8_t {
     return entry_family::topology;
   if (kind >= entry_kind::mirror_link_kept && kind <= entry_kind::mirror_offsets_saved)
     return entry_family::mirrors;
-  if (kind >= entry_kind::ownership_kept && kind <= entry_kind::remote_log_lost)
+  if (kind >= entry_kind::ownership_kept && kind <= entry_kind::log_restored)
     return entry_family::bucket;
   return number < 0x06 || number >= 0x50 || kind == entry_kind::begun_topic_created ||
                  kind == entry_kind::begun_topic_kept

@@ -46,6 +46,26 @@ bool may_lose_batches(const topology_entry& entry, const topology& places) {
   return recovered != nullptr && recovered->count > places.group_log_recoveries();
 }
 
+// A wiped node is drained before its removal, and `lance new-cluster` removes its own node
+// undrained.
+std::vector<log_id> logs_without_replica(const topology_entry& entry, const topology& places) {
+  std::vector<log_id> logs;
+  if (const auto* placed = std::get_if<log_placed>(&entry)) {
+    const auto& after = placed->row;
+    const auto* before = places.find(after.log);
+    if (before != nullptr && after.replicas.size() == 1 && after.created == after.replicas &&
+        !before->open_on(after.replicas.front()))
+      logs.push_back(after.log);
+  }
+  const auto* removed = std::get_if<node_removed>(&entry);
+  const auto* node = removed != nullptr ? places.find(removed->id) : nullptr;
+  if (node != nullptr && node->state == node_state::draining)
+    for (const auto& [log, row] : places.logs())
+      if (row.replicas == std::vector{node->id} && row.leaving.empty())
+        logs.push_back(log);
+  return logs;
+}
+
 } // namespace
 
 next_ids next_ids_of(const metadata& topics, const topology& places) noexcept {
@@ -90,6 +110,10 @@ result<> bucket_table::apply(const bucket_entry& entry, const metadata& topics,
     if (!is_known(lost->log))
       return fail(errc::topic_not_found);
     lost_.insert(lost->log);
+  } else if (const auto* restored = std::get_if<log_restored>(&entry)) {
+    if (!is_known(restored->log))
+      return fail(errc::topic_not_found);
+    restores_[restored->log] = *restored;
   } else {
     folders_.clear();
     kept_below_.clear();
@@ -98,14 +122,19 @@ result<> bucket_table::apply(const bucket_entry& entry, const metadata& topics,
 }
 
 void bucket_table::follow(const topology_entry& entry, const topology& places) {
-  if (has_bucket() && may_lose_batches(entry, places))
+  if (!has_bucket())
+    return;
+  if (may_lose_batches(entry, places))
     ++ownership_.history;
+  for (const auto log : logs_without_replica(entry, places))
+    lost_.insert(log);
 }
 
 void bucket_table::log_deleted(log_id log) {
   kept_below_.erase(log);
   first_records_.erase(log);
   lost_.erase(log);
+  restores_.erase(log);
 }
 
 encoded_entries bucket_table::snapshot() const {
@@ -120,6 +149,8 @@ encoded_entries bucket_table::snapshot() const {
     entries.push_back(entry_bytes(first_record_kept{log, record}));
   for (const auto log : lost_)
     entries.push_back(entry_bytes(remote_log_lost{log}));
+  for (const auto& [log, restored] : restores_)
+    entries.push_back(entry_bytes(restored));
   return entries;
 }
 
@@ -131,6 +162,11 @@ batch_number bucket_table::kept_below(log_id log) const noexcept {
 record_number bucket_table::first_record(log_id log) const noexcept {
   const auto found = first_records_.find(log);
   return found == first_records_.end() ? record_number{} : found->second;
+}
+
+log_restored bucket_table::last_restore(log_id log) const noexcept {
+  const auto found = restores_.find(log);
+  return found == restores_.end() ? log_restored{} : found->second;
 }
 
 ownership_kept with_hold(ownership_kept current, bucket_hold why, next_ids next) {

@@ -90,9 +90,24 @@ struct remote_log_lost {
   static void layout(auto& self, auto& io) { io(self.log); }
   friend bool operator==(const remote_log_lost&, const remote_log_lost&) = default;
 };
+/// A restore has ended the log at this batch. The previous cluster may have uploaded more since.
+struct log_restored {
+  log_id log{};
+  batch_number end{};
+  std::uint64_t history = 0; ///< The restore has seen no higher history in the bucket.
+  static constexpr auto kind = entry_kind::log_restored;
+  static void layout(auto& self, auto& io) { io.all(self.log, self.end, self.history); }
+  friend bool operator==(const log_restored&, const log_restored&) = default;
 
-using bucket_entry = std::variant<ownership_kept, folders_kept, older_objects_kept,
-                                  kept_objects_given_up, first_record_kept, remote_log_lost>;
+  /// Returns whether an object of this history and with this end is no part of the log.
+  [[nodiscard]] bool excludes(std::uint64_t of_history, batch_number object_end) const noexcept {
+    return of_history <= history && object_end > end;
+  }
+};
+
+using bucket_entry =
+    std::variant<ownership_kept, folders_kept, older_objects_kept, kept_objects_given_up,
+                 first_record_kept, remote_log_lost, log_restored>;
 using encoded_entries = std::vector<std::vector<std::byte>>;
 
 [[nodiscard]] std::vector<std::byte> encode(const bucket_entry& entry);
@@ -105,7 +120,7 @@ class bucket_table {
   /// that the other two tables lack, and throttled beyond kept_ranges_max.
   result<> apply(const bucket_entry& entry, const metadata& topics, const topology& places);
   /// Call this before `places` applies the entry. If a log may lose committed batches by it, the
-  /// number of the history rises.
+  /// number of the history rises. A log that loses its last replica is noted as lost.
   void follow(const topology_entry& entry, const topology& places);
   void log_deleted(log_id log);
   [[nodiscard]] encoded_entries snapshot() const;
@@ -118,6 +133,8 @@ class bucket_table {
   [[nodiscard]] batch_number kept_below(log_id log) const noexcept;
   [[nodiscard]] record_number first_record(log_id log) const noexcept;
   [[nodiscard]] bool was_lost(log_id log) const noexcept { return lost_.contains(log); }
+  /// Returns a row that excludes nothing for a log that was never restored.
+  [[nodiscard]] log_restored last_restore(log_id log) const noexcept;
 
   friend bool operator==(const bucket_table&, const bucket_table&) = default;
 
@@ -127,6 +144,7 @@ class bucket_table {
   std::map<log_id, batch_number> kept_below_;
   std::map<log_id, record_number> first_records_;
   std::set<log_id> lost_;
+  std::map<log_id, log_restored> restores_;
 };
 
 /// Returns `current` with a hold. An earlier hold stays as it is. The cluster must have a bucket.

@@ -100,7 +100,12 @@ result<opened_replica> opening::run() {
       if (const auto done = (this->*step)(); !done)
         return tl::unexpected(done.error());
   }
-  auto begun = who_.unshared_past
+  // A log from the bucket has terms that this node never entered, and no other node to vote for.
+  const bool has_foreign_terms =
+      who_.from_bucket && sound_ && who_.votes_sound && state_.memberships.empty() &&
+      state_.first_members.members == membership{{who_.self}, {}} &&
+      (who_.promised ? who_.promised->current : term{}) < state_.last_term();
+  auto begun = who_.unshared_past || has_foreign_terms
                    ? state_.begin(who_.self, own_term(), true)
                    : state_.begin(who_.self, who_.promised, sound_ && who_.votes_sound);
   // A log that only lacks disk space is intact, so its replica votes.

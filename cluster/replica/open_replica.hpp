@@ -41,6 +41,7 @@ struct replica_identity {
   /// As the tables say: retention has deleted what lay before. The node may have nothing of it all
   /// the same, because the only replica was lost.
   batch_number start{1};
+  bool from_bucket = false; ///< The log has once lost all its replicas, and was restored.
 };
 
 /// Finishes what a crash left half done: a retention that was decided, a new start. The segment

@@ -41,6 +41,8 @@ inline constexpr std::string_view cluster_name = "cluster";
 inline constexpr std::string_view votes_name = "votes.log";
 /// While `lance new-cluster` is at work: the uuid that the directory is to have.
 inline constexpr std::string_view new_cluster_name = "new_cluster";
+/// The file exists while `lance new-cluster --from-bucket` fills the directory.
+inline constexpr std::string_view restoring_name = "restoring";
 inline constexpr std::string_view segments_name = "segments";
 inline constexpr std::string_view quarantine_name = "quarantine";
 inline constexpr std::string_view trash_name = "trash";

@@ -26,17 +26,6 @@ bool plain(std::string_view text) noexcept {
   });
 }
 
-result<> remove_tree(disk& door, const std::string& path) {
-  const auto names = door.list(path);
-  if (!names)
-    return names.error().system == ENOTDIR ? door.remove(path)
-                                           : result<>{tl::unexpected(names.error())};
-  for (const auto& name : *names)
-    if (const auto removed = remove_tree(door, layout::join(path, name)); !removed)
-      return removed;
-  return door.remove_directory(path);
-}
-
 // Makes it durable that a log left its topic's directory, which goes with the last one. Another
 // removal may do that at the same time.
 result<> note_removal(disk& door, const std::string& topic, const std::string& segments) {
@@ -67,6 +56,17 @@ bool is_of_rust_server(disk& door, const std::string& path) {
 }
 
 } // namespace
+
+result<> remove_tree(disk& door, const std::string& path) {
+  const auto names = door.list(path);
+  if (!names)
+    return names.error().system == ENOTDIR ? door.remove(path)
+                                           : result<>{tl::unexpected(names.error())};
+  for (const auto& name : *names)
+    if (const auto removed = remove_tree(door, layout::join(path, name)); !removed)
+      return removed;
+  return door.remove_directory(path);
+}
 
 std::string to_json(const node_identity& identity) {
   return to_flat_json(identity, indented);

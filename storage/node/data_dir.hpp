@@ -38,6 +38,9 @@ struct node_identity {
 [[nodiscard]] std::string to_json(const node_identity& identity);
 [[nodiscard]] result<node_identity> identity_from_json(std::string_view text);
 
+/// Deletes a file, or a directory with all that is in it, and syncs nothing.
+result<> remove_tree(disk& door, const std::string& path);
+
 /// Returns what data_dir::copied() would, and changes nothing.
 [[nodiscard]] bool is_copied_directory(disk& door, const std::string& path);
 

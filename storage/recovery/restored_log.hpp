@@ -4,6 +4,7 @@
 // The function blocks. No process has the log open.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,12 +20,13 @@ struct restored_log {
   /// The log continues here, and not right behind its last row. A log without rows needs this.
   std::optional<log_place> end{};
   record_number first_kept{}; ///< A DeleteRecords has deleted the records below.
+  term least_term{};          ///< The log continues in this term, if the rows have no later one.
 
   [[nodiscard]] log_place border() const noexcept {
     return end ? *end : rows.empty() ? log_place{} : end_place(rows.back().facts);
   }
   [[nodiscard]] term last_term() const noexcept {
-    return rows.empty() ? term{} : rows.back().last_term;
+    return std::max(least_term, rows.empty() ? term{} : rows.back().last_term);
   }
 };
 
