@@ -23,17 +23,19 @@
 
 #include "actors/kafka/epochs.hpp"
 #include "actors/kafka/read_replicas.hpp"
-#include "actors/kafka/task.hpp"
 #include "actors/messages/leader_map.hpp"
 #include "actors/messages/topic_directory.hpp"
 #include "runtime/format_range.hpp"
 #include "runtime/memory_shares.hpp"
+#include "runtime/task.hpp"
 #include "runtime/types.hpp"
 #include "wire/fetch_partitions.hpp"
 #include "wire/kafka/error_code.hpp"
 #include "wire/kafka/messages.hpp"
 
 namespace lance::actors::kafka {
+
+using runtime::task;
 
 class request_context;
 

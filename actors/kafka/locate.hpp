@@ -7,7 +7,7 @@
 
 #include "actors/kafka/epochs.hpp"
 #include "actors/kafka/request_context.hpp"
-#include "actors/kafka/task.hpp"
+#include "runtime/task.hpp"
 #include "wire/fetch_partitions.hpp"
 
 namespace lance::actors::kafka {

@@ -15,11 +15,11 @@
 #include <vector>
 
 #include "actors/kafka/protocols.hpp"
-#include "actors/kafka/task.hpp"
 #include "actors/kafka/transaction_numbers.hpp"
 #include "actors/messages/limits.hpp"
 #include "actors/net/protocol.hpp"
 #include "runtime/result.hpp"
+#include "runtime/task.hpp"
 #include "wire/control.hpp"
 #include "wire/group_commands.hpp"
 #include "wire/kafka/error_code.hpp"
@@ -28,6 +28,8 @@
 #include "wire/kafka/stepwise.hpp"
 
 namespace lance::actors::kafka {
+
+using runtime::task;
 
 using wire::kafka::error_code;
 

@@ -21,12 +21,12 @@
 #include "actors/kafka/protocols.hpp"
 #include "actors/kafka/request_context.hpp"
 #include "actors/kafka/request_guard.hpp"
-#include "actors/kafka/task.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "actors/net/connection.hpp"
 #include "actors/net/forwarded_batches.hpp"
 #include "actors/net/protocol.hpp"
 #include "actors/net/socket_ends.hpp"
+#include "runtime/task.hpp"
 #include "wire/kafka/record_batch.hpp"
 #include "wire/kafka/requests.hpp"
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "actors/kafka/request_context.hpp"
-#include "actors/kafka/task.hpp"
+#include "runtime/task.hpp"
 #include "runtime/types.hpp"
 
 namespace lance::actors::kafka {

@@ -12,13 +12,13 @@
 
 #include "runtime/block_cache.hpp"
 
-namespace lance::actors::kafka {
+namespace lance::runtime {
 
 struct task_promise_base {
   // Each request makes several frames.
-  static void* operator new(std::size_t bytes) { return runtime::take_block(bytes); }
+  static void* operator new(std::size_t bytes) { return take_block(bytes); }
   static void operator delete(void* frame, std::size_t bytes) noexcept {
-    runtime::return_block(frame, bytes);
+    return_block(frame, bytes);
   }
 
   struct back_to_caller {
@@ -70,6 +70,7 @@ class [[nodiscard]] task {
 
   /// Of the outermost one.
   void begin() { frame_.resume(); }
+  [[nodiscard]] bool ended() const noexcept { return frame_.done(); }
 
   [[nodiscard]] bool await_ready() const noexcept { return false; }
   std::coroutine_handle<> await_suspend(std::coroutine_handle<> caller) noexcept {
@@ -84,4 +85,4 @@ class [[nodiscard]] task {
   std::coroutine_handle<promise_type> frame_;
 };
 
-} // namespace lance::actors::kafka
+} // namespace lance::runtime
