@@ -12,9 +12,10 @@ if(LANCE_SERVER)
     PRIVATE PkgConfig::URING PkgConfig::NUMA prometheus-cpp::core)
   # The programs load libcurl when they need it, so they take only its headers.
   pkg_check_modules(CURL REQUIRED libcurl>=7.87)
-  set_source_files_properties(http_client.cpp PROPERTIES INCLUDE_DIRECTORIES "${CURL_INCLUDE_DIRS}")
+  set(with_curl curl_library.cpp http_client.cpp http_connection.cpp)
+  set_source_files_properties(${with_curl} PROPERTIES INCLUDE_DIRECTORIES "${CURL_INCLUDE_DIRS}")
   target_link_libraries(lance_runtime PRIVATE ${CMAKE_DL_LIBS})
   # Objects of their own: lnc reads the files of a node, and links neither CAF nor prometheus-cpp.
-  set_source_files_properties(lane.cpp lane_scheduler.cpp metrics.cpp http_client.cpp
+  set_source_files_properties(lane.cpp lane_scheduler.cpp metrics.cpp ${with_curl}
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()

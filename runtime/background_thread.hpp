@@ -7,4 +7,11 @@ namespace lance::runtime {
 /// other threads when it wakes. A refusal by the system only costs speed, and is not reported.
 void become_background_thread(const char* name) noexcept;
 
+/// Gives the calling thread a tenth of the CPU share of other threads, and the lowest priority at
+/// the disk that still makes progress. The thread cannot undo this.
+void lower_thread_priority() noexcept;
+
+/// Keeps the signals of the process, and the SIGPIPE of a closed socket, from the calling thread.
+void block_thread_signals() noexcept;
+
 } // namespace lance::runtime

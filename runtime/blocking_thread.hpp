@@ -8,6 +8,9 @@
 
 namespace lance::runtime {
 
+/// Long work reads this flag between its steps. It is set when the result is no longer wanted.
+using stop_flag = std::atomic<bool>;
+
 /// A blocking deed and what follows. Kept by its owner until finish() was called.
 class blocking_job {
  public:

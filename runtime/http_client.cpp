@@ -8,70 +8,13 @@
 #include <mutex>
 #include <thread>
 
-#include <curl/curl.h>
-#include <dlfcn.h>
 #include <pthread.h>
+
+#include "runtime/curl_library.hpp"
 
 namespace lance::runtime {
 
 namespace {
-
-struct curl_library {
-  decltype(&curl_global_init) global_init;
-  decltype(&curl_easy_init) easy_init;
-  decltype(&curl_easy_setopt) easy_setopt;
-  decltype(&curl_easy_getinfo) easy_getinfo;
-  decltype(&curl_easy_strerror) easy_strerror;
-  decltype(&curl_easy_cleanup) easy_cleanup;
-  decltype(&curl_slist_append) slist_append;
-  decltype(&curl_slist_free_all) slist_free_all;
-  decltype(&curl_multi_init) multi_init;
-  decltype(&curl_multi_add_handle) multi_add_handle;
-  decltype(&curl_multi_remove_handle) multi_remove_handle;
-  decltype(&curl_multi_perform) multi_perform;
-  decltype(&curl_multi_info_read) multi_info_read;
-  decltype(&curl_multi_poll) multi_poll;
-  decltype(&curl_multi_wakeup) multi_wakeup;
-  decltype(&curl_multi_cleanup) multi_cleanup;
-};
-
-// The library is never unloaded, because one of its threads may still be resolving a name.
-tl::expected<curl_library, std::string> load_curl() {
-  const auto missing = [](const char* why) {
-    return tl::unexpected{"libcurl cannot be loaded (" + std::string{why} +
-                          "): install it, on Debian with apt install libcurl4"};
-  };
-  void* library = ::dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
-  if (library == nullptr)
-    return missing(::dlerror());
-  curl_library curl{};
-  bool complete = true;
-  const auto find = [&]<class Function>(Function& function, const char* name) {
-    function = reinterpret_cast<Function>(::dlsym(library, name));
-    complete = complete && function != nullptr;
-  };
-  find(curl.global_init, "curl_global_init");
-  find(curl.easy_init, "curl_easy_init");
-  find(curl.easy_setopt, "curl_easy_setopt");
-  find(curl.easy_getinfo, "curl_easy_getinfo");
-  find(curl.easy_strerror, "curl_easy_strerror");
-  find(curl.easy_cleanup, "curl_easy_cleanup");
-  find(curl.slist_append, "curl_slist_append");
-  find(curl.slist_free_all, "curl_slist_free_all");
-  find(curl.multi_init, "curl_multi_init");
-  find(curl.multi_add_handle, "curl_multi_add_handle");
-  find(curl.multi_remove_handle, "curl_multi_remove_handle");
-  find(curl.multi_perform, "curl_multi_perform");
-  find(curl.multi_info_read, "curl_multi_info_read");
-  find(curl.multi_poll, "curl_multi_poll");
-  find(curl.multi_wakeup, "curl_multi_wakeup");
-  find(curl.multi_cleanup, "curl_multi_cleanup");
-  if (!complete)
-    return missing("its version is older than 7.68");
-  if (const auto code = curl.global_init(CURL_GLOBAL_DEFAULT); code != CURLE_OK)
-    return missing(curl.easy_strerror(code));
-  return curl;
-}
 
 struct curl_transfer {
   http_call call;
@@ -234,7 +177,7 @@ class curl_client final : public http_client {
 } // namespace
 
 tl::expected<std::unique_ptr<http_client>, std::string> http_client::start() {
-  static const auto curl = load_curl();
+  const auto& curl = loaded_curl();
   if (!curl)
     return tl::unexpected{curl.error()};
   auto* multi = curl->multi_init();
