@@ -58,7 +58,8 @@ TEST_CASE("what decides in a cluster is pure, and its files are small") {
     if (extension != ".cpp" && extension != ".hpp")
       continue;
     const auto name = std::filesystem::relative(each.path(), root).string();
-    const bool core = !on_disk.contains(each.path().stem().string());
+    const bool core = // The courses of tiered storage reach the disk through storage/, too.
+        !on_disk.contains(each.path().stem().string()) && !name.starts_with("cluster/remote/");
     cores += core ? 1 : 0;
     std::set<std::string> seen;
     walk(name, core, seen, wrong);
