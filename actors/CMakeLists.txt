@@ -6,6 +6,11 @@ lance_library(actors BY_ROOM
 
 target_compile_definitions(lance_actors PRIVATE LANCE_VERSION="${PROJECT_VERSION}")
 
+# The server loads expat when it has a bucket, so it takes only the headers.
+pkg_check_modules(EXPAT REQUIRED expat)
+target_include_directories(lance_actors PRIVATE ${EXPAT_INCLUDE_DIRS})
+target_link_libraries(lance_actors PRIVATE ${CMAKE_DL_LIBS})
+
 # These files take as long as the rest of their units. Apart, a change in their rooms compiles sooner.
 if(LANCE_PRECOMPILE)
   set_source_files_properties(kafka/request_table.cpp node/system_actors.cpp

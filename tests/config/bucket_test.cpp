@@ -49,8 +49,8 @@ TEST_CASE("[remote] refuses what cannot work, and quotes no address") {
     const auto loaded = lance::config::load_text("[remote]\n" + text, "l.toml");
     REQUIRE(loaded.errors.size() == (words.empty() ? 0U : 1U));
     for (const auto& error : loaded.errors) {
-      CHECK_THAT(error, Catch::Contains(words));
-      CHECK_THAT(error, !Catch::Contains("hunter2"));
+      CHECK_THAT(error, Catch::Matchers::Contains(words));
+      CHECK_THAT(error, !Catch::Matchers::Contains("hunter2"));
     }
   }
 }
