@@ -15,7 +15,7 @@ FROM debian:12-slim
 RUN apt-get update \
   && apt-get install -y --no-install-recommends \
     ca-certificates curl jq openssl \
-    libcaf-core0.17 libcaf-io0.17 libcurl4 libisal2 liblz4-1 libnuma1 \
+    libcaf-core0.17 libcaf-io0.17 libcurl4 libexpat1 libisal2 liblz4-1 libnuma1 \
     libprometheus-cpp-core1.0 libre2-9 libsnappy1v5 libssl3 libstdc++6 libtomlplusplus3 \
     liburing2 libzstd1 \
   && rm -rf /var/lib/apt/lists/*

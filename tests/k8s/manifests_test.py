@@ -317,6 +317,7 @@ class Image(harness.Test):
         needed = {line.split(":")[0] for line in told.splitlines()}
         self.assertEqual(len(told.splitlines()), len(libraries), told)
         needed.add("libcurl4")  # The programs load it when a schema registry is configured.
+        needed.add("libexpat1")  # The server loads it when a bucket is configured.
         self.assertEqual(needed - {"libc6", "libgcc-s1"}, installed - {"ca-certificates", "curl", "jq", "openssl"})
 
     def test_a_linter_has_nothing_to_say(self):

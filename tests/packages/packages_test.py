@@ -100,6 +100,7 @@ class Server(Stories):
                     "test -s /usr/share/man/man1/lnc.1.gz && test -s /usr/share/man/man8/lance.8.gz")
         self.assertEqual(machine.run("stat -c '%U %a' /var/lib/lance").strip(), "lance 750")
         machine.run("test -e /usr/lib/$(uname -m)-linux-gnu/libcurl.so.4")  # A registry needs it.
+        machine.run("test -e /lib/$(uname -m)-linux-gnu/libexpat.so.1")  # A bucket needs it.
 
         # An upgrade keeps what the operator wrote and what clients sent.
         machine.run("echo '# ours' >> /etc/lance/lance.toml")
