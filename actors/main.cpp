@@ -48,6 +48,7 @@ struct arguments {
   std::optional<lance::actors::doctor::doctor_options> doctor;
   std::optional<lance::actors::new_cluster_options> new_cluster;
   unsigned dev_nodes = 0;
+  std::string dev_remote_dir;
   std::vector<std::pair<std::string, std::string>> flags;
 };
 
@@ -307,6 +308,12 @@ int run_dev(arguments given) {
     std::cerr << "lance: dev -n takes 1 to " << lance::config::peers_max << " nodes\n";
     return exit_usage;
   }
+  if (!given.dev_remote_dir.empty())
+    if (const auto why = lance::actors::add_remote_folder(given.dev_remote_dir, given.flags);
+        !why.empty()) {
+      std::cerr << "lance: dev: " << why << '\n';
+      return exit_usage;
+    }
   if (given.dev_nodes > 1)
     return lance::actors::run_dev_cluster(given.dev_nodes, given.flags);
   temporary_node temporary;
@@ -394,6 +401,8 @@ int main(int count, char** values) {
       "dev", "run a temporary node, or a cluster, on free ports of 127.0.0.1; prints its addresses "
              "and the line that connects lnc to it, and deletes its data when it ends");
   dev->add_option("-n", dev_nodes, "number of nodes; more than one form a cluster");
+  dev->add_option("--remote-dir", given.dev_remote_dir,
+                  "use this directory as the bucket of tiered storage; it is not deleted");
   dev->callback([&] { given.dev_nodes = dev_nodes; });
   auto* demo =
       app.add_subcommand("demo", "start a broker in a temporary directory, produce a file, "

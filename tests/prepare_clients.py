@@ -19,6 +19,7 @@ import harness  # noqa: E402
 import install_test  # noqa: E402
 import mock_registry  # noqa: E402
 import rust_client_test  # noqa: E402
+import s3_server  # noqa: E402
 import tools  # noqa: E402
 
 
@@ -35,6 +36,7 @@ STEPS: dict[str, Callable[[], object]] = {
     "the console's npm packages": browser.npm_packages,
     "the copy job in Go": lambda: tools.go_program("copier"),
     "the soak's clients in Go": lambda: tools.go_program("soak"),
+    "the S3 server versitygw": s3_server.versitygw,
     "the published Rust client": rust_client_test.prepare,
     "the client library as a dependency": cache_client_library,
 }

@@ -5,6 +5,7 @@
 
 #include "actors/auth/access_watch.hpp"
 #include "actors/auth/certificate_watch.hpp"
+#include "actors/doctor/bucket_trial.hpp"
 #include "actors/doctor/checks.hpp"
 #include "actors/doctor/interrupts.hpp"
 #include "actors/doctor/probes.hpp"
@@ -90,7 +91,9 @@ int run_doctor(const config::loaded& wanted, const doctor_options& options, std:
     known.card = read_card(options.root, wanted.values.network.nic_pci_addr,
                            interface_with(wanted.values.network.bind));
   }
-  const auto findings = judge(known);
+  auto findings = judge(known);
+  for (auto& each : try_bucket(wanted))
+    findings.push_back(std::move(each));
   out << (options.json ? as_json(findings) : as_text(findings));
   return applied ? exit_code_of(findings) : exit_not_done;
 }

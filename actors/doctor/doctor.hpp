@@ -1,6 +1,7 @@
 // `lance doctor`: what this machine gives, what of it a node would use, and what to do about the
-// rest. Starts nothing and changes nothing but, with `apply`, where interrupts arrive. Blocks for a
-// few seconds at most; main thread.
+// rest. Starts nothing and changes nothing but, with `apply`, where interrupts arrive; with a
+// bucket see bucket_trial.hpp. Blocks for a few seconds, or 10 s more if the store hangs; main
+// thread.
 #pragma once
 
 #include <iosfwd>

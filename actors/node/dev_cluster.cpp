@@ -133,9 +133,10 @@ std::string greeting_of_dev_cluster(const std::vector<std::string>& nodes, const
 
 int run_dev_cluster(unsigned nodes, const flag_values& given) {
   for (const auto& [path, text] : given)
-    if (path != "replication.mode") {
-      std::cerr << "lance: dev -n " << nodes << " chooses " << path
-                << " for each node itself: only --mode can be given\n";
+    if (path != "replication.mode" && path != "remote.url") {
+      std::cerr
+          << "lance: dev -n " << nodes << " chooses " << path
+          << " for each node itself: only --mode, --remote-dir and --remote-url can be given\n";
       return 2;
     }
   runtime::own_terminal terminal;

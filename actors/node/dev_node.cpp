@@ -7,6 +7,9 @@
 #include <string_view>
 #include <system_error>
 
+#include "cluster/remote/owner_object.hpp"
+#include "config/bucket.hpp"
+
 namespace lance::actors {
 
 result<throwaway_directory> throwaway_directory::make() {
@@ -40,6 +43,21 @@ flag_values flags_of_dev_node(const flag_values& given, const std::string& direc
   }
   all.emplace_back("node.data_dir", directory + "/data");
   return all;
+}
+
+std::string add_remote_folder(const std::string& folder, flag_values& given) {
+  if (std::ranges::any_of(given, [](const auto& each) { return each.first == "remote.url"; }))
+    return "--remote-dir and --remote-url both name the bucket: give one of them";
+  std::error_code flaw;
+  std::filesystem::create_directories(folder, flaw);
+  const auto path = flaw ? std::filesystem::path{} : std::filesystem::canonical(folder, flaw);
+  if (flaw)
+    return "cannot create " + folder + ": " + flaw.message();
+  if (std::filesystem::exists(path / cluster::owner_key, flaw))
+    return folder + " belongs to an earlier cluster, so a new one could not upload to it: name "
+                    "another directory, or delete this one";
+  given.emplace_back("remote.url", std::string{config::folder_scheme} + path.string());
+  return {};
 }
 
 std::string greeting_of_dev_node(const bound_addresses& at, const std::string& directory) {

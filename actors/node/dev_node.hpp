@@ -36,6 +36,10 @@ using flag_values = std::vector<std::pair<std::string, std::string>>; ///< key p
 [[nodiscard]] flag_values flags_of_dev_node(const flag_values& given, const std::string& directory,
                                             std::string& refusal);
 
+/// Creates the folder of `lance dev --remote-dir`, and adds it to the flags. Returns an empty text,
+/// or a sentence that says why a new cluster cannot use the folder.
+[[nodiscard]] std::string add_remote_folder(const std::string& folder, flag_values& given);
+
 /// Comments for people, and the line that makes `lnc` talk to the node: `eval` takes all of it.
 [[nodiscard]] std::string greeting_of_dev_node(const bound_addresses& at,
                                                const std::string& directory);

@@ -105,6 +105,7 @@ lance_system_test("backup of a node, protected or with tees" SCRIPT backup_test.
 lance_system_test("backup of a cluster" SCRIPT backup_test.py ARGS Nodes)
 lance_system_test("configuration" SCRIPT config_test.py)
 lance_system_test("doctor and dev" SCRIPT doctor_test.py)
+lance_system_test("tiered storage, the store" SCRIPT remote_store_test.py)
 lance_system_test("service and metrics" SCRIPT service_test.py)
 lance_system_test("tees" SCRIPT tee_test.py ARGS Topics Partitions Brokers Cluster)
 lance_system_test("tees, sinks and keys" SCRIPT tee_test.py ARGS Sinks Keys)
