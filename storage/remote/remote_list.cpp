@@ -74,8 +74,10 @@ result<remote_list> remote_list::create(disk& files, const std::string& director
   if (done && files.exists(path)) // The sync of that file may have failed.
     done = files.remove(path);
   auto data = done ? files.open(path, {.create = true}) : tl::unexpected(done.error());
-  if (!data)
-    return tl::unexpected(data.error());
+  // The head is written again on a full disk, so its space has to be the file's own.
+  done = data ? (*data)->allocate(list_head_bytes) : tl::unexpected(data.error());
+  if (!done)
+    return tl::unexpected(done.error());
   return remote_list{files, directory, name, std::move(*data), log};
 }
 
