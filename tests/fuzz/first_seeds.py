@@ -423,6 +423,33 @@ def compactions():
             yield name, bytes([1, 255, 0b101]) + data[1:]
 
 
+def remote_row(first=1):
+    """Returns the row of a segment with two batches, 100 offsets, 3 records and 400 bytes."""
+    at, time = first // 2, (first // 2 + 1) * 10**9
+    facts = struct.pack("<11Q", first, 2, 100 * at, 100 * at + 100, 3 * at, 3 * at + 3, *4 * [time], 400)
+    return facts + struct.pack("<4I", 0, 0, 0, 4 << 20) + struct.pack("<I32x", 1)
+
+
+def remote_parts():
+    """Yields a trailer with its only piece, a list of two rows, two sent rows and a key."""
+    def summed(data):
+        return data + struct.pack("<I", lwp.crc32c(data))
+
+    seed = lwp.crc32c(struct.pack("<IQ", 7, 1))
+    head = b"\0\x6b\0\0\0\1\2\0"
+    tail = struct.pack("<I4Q4I6Q", 7, 1, 0, 0, 0, 1, 5, lwp.crc32(b"hello"), 0, 9, 0, 9, 0, 0, 0)
+    crc = lwp.crc32c(struct.pack("<I", seed) + head + tail)
+    facts = struct.pack("<11Q", 1, 1, 0, 5, 0, 1, 9, 9, 9, 9, 117)
+    times = struct.pack("<I2Q16x", 0, 9, 9)
+    trailer = (b"LNCOBJ\0\1" + struct.pack("<IQ", 7, 3) + facts + struct.pack("<4I", 0, crc, 0, 4 << 20) + times
+               + struct.pack("<IBBI", 0, 0, 0, 1) + facts + struct.pack("<3I", 0, seed, crc) + times + b"\0")
+    yield "object", b"\0" + struct.pack("<H", 117) + head + struct.pack("<I", crc) + tail + b"hello" + summed(trailer)
+    rows = [summed(remote_row(1 + 2 * at) + struct.pack("<2QII32x", at, 400 * at + 400, 0, 1)) for at in range(2)]
+    yield "list", b"\1" + summed(b"LNCREM\0\1" + struct.pack("<I3Q24x", 7, 0, 0, 2)) + b"".join(rows)
+    yield "rows", b"\2" + summed(struct.pack("<I", 2) + remote_row(1) + remote_row(3))
+    yield "key", b"\3logs/%020d/%020d-%020d-0000abcd" % (7, 1, 3)
+
+
 def main():
     root = sys.argv[1] if len(sys.argv) > 1 else os.path.join(HERE, "seeds")
     for target, made in (("frame", frames()), ("partitions", partitions()), ("tlv", tlvs()),
@@ -432,6 +459,7 @@ def main():
                          ("http", https()), ("backup_state", backup_states()),
                          ("kafka", kafka_messages()), ("wal", wals()),
                          ("deferred", deferred_files()), ("compaction", compactions()),
+                         ("remote", remote_parts()),
                          ("transaction_command", transaction_seeds.commands()),
                          ("transaction_entry", transaction_seeds.entries()),
                          ("transaction_file", transaction_seeds.files())):

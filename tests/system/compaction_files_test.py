@@ -77,6 +77,18 @@ class Files(harness.Test):
         self.assertEqual(segment("repair", self.folder).code, 0)
         self.assert_compacts_on(3, [(3, b"a", b"3")])
 
+    def test_a_corrupted_remote_list_is_repaired(self):
+        remote = self.log / "remote"
+        remote.mkdir()
+        (remote / "list").write_bytes(b"x" * 300)
+        self.broker.start()
+        self.assert_logged("remote_part_damaged", self.broker)
+        self.assertIn("a broker is running", segment("repair", remote).errors)
+        self.broker.stop()
+        self.assertIn("the list is corrupted", segment("verify", self.log).text)
+        self.assertEqual(segment("repair", remote).json_lines()[0]["kept_segments"], 0)
+        self.assert_compacts_on(0, [(1, b"b", b"1"), (3, b"a", b"3")])
+
 
 if __name__ == "__main__":
     harness.main()

@@ -90,6 +90,8 @@ std::vector<golden> goldens() {
       {compaction_reply{1, record_number{2}}, "0a00" + one + two},
       {piece_request{1, 2, true}, "0b20" + one + two},
       {piece_reply{1, 2}, "0c00" + one + two},
+      {piece_request{1, 2, true, true}, "0b28" + one + two},
+      {piece_reply{1, 2, true}, "0c08" + one + two},
       {read_report{1, record_number{2}, record_number{3}}, "0d00" + one + two + three},
       {append_reply{1, true, batch_number{2}, batch_number{3}, {batch_number{1}, term{2}}, 3, true},
        "0484" + one + two + three + one + two + three},

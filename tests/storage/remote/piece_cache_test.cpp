@@ -1,0 +1,155 @@
+// The tests upload real segments, and load their pieces through a cache that is too small for all.
+#include "tests/storage/compaction/keyed_segments.hpp"
+#include "tests/storage/remote/memory_bucket.hpp"
+
+using namespace lance;
+using namespace lance::storage;
+using namespace lance::storage::testing;
+
+namespace {
+
+object_source source_at(const keyed_segments& log, std::size_t at) {
+  const auto later = std::span{log.input.segments}.subspan(at);
+  return {log.input.directory, log.input.list.log, {later.begin(), later.end()}};
+}
+
+// Each segment stands for a partition. It is one piece, with four batches of 100 offsets.
+struct cache_scene {
+  static constexpr std::uint64_t cached_bytes = 2 * block_bytes;
+
+  cache_scene(std::size_t segments, std::uint64_t room)
+      : cache(log.files, clock, "cache", room * cached_bytes, [this] { ++wakes; }) {
+    REQUIRE(cache.clear());
+    for (std::size_t at = 0; at < segments; ++at) {
+      for (int batch = 0; batch < 4; ++batch)
+        log.add_payload(std::vector<std::byte>(100), 1, 0);
+      log.roll();
+      rows.push_back(bucket.upload(log.files, source_at(log, at)).value().row);
+    }
+  }
+
+  void want(std::size_t at, piece_use use = piece_use::read) {
+    bucket.order(cache, {log_id{7}, rows[at], rows[at].facts.first_offset, use});
+    bucket.load_orders(cache);
+  }
+  std::shared_ptr<pinned_piece> pin(std::size_t at) {
+    return cache.pin({key_of(log_id{7}, rows[at]), 0});
+  }
+  bool read(std::size_t at, std::uint64_t batches) {
+    const auto piece = pin(at);
+    if (piece != nullptr)
+      piece->note_read(byte_offset{rows[at].facts.first_offset.value + 100 * batches});
+    return piece != nullptr;
+  }
+  void pass(std::uint64_t ns) {
+    clock.advance_ns(ns);
+    bucket.load_orders(cache);
+  }
+
+  keyed_segments log;
+  memory_bucket bucket;
+  runtime::manual_clock clock;
+  int wakes = 0;
+  piece_cache cache;
+  std::vector<remote_row> rows;
+};
+
+} // namespace
+
+TEST_CASE("segment object: has the outcomes from later segments, and pieces that verify alone") {
+  keyed_segments log;
+  log.add_in_transaction({"a=1"});
+  log.end_transaction(true);
+  log.add_payload(std::vector<std::byte>(5000), 1, 0);
+  log.add_in_transaction({"b=1"});
+  log.add({"c=1"});
+  log.roll();
+  memory_bucket bucket;
+  auto source = source_at(log, 0);
+  CHECK(bucket.upload(log.files, source).error().code == errc::outcome_unknown);
+  source.accepts_lost = true;
+  CHECK(bucket.upload(log.files, source).value().has_lost);
+
+  log.end_transaction(false);
+  log.roll();
+  const auto trailer = bucket.upload(log.files, source_at(log, 0)).value();
+  const auto& facts = log.input.segments[0].facts;
+  CHECK(row_of_segment(log.files, "log", log_id{7}, facts, bucket.piece_bytes) == trailer.row);
+  CHECK(decode_trailer(bucket.get(trailer.key(), trailer_range(trailer.row)), trailer.key()) ==
+        trailer);
+  for (std::uint64_t number = 1; number <= 5; ++number)
+    CHECK(trailer.outcome_of(batch_number{number}) ==
+          (number == 4 ? batch_outcome::aborted : batch_outcome::committed));
+  REQUIRE(trailer.pieces.size() == 2); // The long batch leaves four stretches without a piece.
+  const auto stored = bucket.get(trailer.key(), trailer.pieces[1].range());
+  CHECK(index_of_piece(trailer, 1, stored));
+  for (std::size_t at = 0; at < stored.size(); at += 7) {
+    std::vector<std::byte> flipped{stored.begin(), stored.end()};
+    flipped[at] ^= std::byte{4};
+    CHECK_FALSE(index_of_piece(trailer, 1, flipped));
+  }
+
+  segment_object under_way{log.files, source_at(log, 0)};
+  REQUIRE((under_way.step([](byte_view) {}) && under_way.done()));
+  std::array<std::byte, 10> some{};
+  REQUIRE(under_way.read(0, some));
+  log.files.inode(log.path_of(facts)).flip(4500, 0);
+  CHECK(bucket.upload(log.files, source_at(log, 0)).error().code == errc::corrupt);
+  REQUIRE(log.files.rename(log.path_of(facts), "log/recycled"));
+  CHECK(under_way.read(0, some).error().code == errc::closed);
+  CHECK(bucket.upload(log.files, source_at(log, 0)).error().code == errc::closed);
+}
+
+TEST_CASE("piece cache: a replay of four times its size loads each piece once") {
+  cache_scene here{40, 10};
+  std::vector<std::uint64_t> positions(40);
+  for (int round = 0; round < 20; ++round) {
+    for (std::size_t at = 0; at < positions.size(); ++at)
+      if (positions[at] < 4 && here.read(at, positions[at] + 1))
+        ++positions[at];
+      else if (positions[at] < 4)
+        here.want(at);
+    here.pass(10 * s_in_ns);
+    REQUIRE(here.log.files.list("cache").value().size() <= 20);
+  }
+  CHECK(std::ranges::count(positions, 4U) == 40);
+  CHECK(here.cache.counts().loaded_pieces == 40);
+  CHECK(here.wakes > 0);
+  CHECK(here.log.files.open_files == 0);
+}
+
+TEST_CASE("piece cache: abandoned pieces make room in time, and pinned ones do not") {
+  cache_scene here{6, 2};
+  here.want(0, piece_use::lookup);
+  here.want(1);
+  here.want(5, piece_use::ahead);
+  here.want(2);
+  CHECK(here.cache.due_ns() == here.clock.steady_ns() + piece_cache::kept_for_lookup_ns);
+  REQUIRE(here.read(1, 1));
+  here.pass(piece_cache::kept_for_lookup_ns);
+  CHECK((!here.pin(0) && here.pin(2) && !here.pin(5)));
+
+  auto pinned = here.pin(2);
+  here.pass(piece_cache::kept_ns - 5 * s_in_ns);
+  REQUIRE(here.read(1, 1)); // This read does not advance.
+  here.want(3);
+  here.want(4);
+  here.pass(10 * s_in_ns);
+  CHECK((!here.pin(1) && here.pin(3) && !here.pin(4)));
+  here.cache.set_bound(0);
+  CHECK(here.cache.counts().pieces == 1);
+  pinned.reset();
+  here.pass(1);
+  CHECK((!here.pin(2) && here.pin(4)));
+  CHECK(here.cache.counts().waiting == 0);
+
+  here.cache.set_bound(MiB);
+  here.bucket.order(here.cache, {log_id{7}, here.rows[0], here.rows[0].facts.id.first});
+  const auto load = here.cache.next_load().value();
+  CHECK(here.cache.store(load, here.bucket.get(key_of(log_id{7}, here.rows[1]), load.range()))
+            .error()
+            .code == errc::corrupt);
+  CHECK(here.cache.counts().bytes == cache_scene::cached_bytes);
+  REQUIRE(piece_cache(here.log.files, here.clock, "cache", MiB).clear());
+  CHECK(here.log.files.list("cache").value().empty());
+}
