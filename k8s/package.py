@@ -114,6 +114,10 @@ def system_files(programs: list[Path], system: Debian) -> Files:
              for name in TOOLS]
     files: Files = {f"usr/bin/{tool.name}": tool for tool in tools}
     files |= libraries_of(tools + programs, system)
+    # A node loads expat only for a bucket, so ldd does not list it. It needs only libc.
+    curl = next(path for path in files if path.endswith("/libcurl.so.4"))
+    expat = curl.replace("libcurl.so.4", "libexpat.so.1")
+    files[expat] = system.root / expat
     # The machine's own bundle may trust private authorities, so the image gets only Debian's.
     authorities = sorted((system.root / "usr/share/ca-certificates/mozilla").iterdir())
     return files | package_records(files, system) | {
