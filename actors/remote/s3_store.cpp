@@ -9,6 +9,7 @@
 #include "actors/remote/s3_answers.hpp"
 #include "actors/remote/s3_credentials.hpp"
 #include "actors/remote/s3_failures.hpp"
+#include "runtime/check.hpp"
 #include "runtime/http_connection.hpp"
 #include "runtime/ip_address.hpp"
 
@@ -250,6 +251,8 @@ class s3_store final : public blocking_store {
 
 tl::expected<std::unique_ptr<blocking_store>, std::string>
 make_s3_store(const config::remote_section& remote, const config::bucket_place& place) {
+  // The configuration has refused this, and no caller may send credentials past that refusal.
+  LANCE_CHECK(remote.allow_plaintext || remote.endpoint.starts_with("https://"));
   for (const auto& why : {runtime::http_connection::why_unavailable(), why_no_expat()})
     if (!why.empty())
       return tl::unexpected{why};

@@ -25,6 +25,7 @@ struct store_scene {
     std::filesystem::create_directory(files.root() + "/bucket");
     remote.url = s3 ? "s3://b/p" : "file://" + files.root() + "/bucket";
     remote.endpoint = server.url;
+    remote.allow_plaintext = true;
     remote.credentials_file = files.root() + "/keys";
     return remote_thread::open(remote).value();
   }
