@@ -1,0 +1,188 @@
+#include "cluster/remote/bucket_sweep.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/remote/state_uploads.hpp"
+#include "storage/format/layout.hpp"
+#include "storage/remote/remote_row.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+/// The other half of the class's requests stays free for the owner and the states.
+constexpr std::size_t logs_swept_at_once = requests_at_once(request_class::control) / 2;
+/// A round ends after so many failures, because the store is probably away.
+constexpr unsigned sweep_failures_max = 8;
+/// A start usually passes one or two objects, and the page is to show the first one that stays.
+constexpr std::size_t first_swept_page = 32;
+
+// All keys of objects that begin with this batch or a later one sort behind the text.
+std::string text_before_batch(log_id log, batch_number first) {
+  return storage::folder_of_log(log) + storage::layout::number_text(first.value);
+}
+
+list_query query_of_range(log_id log, swept_range range) {
+  list_query query{.prefix = storage::folder_of_log(log)};
+  if (range.first != batch_number{})
+    query.after = text_before_batch(log, range.first);
+  if (range.end != swept_range::whole_folder)
+    query.entries_max = first_swept_page;
+  return query;
+}
+
+} // namespace
+
+swept_range range_to_sweep(const bucket_view& view, log_id log) noexcept {
+  if (view.keeps_folder(log))
+    return {};
+  if (const auto* living = view.find(log))
+    return {living->kept_below, living->start};
+  return view.is_gone(log) ? swept_range{{}, swept_range::whole_folder} : swept_range{};
+}
+
+range_listing::range_listing(bucket_client bucket, log_id log, swept_range range)
+    : pages_(bucket, query_of_range(log, range)), log_(log), range_(range),
+      passed_(range.is_empty()) {}
+
+task<store_result<std::vector<listed_object>>> range_listing::next() {
+  auto page = co_await pages_.next();
+  if (!page)
+    co_return tl::unexpected{page.error()};
+  const bool is_whole = range_.end == swept_range::whole_folder;
+  auto& objects = page->objects;
+  passed_ =
+      !is_whole && !objects.empty() && objects.back().key > text_before_batch(log_, range_.end);
+  const auto compacted = storage::folder_of_log(log_) + "compacted/";
+  std::erase_if(objects, [&](const listed_object& each) {
+    if (const auto key = storage::parse_segment_key(each.key))
+      return key->first < range_.first || key->end > range_.end;
+    return !is_whole || !each.key.starts_with(compacted);
+  });
+  co_return std::move(objects);
+}
+
+bool bucket_sweep::may_delete() const {
+  return watch_.may_write() && watch_.facts()->leads &&
+         watch_.facts()->ownership.store == view_->ownership.store;
+}
+
+task<> bucket_sweep::round(std::shared_ptr<const bucket_view> view) {
+  if (view != view_) {
+    view_ = std::move(view);
+    follow_view();
+  }
+  const bool lists = loop_.clock().steady_ns() >= std::min(listing_due_ns_, full_due_ns_);
+  if (may_delete() && (lists || !due_logs().empty())) {
+    const bool confirmed = co_await watch_.confirm();
+    if (!confirmed || !may_delete())
+      co_return;
+    if (lists)
+      co_await list_folders();
+    co_await sweep_logs(due_logs());
+  }
+  const auto has_older = [this](const swept_log& each) {
+    return each.kept_below != batch_number{} && !std::ranges::binary_search(kept_, each.log);
+  };
+  host_.kept_folders_counted(
+      kept_.size() + static_cast<std::size_t>(std::ranges::count_if(view_->logs, has_older)));
+}
+
+// One listing finds the folders of deleted logs, also of those that no view has had.
+void bucket_sweep::follow_view() {
+  if (view_->ids_gone() != ids_gone_ || view_->kept != kept_ranges_)
+    listing_due_ns_ = 0;
+  ids_gone_ = view_->ids_gone();
+  kept_ranges_ = view_->kept;
+  std::erase_if(kept_, [this](log_id log) { return !view_->keeps_folder(log); });
+  for (const auto& each : view_->logs)
+    if (each.is_copied && !folders_.contains(each.log)) // The first listing shows what exists.
+      folders_[each.log] = {full_due_ns_ == 0 ? range_to_sweep(*view_, each.log) : swept_range{},
+                            forever_ns};
+  for (const auto& [log, known] : folders_)
+    follow(log, false);
+}
+
+void bucket_sweep::follow(log_id log, bool is_due) {
+  auto& known = folders_[log];
+  const auto range = range_to_sweep(*view_, log);
+  if (range != known.range)
+    known = {range, 0, full_due_ns_ != 0};
+  if (is_due)
+    known.due_ns = 0;
+  if (range.is_empty())
+    known.due_ns = forever_ns;
+}
+
+task<> bucket_sweep::list_folders() {
+  const auto now_ns = loop_.clock().steady_ns();
+  const auto listed = co_await list_log_folders(bucket_);
+  if (!listed)
+    co_return;
+  const bool is_full = now_ns >= full_due_ns_;
+  // A deleted log without a folder needs no sweep, and the late listing looks for it again.
+  std::erase_if(folders_, [&](const auto& each) {
+    return view_->find(each.first) == nullptr && !std::ranges::binary_search(*listed, each.first);
+  });
+  kept_.clear();
+  for (const auto log : *listed) {
+    if (view_->keeps_folder(log))
+      kept_.push_back(log);
+    follow(log, is_full);
+  }
+  // A listing that a change has caused is followed by a late one.
+  if (listing_due_ns_ <= now_ns)
+    listing_due_ns_ = listing_due_ns_ == 0 ? now_ns + late_ns_ : forever_ns;
+  if (is_full)
+    full_due_ns_ = now_ns + full_listing_ns;
+}
+
+std::vector<log_id> bucket_sweep::due_logs() const {
+  const auto now_ns = loop_.clock().steady_ns();
+  std::vector<log_id> due;
+  for (const auto& [log, known] : folders_)
+    if (known.due_ns <= now_ns)
+      due.push_back(log);
+  std::ranges::rotate(due, std::ranges::upper_bound(due, last_begun_));
+  return due;
+}
+
+task<> bucket_sweep::sweep_logs(std::vector<log_id> logs) {
+  failures_ = 0;
+  course_group running{loop_};
+  for (const auto log : logs) {
+    co_await running.fewer_than(logs_swept_at_once);
+    if (failures_ >= sweep_failures_max || !may_delete())
+      break;
+    last_begun_ = log;
+    running.spawn(sweep_log(log));
+  }
+  co_await running.join();
+}
+
+task<> bucket_sweep::sweep_log(log_id log) {
+  auto& known = folders_.at(log);
+  bool has_failed = false;
+  for (range_listing pages{bucket_, log, known.range}; pages.has_more();) {
+    const auto objects = co_await pages.next();
+    if (!objects) {
+      ++failures_;
+      co_return;
+    }
+    for (const auto& each : *objects) {
+      if (failures_ >= sweep_failures_max || !may_delete())
+        co_return;
+      known.expects_late_puts = true;
+      const auto answer = co_await bucket_.remove(each.key);
+      failures_ += answer ? 0U : 1U;
+      has_failed = has_failed || !answer;
+    }
+  }
+  if (!has_failed)
+    known.due_ns = std::exchange(known.expects_late_puts, false)
+                       ? loop_.clock().steady_ns() + late_ns_
+                       : forever_ns;
+}
+
+} // namespace lance::cluster
