@@ -6,6 +6,7 @@
 
 #include "actors/auth/gate.hpp"
 #include "actors/journal/committed_reads.hpp"
+#include "actors/messages/bucket_messages.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/messages/mirror_messages.hpp"
 #include "actors/messages/node_call_messages.hpp"
@@ -114,6 +115,7 @@ caf::behavior group_actor::make_behavior() {
         }
       },
       [this](const coordinator_tick&) { tick(); },
+      [this](const capture_tables& wanted) { capture(wanted); },
   };
 }
 
@@ -246,6 +248,17 @@ void group_actor::look(log_id log) {
   for (const auto& each : one.reads.abandon())
     if (const auto* request = std::get_if<control_request>(&each))
       refuse_unconfirmed(*request);
+}
+
+void group_actor::capture(const capture_tables& wanted) {
+  const auto* one = find(wanted.log);
+  if (one == nullptr || !one->log.leads())
+    return wanted.reply(std::nullopt);
+  const auto& progress = one->log.progress();
+  cluster::captured_tables found{progress.current_term(), progress.position()};
+  if (found.position >= wanted.from)
+    found.entries = one->log.table_entries();
+  wanted.reply(std::move(found));
 }
 
 void group_actor::write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) {

@@ -28,6 +28,8 @@
 
 namespace lance::actors {
 
+struct capture_tables;
+
 struct group_actor_options {
   group_settings settings;
   std::uint64_t linger_ns = 0;
@@ -101,6 +103,7 @@ class group_actor final : public caf::event_based_actor,
   void read_on(log_id log);
   void read(read_reply& reply);
   void look(log_id log);
+  void capture(const capture_tables& wanted);
   void handle(const control_request& request);
   [[nodiscard]] bool needs_confirmation(const open_group_log& one, const control_request& request);
   void handle_without_logs(const control_request& request);

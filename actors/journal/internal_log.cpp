@@ -58,10 +58,16 @@ void internal_log::clear() {
     machine->clear();
 }
 
-std::vector<std::vector<std::byte>> internal_log::snapshot() const {
-  std::vector<std::vector<std::byte>> entries{cluster::encode_summary_begins()};
+std::vector<std::vector<std::byte>> internal_log::table_entries() const {
+  std::vector<std::vector<std::byte>> entries;
   for (const auto* machine : machines_)
     std::ranges::move(machine->snapshot(), std::back_inserter(entries));
+  return entries;
+}
+
+std::vector<std::vector<std::byte>> internal_log::snapshot() const {
+  auto entries = table_entries();
+  entries.insert(entries.begin(), cluster::encode_summary_begins());
   entries.push_back(cluster::encode_summary_ends());
   return entries;
 }

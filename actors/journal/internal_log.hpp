@@ -54,6 +54,8 @@ class internal_log {
   /// Returns whether the tables have all entries of earlier terms. Behind a compaction they are
   /// nearly empty until the whole snapshot is read, although the position is far enough.
   [[nodiscard]] bool has_caught_up() const noexcept;
+  /// Returns the entries of a snapshot, without the two that begin and end it.
+  [[nodiscard]] std::vector<std::vector<std::byte>> table_entries() const;
   /// Declares the tables complete, which leadership needs.
   void complete() noexcept { progress_.completed(); }
 

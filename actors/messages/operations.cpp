@@ -157,6 +157,8 @@ constexpr std::array operation_table{
                   served_at::forwarder},
     operation_row{command::finish_upgrade, takes::administer_all, served_by::meta_leader,
                   served_at::metadata},
+    operation_row{command::change_bucket, takes::administer_all, served_by::meta_leader,
+                  served_at::metadata},
     operation_row{command::report_logs, takes::of_nodes, served_by::meta_leader,
                   served_at::metadata},
     operation_row{command::end_fetch, takes::of_nodes, served_by::receiver, served_at::metadata},

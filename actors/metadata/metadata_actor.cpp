@@ -8,6 +8,7 @@
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/node_call_messages.hpp"
 #include "actors/messages/replies.hpp"
+#include "actors/metadata/metadata_bucket.hpp"
 #include "actors/metadata/metadata_cluster.hpp"
 #include "actors/metadata/metadata_mirrors.hpp"
 #include "actors/metadata/metadata_tees.hpp"
@@ -52,7 +53,8 @@ metadata_actor::metadata_actor(caf::actor_config& config, const metadata_options
                            [this](bool leads) { cluster_->leadership_changed(leads); }}),
       journal_(meta_log, options.member.self.id, *this), news_(contents_),
       leaders_(options.member.self.id), cluster_(std::make_unique<cluster_part>(*this)),
-      tees_(std::make_unique<tee_part>(*this)), mirrors_(std::make_unique<mirror_part>(*this)) {
+      tees_(std::make_unique<tee_part>(*this)), mirrors_(std::make_unique<mirror_part>(*this)),
+      bucket_(std::make_unique<bucket_part>(*this)) {
   journal_.attach(machine_);
 }
 
@@ -120,6 +122,9 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const shard_verdict& what) { cluster_->changed(what); },
       [this](const log_condition& what) { cluster_->changed(what); },
       [this](const compaction_condition& what) { cluster_->changed(what); },
+      [this](const capture_tables& wanted) { bucket_->capture(wanted); },
+      [this](commit_bucket_entries& wanted) { bucket_->commit(std::move(wanted)); },
+      [this](const bucket_change_ended& what) { bucket_->answer(what); },
   };
 }
 
@@ -289,7 +294,8 @@ void metadata_actor::refuse(const reply_address& to, errc code, const std::strin
 void metadata_actor::handle(control_request& request) {
   const auto& to = request.from;
   const byte_view payload{request.payload};
-  if (cluster_->handle(request) || tees_->handle(request) || mirrors_->handle(request))
+  if (cluster_->handle(request) || tees_->handle(request) || mirrors_->handle(request) ||
+      bucket_->handle(request))
     return;
   const auto bad = [&](errc code, const char* sentence) { refuse(to, code, sentence); };
   switch (request.code) {

@@ -38,6 +38,7 @@
 
 namespace lance::actors {
 
+class remote_service;
 class tables_observer;
 
 struct member_options {
@@ -99,6 +100,7 @@ struct metadata_options {
   wire::retention retention; ///< of topics without limits of their own
   std::uint64_t retention_grace_s = 60;
   wire::remote_node remote{};
+  remote_service* bucket = nullptr; ///< The service outlives the actor; null without [remote].
   /// Which topics a caller may know of, and who may come in; null: everybody, to all. Learns what
   /// the journal says about it.
   access_source* access = nullptr;
@@ -142,6 +144,7 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   class admin_part;
   class tee_part;
   class mirror_part;
+  class bucket_part;
 
   // -- journal_host
   void write_entry(log_id log, std::uint64_t cookie, std::vector<std::byte> entry) override;
@@ -284,6 +287,7 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   std::unique_ptr<cluster_part> cluster_;
   std::unique_ptr<tee_part> tees_;
   std::unique_ptr<mirror_part> mirrors_;
+  std::unique_ptr<bucket_part> bucket_;
   std::uint64_t next_cookie_ = 1;
   std::unordered_map<std::uint64_t, continuation> waiting_;
   std::unordered_map<std::uint32_t, std::vector<continuation>> awaited_; ///< by log

@@ -7,6 +7,7 @@
 #include "actors/auth/gate.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/replies.hpp"
+#include "actors/metadata/metadata_bucket.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/metadata/duties.hpp"
 #include "runtime/formats.hpp"
@@ -108,6 +109,7 @@ bool metadata_actor::admin_part::handle(const control_request& request) {
 
 void metadata_actor::admin_part::take(const wire::logs_report& report) {
   leader_.take(report);
+  actor_.bucket_->take(report.starts);
   answer_changes();
 }
 

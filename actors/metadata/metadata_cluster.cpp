@@ -9,6 +9,7 @@
 #include "actors/messages/node_call_messages.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
+#include "actors/metadata/metadata_bucket.hpp"
 #include "actors/metadata/metadata_mirrors.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "actors/metadata/tables_observer.hpp"
@@ -206,6 +207,7 @@ void metadata_actor::cluster_part::follow_up() {
   }
   state_.judge_tables();
   actor_.journal_.check_leadership(actor_.clock_.steady_ns());
+  actor_.bucket_->publish();
   actor_.mirrors_->publish();
   leader_.work();
   publish();
@@ -217,6 +219,7 @@ void metadata_actor::cluster_part::follow_up() {
 // Everything that the entries would have caused, had this node applied them one by one.
 void metadata_actor::cluster_part::complete_tables() {
   actor_.journal_.complete();
+  actor_.bucket_->publish();
   actor_.mirrors_->completed();
   nodes_.tell_age();
   actor_.tell_rights();
@@ -237,7 +240,8 @@ void metadata_actor::cluster_part::complete_tables() {
 
 void metadata_actor::cluster_part::applied(const applied_entry& what) {
   if (!journal_.complete())
-    return; // complete_tables() looks at everything
+    return;                  // complete_tables() looks at everything
+  actor_.bucket_->publish(); // A higher history comes before the log continues after its loss.
   actor_.mirrors_->applied(what);
   if (auto* observer = actor_.options_.observer)
     observer->applied(actor_.contents_, what, leads() || tables() == tables_status::current);
@@ -328,6 +332,7 @@ void metadata_actor::cluster_part::tick() {
   admin_.answer_changes();
   health_.tick();
   actor_.mirrors_->tick();
+  actor_.bucket_->tick();
   if (auto* observer = actor_.options_.observer; observer != nullptr && journal_.complete()) {
     std::vector<tables_observer::peer> peers;
     for (const auto& [id, row] : actor_.contents_.places.nodes())
@@ -339,9 +344,9 @@ void metadata_actor::cluster_part::tick() {
 
 void metadata_actor::cluster_part::reported(const leader_report& what) {
   if (journal_.leader() == options_.self.id)
-    admin_.take({options_.self.id, what.logs, what.damaged});
+    admin_.take({options_.self.id, what.logs, what.damaged, what.starts});
   else
-    outbox_.add(what.logs, what.damaged);
+    outbox_.add(what.logs, what.damaged, what.starts);
   report_to_leader();
 }
 

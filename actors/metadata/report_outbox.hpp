@@ -23,7 +23,8 @@ class report_outbox {
 
   explicit report_outbox(node_id self) : self_(self) {}
 
-  void add(std::span<const wire::log_report> logs, std::span<const log_id> damaged);
+  void add(std::span<const wire::log_report> logs, std::span<const log_id> damaged,
+           std::span<const wire::start_report> starts = {});
   /// Returns a request that the owner has to send now. The longest waiting logs come first.
   [[nodiscard]] std::optional<wire::logs_report> take();
   /// So many requests have ended. A failed one is not repeated, because shards keep reporting.
@@ -36,6 +37,7 @@ class report_outbox {
   std::map<log_id, wire::log_report> logs_;
   std::deque<log_id> order_; // Each key of `logs_` is here once.
   std::set<log_id> damaged_;
+  std::map<log_id, wire::start_report> starts_;
   std::size_t under_way_ = 0;
 };
 

@@ -243,6 +243,7 @@ result<new_cluster_report> left_node::look() {
   report.rules = tables_.rights.rules().rules().size();
   report.tees = tables_.tees.rows().size();
   report.mirrors = tables_.mirrors.links().size();
+  report.has_bucket = tables_.bucket.has_bucket();
   report.tables_ns = tables_ns_;
   return report;
 }
@@ -324,11 +325,16 @@ result<> left_node::begin_empty(storage::data_dir& home, const cluster::log_plac
 }
 
 result<> left_node::rewrite_tables(storage::data_dir& home) {
+  std::vector<std::vector<std::byte>> entries;
+  const auto& bucket = tables_.bucket;
+  if (bucket.has_bucket()) // The previous cluster may still run, and use it.
+    entries.push_back(cluster::encode(cluster::bucket_entry{
+        cluster::with_hold(bucket.ownership(), cluster::bucket_hold::new_cluster,
+                           cluster::next_ids_of(tables_.topics, tables_.places))}));
   for (const auto& [log, placed] : tables_.places.logs())
     if (!placed.open_on(identity_.id))
       if (const auto done = begin_empty(home, placed); !done)
         return done;
-  std::vector<std::vector<std::byte>> entries;
   for (const auto& each : cluster::plan_reading_only(tables_.mirrors))
     entries.push_back(cluster::encode(each));
   for (const auto& each : cluster::without_others(tables_.places, identity_.id))

@@ -114,6 +114,9 @@ std::string text_of(const new_cluster_report& report) {
             ") only read their sources in the new cluster: forwarding, cut-overs and returns\n"
             "  end, and fences stay as they are. See lnc mirror status, and repeat what you "
             "need.\n";
+  if (report.has_bucket)
+    text += "\nThe new cluster only reads the bucket. To let it upload and delete there, once the "
+            "old one is gone:\n  lnc remote adopt\n";
   text += "\nWhat must never happen again: " + others +
           " started with the old data. They would serve the old cluster beside this one.\n"
           "  To use a machine again, delete its data directory, start it, and add it with\n"
@@ -138,13 +141,19 @@ std::string json_of(const new_cluster_report& report) {
   auto others = nlohmann::json::array();
   for (const auto node : report.others)
     others.push_back(node.value);
-  const nlohmann::json object{
-      {"data_dir", report.data_dir}, {"node", report.node.value},
-      {"cluster", report.cluster},   {"lost_nodes", std::move(others)},
-      {"topics", std::move(topics)}, {"consumer_groups", report.consumer_groups},
-      {"tokens", report.tokens},     {"rules", report.rules},
-      {"tees", report.tees},         {"tables_ms", report.tables_ns / ms_in_ns},
-      {"mirrors", report.mirrors},   {"done", report.done}};
+  const nlohmann::json object{{"data_dir", report.data_dir},
+                              {"node", report.node.value},
+                              {"cluster", report.cluster},
+                              {"lost_nodes", std::move(others)},
+                              {"topics", std::move(topics)},
+                              {"consumer_groups", report.consumer_groups},
+                              {"tokens", report.tokens},
+                              {"rules", report.rules},
+                              {"tees", report.tees},
+                              {"tables_ms", report.tables_ns / ms_in_ns},
+                              {"mirrors", report.mirrors},
+                              {"done", report.done},
+                              {"has_bucket", report.has_bucket}};
   return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 

@@ -33,6 +33,7 @@ struct new_cluster_report {
   std::uint64_t rules = 0;
   std::uint64_t tees = 0;
   std::uint64_t mirrors = 0;   ///< The member counts the links.
+  bool has_bucket = false;     ///< The new cluster only reads it, until an adoption.
   std::uint64_t tables_ns = 0; ///< when the newest change of topics, tokens and rules came here
   bool done = false;           ///< the node has its own cluster now; else nothing was changed
 };

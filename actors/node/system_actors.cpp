@@ -14,6 +14,7 @@
 #include "actors/health/issuer_warnings.hpp"
 #include "actors/health/principal_warnings.hpp"
 #include "actors/kafka/protocols.hpp"
+#include "actors/messages/bucket_messages.hpp"
 #include "actors/metadata/metadata_actor.hpp"
 #include "actors/mirror/mirror_actor.hpp"
 #include "actors/net/network_actor.hpp"
@@ -56,6 +57,8 @@ std::array<int, 2> descriptors_of(const listening_socket& socket) {
 result<> node_actors::start(const config::config& values, const client_sockets& listeners,
                             const tls_source* tls, journal_contents tables,
                             std::string& explanation) {
+  if (const auto done = open_bucket(values, explanation); !done)
+    return done;
   if (const auto done = start_lanes(values, explanation); !done)
     return done;
   const auto& plan = with_.chosen.plan;
@@ -82,6 +85,7 @@ result<> node_actors::start(const config::config& values, const client_sockets& 
   spawn_mirrors(values);
   supervisor_.emplace(*system_);
   tell_routes();
+  start_bucket();
   if (history_ != nullptr)
     history_->start(dial_own_node(networks_), storage_);
   return {};
@@ -110,6 +114,32 @@ result<> node_actors::start_lanes(const config::config& values, std::string& exp
       chosen.backend = "io_uring (buffers not registered)";
   with_.metrics.set_info(runtime::info::io_backend, chosen.backend);
   return {};
+}
+
+result<> node_actors::open_bucket(const config::config& values, std::string& explanation) {
+  if (!values.remote.enabled())
+    return {};
+  auto thread = remote_thread::open(values.remote);
+  if (!thread) {
+    explanation = "remote.url is set, but " + thread.error();
+    return fail(errc::bad_config);
+  }
+  remote_ = std::make_unique<remote_service>(*std::move(thread), values, *with_.disk.files,
+                                             remote_board_, with_.chosen.plan.shards.size());
+  return {};
+}
+
+void node_actors::start_bucket() {
+  if (remote_ == nullptr)
+    return;
+  const auto to_metadata = [metadata = metadata_](auto message) {
+    caf::anon_send(metadata, std::move(message));
+  };
+  remote_->start({[metadata = metadata_, groups = groups_](capture_tables wanted) {
+                    const auto& actor = wanted.log == meta_log ? metadata : groups;
+                    caf::anon_send(actor, std::move(wanted));
+                  },
+                  to_metadata, to_metadata});
 }
 
 void node_actors::spawn_networks(const config::config& values, const client_sockets& listeners,
@@ -186,7 +216,8 @@ void node_actors::spawn_shards(const config::config& values) {
                               .key_map_bytes = key_map_bytes,
                               .node_metrics = &with_.metrics,
                               .move_min_bytes_per_s = values.cluster.move_min_bytes_per_s,
-                              .holds = &holds_},
+                              .holds = &holds_,
+                              .remote = remote_ != nullptr ? &remote_->segments() : nullptr},
         std::ref(memory.storage), std::ref(home), std::ref(with_.metrics.make_set())));
   }
 }
@@ -221,6 +252,7 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
   options.retention = {values.retention.max_age_s, values.retention.max_bytes};
   options.retention_grace_s = values.retention.grace_s;
   options.remote = node_settings_of(values).remote;
+  options.bucket = remote_.get();
   options.extents = with_.disk.extents.get();
   options.access = &with_.access;
   options.quotas = &with_.quotas;

@@ -6,6 +6,7 @@
 
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
+#include "cluster/remote/bucket_note.hpp"
 #include "config/peers.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/formats.hpp"
@@ -78,6 +79,18 @@ result<> note_missing_extents(storage::disk& files, const storage::data_dir& dir
   return noted;
 }
 
+// The original of a copy may still run, and data_dir::copied() holds for one start only.
+result<> note_copy_for_bucket(storage::disk& files, const storage::data_dir& directory,
+                              std::string& explanation) {
+  if (!directory.copied())
+    return {};
+  const auto noted = cluster::bucket_note{files, directory.path()}.mark_as_copy();
+  if (!noted)
+    explanation = "cannot write the file bucket in " + directory.path() + ": " +
+                  describe_error(noted.error());
+  return noted;
+}
+
 // Returns when the internal logs were last set back. The files of a running node are copied at
 // different moments, and such a copy cannot be told from that of a node that has crashed.
 std::uint64_t find_set_back_ms(storage::disk& files, const storage::data_dir& directory,
@@ -138,6 +151,8 @@ result<> node_disk::open(const config::config& values, const storage::options& c
   if (!opened)
     return tl::unexpected{opened.error()};
   directory = std::move(*opened);
+  if (const auto noted = note_copy_for_bucket(*files, *directory, explanation); !noted)
+    return noted;
   if (const auto replayed = replay_after_crash(*files, *directory, explanation); !replayed)
     return replayed;
   if (const auto noted = note_missing_extents(*files, *directory, explanation); !noted)

@@ -92,6 +92,8 @@ bool node_actors::close_logs_behind_clients(caf::scoped_actor& self, steady_time
 }
 
 void node_actors::end() {
+  if (remote_ != nullptr)
+    remote_->stop(); // Its thread sends messages to the actors.
   if (history_ != nullptr)
     history_->stop();
   reports_.stop(); // The providers use the actors.
