@@ -1,0 +1,58 @@
+// The pace decides whether uploads yield to producers. They do while the backlog is small, or no
+// larger than a minute ago. So a topic that is switched on is uploaded gently, and a node whose
+// producers are faster than that catches up.
+//
+// The class is plain, for one thread. Times are steady ones.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+
+#include "runtime/types.hpp"
+
+namespace lance::cluster {
+
+struct upload_demand {
+  std::uint64_t backlog_segments = 0;
+  bool has_producers = false;
+  bool disk_low = false; ///< The disk is above `disk.warn`.
+  friend bool operator==(const upload_demand&, const upload_demand&) = default;
+};
+
+class upload_pace {
+ public:
+  void set(const upload_demand& demand, std::uint64_t now_ns) {
+    demand_ = demand;
+    if (samples_.empty() || now_ns >= samples_.back().since_ns + sample_ns)
+      samples_.push_back({now_ns, 0});
+    samples_.back().segments = demand.backlog_segments;
+    age(now_ns);
+  }
+
+  [[nodiscard]] bool yields(std::uint64_t now_ns) {
+    age(now_ns);
+    return demand_.has_producers && !demand_.disk_low &&
+           (demand_.backlog_segments <= small_backlog || demand_.backlog_segments <= earlier_);
+  }
+
+ private:
+  static constexpr std::uint64_t small_backlog = 2;
+  static constexpr std::uint64_t sample_ns = 5 * s_in_ns;
+  static constexpr std::uint64_t compared_ns = 60 * s_in_ns;
+
+  struct sample {
+    std::uint64_t since_ns = 0;
+    std::uint64_t segments = 0;
+  };
+  void age(std::uint64_t now_ns) {
+    for (; !samples_.empty() && samples_.front().since_ns + compared_ns <= now_ns;
+         samples_.pop_front())
+      earlier_ = samples_.front().segments;
+  }
+
+  upload_demand demand_;
+  std::deque<sample> samples_;
+  std::uint64_t earlier_ = 0; // The backlog had so many segments a minute ago.
+};
+
+} // namespace lance::cluster
