@@ -165,6 +165,8 @@ void fetch_answer::add_node(const fetched_partitions::node_answer& from,
     if (answer.outcome == wire::partition_outcome::refused) {
       to.error = wire::kafka::code_of_fetch(wire::parse_error(as_text(answer.payload)).code);
       to.beyond_end = as_text(answer.payload).ends_with(beyond_end_words);
+      if (as_text(answer.payload).ends_with(not_loaded_words))
+        to.error = wire::kafka::code_of_fetch(errc::not_here);
       continue;
     }
     const auto read = wire::decode_batches(answer, both_ends_);

@@ -11,6 +11,10 @@
 
 namespace lance::actors {
 
+/// A fetch without a wait of its own waits so long for records from the bucket, if it has no
+/// others. Its client would otherwise ask again and again until they are loaded.
+inline constexpr std::uint64_t load_wait_ns = 500 * ms_in_ns;
+
 class read_deadline {
  public:
   static constexpr std::uint64_t patience_ns = 500 * ms_in_ns;

@@ -89,6 +89,9 @@ std::string refusal_sentence(errc code, std::uint32_t topic) {
                                           : "NAME");
   case errc::log_opening:
     return name + " is being recovered after a start; try again";
+  case errc::not_here:
+    return "these records of " + name + " are in the bucket, and could not be loaded" +
+           std::string{not_loaded_words};
   case errc::too_large:
     return "the batch has more bytes than this server takes, after decompression: send smaller "
            "batches, or raise network.max_frame_bytes";

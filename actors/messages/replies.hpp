@@ -61,6 +61,8 @@ inline constexpr std::string_view too_many_producers =
 /// The refusal of a part with `beyond_end` ends with these words, by which another node recognises
 /// it.
 inline constexpr std::string_view beyond_end_words = ", beyond its end";
+/// The refusal not_here ends with these words, for the same reason.
+inline constexpr std::string_view not_loaded_words = "; try again, and see lnc remote status";
 
 /// What goes in front of the data of a read that was not refused: the frame's header, sums
 /// included, and the head of its payload.

@@ -151,7 +151,7 @@ position_lookup lookup_of(const wire::read_position& start) noexcept {
     return {.kind = wire::lookup_kind::earliest};
   if (number == wire::partition_end.value)
     return {.kind = wire::lookup_kind::latest};
-  return {.kind = wire::lookup_kind::record, .value = number};
+  return {.kind = wire::lookup_kind::near_record, .value = number};
 }
 
 result<> read_of(command code, byte_view payload, read_request& to) noexcept {

@@ -91,6 +91,11 @@ bool partition_fetch::enough() const noexcept {
   return hurried_ || wrong_ > 0 || here_ + elsewhere_ >= needed_;
 }
 
+std::uint64_t partition_fetch::until_ns() const noexcept {
+  const bool lacks_wait = limits_.until_ns <= began_ns_ && loading_ > 0 && here_ + elsewhere_ == 0;
+  return lacks_wait ? began_ns_ + load_wait_ns : limits_.until_ns;
+}
+
 bool partition_fetch::all_heard(bool nodes) const noexcept {
   for (std::size_t i = 0; i < sources_.size(); ++i)
     if (sources_[i].node.has_value() == nodes && !states_[i].heard)
@@ -105,10 +110,11 @@ std::optional<partition_fetch::step> partition_fetch::next(std::uint64_t now_ns)
       return step{sources_[at].node ? deed::ask : deed::watch, at};
     }
     stage_ = stage::waiting;
+    began_ns_ = now_ns;
   }
   if (stage_ == stage::waiting) {
     // Shards answer at once, and who was slower is not to come last each time.
-    const bool waits = limits_.max_bytes > 0 && now_ns < limits_.until_ns;
+    const bool waits = limits_.max_bytes > 0 && now_ns < until_ns();
     if (!all_heard(false))
       return std::nullopt;
     if (waits && !enough())
@@ -209,7 +215,7 @@ void partition_fetch::want_more() {
 
 std::uint64_t partition_fetch::wake_ns() const noexcept {
   if (stage_ == stage::waiting && all_heard(false)) // else a shard's word is what has to come
-    return limits_.until_ns;
+    return until_ns();
   return stage_ == stage::collecting ? give_up_ns_ : ~std::uint64_t{0};
 }
 
@@ -253,6 +259,8 @@ void partition_fetch::heard(std::size_t from, std::span<const logs_changed::log>
     auto& one = parts_[number];
     const auto before = counted(one);
     one.bytes = each.bytes;
+    loading_ += each.loading ? 1 : 0;
+    loading_ -= std::exchange(one.loading, each.loading) ? 1 : 0;
     here_ += counted(one) - before;
     if (each.wrong && !std::exchange(one.wrong, true))
       ++wrong_;
@@ -283,6 +291,7 @@ partition_fetch::slot partition_fetch::moved(std::uint32_t number, std::uint32_t
   auto& one = parts_[number];
   here_ -= counted(one);
   one.bytes = 0; // its shard will say
+  loading_ -= std::exchange(one.loading, false) ? 1 : 0;
   one.max_bytes = max_bytes;
   return one.lies;
 }

@@ -143,6 +143,7 @@ class partition_fetch {
     std::uint64_t bytes = 0; ///< there to be read
     bool wrong = false;
     bool listed = false; ///< in state::news
+    bool loading = false;
     [[nodiscard]] bool has_news() const noexcept { return bytes > 0 || wrong; }
   };
   struct state {
@@ -160,6 +161,7 @@ class partition_fetch {
 
   std::size_t source_of(const asked_partition& one, std::size_t shards);
   [[nodiscard]] bool enough() const noexcept;
+  [[nodiscard]] std::uint64_t until_ns() const noexcept;
   [[nodiscard]] bool all_heard(bool nodes) const noexcept;
   [[nodiscard]] std::uint64_t counted(const part& one) const noexcept;
   void count();
@@ -186,6 +188,8 @@ class partition_fetch {
   std::uint64_t here_wanted_ = 0; ///< with so many of them, nodes are to say what they have
   std::uint64_t taken_ = 0;       ///< bytes of the answer
   std::uint64_t give_up_ns_ = 0;
+  std::uint64_t began_ns_ = 0;
+  std::size_t loading_ = 0; ///< So many partitions wait for records from the bucket.
   read_deadline deadline_;
   std::size_t wrong_ = 0;    ///< partitions whose error is known
   bool any_refused_ = false; ///< a partition has no source, perhaps only while it is over quota

@@ -46,6 +46,8 @@ std::optional<compaction_state> obstacle_to_pass(const shard_log& log) {
   const auto& failure = log.compaction->failure;
   if (failure && failure->state == compaction_state::corrupted && log.files->damage().size() > 0)
     return compaction_state::corrupted;
+  if (log.files->remote() != nullptr) // The remote part of a topic that was tiered goes first.
+    return compaction_state::grace;
   if (log.replica.copies_compacted())
     return compaction_state::replica;
   return std::nullopt;

@@ -22,6 +22,7 @@ constexpr std::uint32_t sums_from = 8 * KiB;
 wire::isolation effective_isolation(const read_request& request) noexcept {
   const auto* lookup = std::get_if<position_lookup>(&request.what);
   const bool whole_log = lookup != nullptr && (lookup->kind == wire::lookup_kind::earliest ||
+                                               lookup->kind == wire::lookup_kind::local_start ||
                                                lookup->kind == wire::lookup_kind::term_end);
   return whole_log ? wire::isolation::uncommitted : request.isolation;
 }
@@ -29,6 +30,10 @@ wire::isolation effective_isolation(const read_request& request) noexcept {
 // Returns whether a lookup has failed because compaction has removed all batches behind its place.
 bool is_final_gap(const error& why, const storage::log& log) noexcept {
   return why.code == errc::offset_out_of_range && log.compacted() != nullptr;
+}
+
+bool lacks_piece(const auto& found) noexcept {
+  return !found && found.error().code == errc::not_here;
 }
 
 bool is_remote(byte_offset offset, const storage::log& log) noexcept {
@@ -54,7 +59,8 @@ result<> fetcher::find_start(data_fetch& wanted, storage::log& log, const visibl
   if (!wanted.record)
     return {};
   const auto found = offset_of(*wanted.record, log, visible);
-  wanted.start = found.value_or(byte_offset{~std::uint64_t{0}});
+  wanted.start = lacks_piece(found) ? log.remote()->missing().row.facts.first_offset
+                                    : found.value_or(byte_offset{~std::uint64_t{0}});
   return found ? result<>{} : tl::unexpected(found.error());
 }
 
@@ -108,6 +114,12 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
   reply_ = std::move(reply);
   if (data == nullptr) {
     look_up(std::get<position_lookup>(wanted.what));
+    return true;
+  }
+  if (wanted.answers_empty) {
+    answer.start_record = data->record.value_or(visible_.first_of(log));
+    answer.end = std::max(answer.end, std::min(data->start, committed_.offset));
+    end(true);
     return true;
   }
   const auto planned = data->batches ? plan_batches() : plan_bytes();
@@ -229,18 +241,33 @@ void fetcher::look_up(const position_lookup& wanted) {
   switch (wanted.kind) {
   case wire::lookup_kind::latest:
     return to_end();
+  case wire::lookup_kind::local_start:
+    if (log.remote() != nullptr && visible_.first_of(log) < log.remote()->border().record)
+      return look_up_local_start();
+    [[fallthrough]];
   case wire::lookup_kind::earliest:
     if (log.front() != nullptr && visible_.first_of(log) < log.front()->border().record)
       return look_up_front_start();
     if (visible_.start_of(log) >= visible_.end)
       return to_end();
     return to_batch(log.find_offset(visible_.start_of(log)), visible_.first);
+  case wire::lookup_kind::near_offset: {
+    const auto there = visible_.readable_from(log, byte_offset{value});
+    if (there >= visible_.end)
+      return to_end();
+    const auto found = log.find_offset(there);
+    return lacks_piece(found) ? look_up_row(wanted) : to_batch(found, visible_.first);
+  }
+  case wire::lookup_kind::near_record:
   case wire::lookup_kind::record: {
     const auto there = visible_.readable_from(log, record_number{value});
     if (there >= visible_.records)
       return to_end(); // not written yet: the next batch, or a later one, will hold it
     const bool deleted = record_number{value} < visible_.first;
-    return to_batch(log.find_record(there), deleted ? visible_.first : record_number{});
+    const auto found = log.find_record(there);
+    if (lacks_piece(found) && wanted.kind == wire::lookup_kind::near_record)
+      return look_up_row(wanted);
+    return to_batch(found, deleted ? visible_.first : record_number{});
   }
   case wire::lookup_kind::time_ns:
   case wire::lookup_kind::record_time_ms: {
@@ -259,7 +286,8 @@ void fetcher::look_up(const position_lookup& wanted) {
     answer.start_record = committed_.record;
     answer.time_ns = visible_.first.value;
     return end(true);
-  case wire::lookup_kind::sent: // log_readers::fetched() fills in the range.
+  case wire::lookup_kind::sent: // log_readers::fetched() fills in the answers to these two.
+  case wire::lookup_kind::uploaded_end:
     return end(true);
   }
 }
@@ -278,6 +306,26 @@ void fetcher::look_up_front_start() {
     answer.time_ns = storage::told_ns(found->appended, now_);
     answer.records.in_term = found->in_term;
   }
+  end(true);
+}
+
+void fetcher::look_up_local_start() {
+  const auto& border = log_->remote()->border();
+  reply_->next = border.offset;
+  reply_->start_record = border.record;
+  reply_->time_ns = 0;
+  end(true);
+}
+
+void fetcher::look_up_row(const position_lookup& wanted) {
+  auto& answer = *reply_;
+  const auto& row = log_->remote()->missing().row;
+  const bool is_last = wanted.kind == wire::lookup_kind::near_record &&
+                       wanted.value + 1 == row.facts.end_record.value;
+  answer.next = std::max(row.facts.first_offset, visible_.begin);
+  answer.start_record = std::max(row.facts.first_record, visible_.first);
+  answer.time_ns = storage::told_ns(row.facts.first_moment(), now_);
+  answer.records.in_term = is_last ? row.last_term : row.first_term;
   end(true);
 }
 

@@ -42,7 +42,7 @@ class fetcher final : public storage::read_operation {
   [[nodiscard]] static result<byte_offset> offset_of(record_number record, storage::log& log,
                                                      const visible_part& visible);
   /// Sets `start` of a fetch by record to the offset of that record's batch; after an error one
-  /// that the log does not have.
+  /// that the log does not have. After not_here it is the beginning of the record's segment.
   [[nodiscard]] static result<> find_start(data_fetch& wanted, storage::log& log,
                                            const visible_part& visible);
   /// Whether a reader who follows should wait for more.
@@ -98,6 +98,9 @@ class fetcher final : public storage::read_operation {
   [[nodiscard]] const data_fetch& fetch() const { return std::get<data_fetch>(request_->what); }
   void look_up(const position_lookup& wanted);
   void look_up_front_start();
+  void look_up_local_start();
+  /// Answers a lookup whose piece is missing with the first batch of that segment.
+  void look_up_row(const position_lookup& wanted);
   void look_up_term_end(batch_number term_end);
   void look_up_newest_record();
   result<plan> plan_bytes();

@@ -11,6 +11,7 @@
 #include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_state_reports.hpp"
+#include "actors/shard/log_tiering.hpp"
 #include "actors/shard/log_upkeep.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/log.hpp"
@@ -444,12 +445,14 @@ log_described log_lifecycle::describe(const describe_log& wanted) {
                     .records = stored_records(files, visible.first_of(files), visible.records),
                     .missing_records = storage::missing_records(files),
                     .first_record = visible.first_of(files),
-                    .segments = files.retained_count(),
+                    .segments = files.retained_count() -
+                                (files.remote() != nullptr ? files.front()->count() : 0),
                     .bytes = files.disk_bytes(),
                     .state = log->is<shard_log::recovering>() ? "opening"
                                                               : std::string{condition_of(files)},
                     .deletes = shard_.upkeep->pending_deletion(*log)};
     answer.facts.compaction = compaction_status_of(shard_, *log);
+    answer.facts.remote = remote_status_of(*log);
     answer.facts.producers = files.producers().size();
     answer.facts.unconfirmed =
         !shard_.options.groups.alone && !(log->replica.leads() && log->replica.core().settled());

@@ -5,11 +5,13 @@
 
 #include "actors/shard/damage_watch.hpp"
 #include "actors/shard/log_lifecycle.hpp"
+#include "actors/shard/log_tiering.hpp"
 #include "actors/shard/log_upkeep.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/check.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "storage/log/remote_part.hpp"
 
 namespace lance::actors {
 
@@ -29,6 +31,9 @@ constexpr std::uint32_t internal_reply_buffers = 2;
 
 /// A coordinator's question waits at most this time for the reports of followers with consumers.
 constexpr std::uint64_t reports_patience_ns = 500 * ms_in_ns;
+
+/// A request whose answer cannot be empty waits so long for a piece. Clients wait longer.
+constexpr std::uint64_t piece_patience_ns = 10 * s_in_ns;
 
 bool is_internal_read(const read_request& request) noexcept {
   return request.from.network == reply_address::internal;
@@ -102,6 +107,16 @@ void watch_sent_records(shard_log& log, const read_request& request, read_reply&
   reply.time_ns = range.time_ns;
 }
 
+void answer_uploaded_end(const shard_log& log, const read_request& request, read_reply& reply) {
+  const auto* lookup = std::get_if<position_lookup>(&request.what);
+  if (lookup == nullptr || lookup->kind != wire::lookup_kind::uploaded_end)
+    return;
+  const auto end = tiered_end_of(log);
+  reply.next = end.offset;
+  reply.start_record = end.record;
+  reply.time_ns = 0;
+}
+
 /// A fetch looks at so many logs behind the one that it has read, for backlogs to read ahead.
 constexpr std::size_t next_logs_max = 8;
 /// A consumer has a backlog in a log from this lag on.
@@ -158,6 +173,19 @@ void log_readers::abandon_reads(bool others) {
 
 // -- requests --------------------------------------------------------------------------------
 
+// Backups, searches and LWP v1 fetch without a wait, and take an empty answer for the end of the
+// log. FetchPartitions, which leaves room in front of its batches, could always omit a partition.
+void log_readers::add(read_request request) {
+  const auto* data = request.fetch();
+  request.may_be_empty =
+      data != nullptr && data->batches && (request.max_wait_ms > 0 || data->front_bytes > 0);
+  request.piece_until_ns =
+      request.received_ns + (!request.may_be_empty     ? piece_patience_ns
+                             : request.max_wait_ms > 0 ? request.max_wait_ms * ms_in_ns
+                                                       : load_wait_ns);
+  reads_.push(request);
+}
+
 void log_readers::serve_waiting() {
   pace_.begin_turn();
   turn_reads_ = 0;
@@ -199,13 +227,17 @@ bool log_readers::serve(read_request& request, bool is_next) {
   if (!log->is<shard_log::serving>())
     return refuse(request, errc::log_opening);
   const auto& seen = log->replica.visible();
+  if (log->replica.has_rough_begin() && waits_for_begin(*log, request)) [[unlikely]]
+    return true;
   auto* const data = request.fetch();
   const auto placed = data != nullptr ? fetcher::find_start(*data, *log->files, seen) : result<>{};
   if (holds_back(*log, request, fetch))
     return true;
   watch_deletions(*log, request);
-  if (!placed) // certainly: this node leads, and sees all that is committed
+  if (!placed && placed.error().code != errc::not_here) // The leader sees all that is committed.
     return refuse(request, placed.error().code);
+  if (!placed && !request.answers_empty)
+    return wait_for_piece(*log, request, log->files->remote()->missing());
   if (std::holds_alternative<record_deletion>(request.what))
     return delete_records(*log, request);
   if (waits_for_turn(request, seen, fetch)) {
@@ -387,8 +419,12 @@ void log_readers::fetched(fetcher& by) {
   const bool of_many = by.request().part.has_value();
   const auto read_bytes = by.end_offset().value - by.begin_offset().value;
   pace_.served(read_bytes);
-  if (reply.done)
+  if (reply.done) {
     watch_sent_records(*log, by.request(), reply);
+    answer_uploaded_end(*log, by.request(), reply);
+  }
+  if (reply.done && by.piece && by.begin_offset() < by.end_offset())
+    load_ahead(by);
   if (reply.done && is_follower_read(*log, by.request()))
     shard_.metrics.add(counter::follower_read_bytes, read_bytes);
   turn_reads_ += static_cast<std::uint32_t>(read_bytes / bytes_per_turn_read);
@@ -412,7 +448,14 @@ void log_readers::fetched(fetcher& by) {
     else
       ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
   }
-  if (of_many) {
+  if (!reply.done && reply.refusal == errc::not_here) {
+    const auto& from = by.request().from;
+    if (auto* const fetch = of_many ? watches_.find({from.network, from.ticket}) : nullptr)
+      fetch->now.reply = std::move(by.reply());
+    by.reply().reset();
+    wait_for_piece(*log, by.request(), by.log()->remote()->missing());
+    shard_.turn_again(); // An offload may have ended the read between two turns.
+  } else if (of_many) {
     part_fetched(by);
   } else if (!reply.done && reply.refusal == errc::incomplete && reply.kind == read_kind::lookup) {
     turn_reads_ = turn_reads_max; // a lookup by time has used up this turn, and goes on in the next
@@ -449,6 +492,8 @@ void log_readers::read_ended(shard_log& log) {
 void log_readers::wake(shard_log& log, bool all) {
   if (log.watchers.first != nullptr)
     tell_watchers(log, all);
+  if (all)
+    unpark(log.id);
   if (log.waiting.empty())
     return;
   const auto now = shard_.now_ns();
@@ -475,8 +520,11 @@ void log_readers::end(const end_read& what) {
     if (each.part || !comes_from(each, what.from))
       return;
     each.max_wait_ms = 0;
+    if (each.may_be_empty || what.gives_up)
+      each.piece_until_ns = 0;
     each.waits_for_buffers = each.waits_for_buffers && !what.gives_up;
   };
+  unpark(what.log);
   for (std::size_t i = 0; i < reads_.size(); ++i)
     ended(reads_[i]);
   if (auto* log = shard_.find(what.log)) {
@@ -541,6 +589,7 @@ void log_readers::tick(std::uint64_t now_ns) {
   pace_.tick(now_ns);
   reader_->allow(pace_.disk_reads());
   show_disk_work();
+  repeat_wishes(now_ns);
 }
 
 void log_readers::ask_for_buffers(std::uint64_t now_ns) {

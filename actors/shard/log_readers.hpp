@@ -9,7 +9,9 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "actors/messages/stall_report.hpp"
@@ -17,7 +19,12 @@
 #include "actors/shard/fetcher.hpp"
 #include "actors/shard/log_watches.hpp"
 #include "actors/shard/read_pace.hpp"
+#include "cluster/remote/piece_news.hpp"
 #include "storage/log/reader.hpp"
+
+namespace lance::storage {
+struct piece_wish;
+}
 
 namespace lance::actors {
 
@@ -32,7 +39,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   log_readers& operator=(const log_readers&) = delete;
 
   // -- log_readers.cpp
-  void add(const read_request& request) { reads_.push(request); }
+  void add(read_request request);
   void end(const end_read& what);
   /// Reads what can be read within this turn of the lane.
   void serve_waiting();
@@ -71,6 +78,9 @@ class log_readers final : private fetch_owner, private ahead_host {
   void read(read_logs& wanted);
   void end(const end_watch& what);
   void send_news();
+
+  // -- remote_reads.cpp: reads of a remote part
+  void pieces_changed(std::span<const cluster::piece_news> news);
 
  private:
   // -- fetch_owner, ahead_host
@@ -116,6 +126,21 @@ class log_readers final : private fetch_owner, private ahead_host {
   bool part_is(const read_request& request, read_part::outcome became, errc refusal = {});
   void part_fetched(fetcher& by);
 
+  /// Parks or answers a request that lacks this piece. Returns true, as serve() does.
+  bool wait_for_piece(shard_log& log, read_request request, storage::piece_wish wanted);
+  [[nodiscard]] bool waits_for_begin(shard_log& log, const read_request& request);
+  void park(shard_log& log, const read_request& request, std::uint64_t until_ns);
+  /// The parked requests of the log are served again.
+  void unpark(log_id log);
+  /// `is_missing` is what the lookup of a fetch by record has found.
+  void watch_piece(shard_log& log, log_watches::entry& one, bool is_missing);
+  [[nodiscard]] bool watch_again(log_id id, bool tells_failures);
+  void keep_unread_pieces(log_watches::watch& fetch);
+  void load_ahead(const fetcher& by);
+  void repeat_wishes(std::uint64_t now_ns);
+  void wish_for(const storage::piece_wish& wanted);
+  [[nodiscard]] std::optional<errc> refusal_for(const storage::piece_wish& wanted) const;
+
   shard_context& shard_;
   std::unique_ptr<storage::reader> reader_;
   std::uint64_t reads_shown_ = 0; // of the reader's counts, in the metrics already
@@ -131,6 +156,11 @@ class log_readers final : private fetch_owner, private ahead_host {
   std::unique_ptr<ahead_reads> ahead_;
   std::vector<runtime::message_ref<read_reply>> finished_; // wait to be sent
   log_watches watches_;
+  // The key is a log for whose pieces readers wait, and the list has its parked requests.
+  std::map<log_id, std::vector<read_request>> loading_;
+  cluster::piece_failures failed_pieces_;
+  std::uint64_t next_wishes_ns_ = 0;
+  std::uint64_t next_unpark_ns_ = 0;
   bool nobody_waits_ = false; // requests are answered at once
 };
 

@@ -10,6 +10,7 @@
 #include "actors/shard/damage_watch.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_state_reports.hpp"
+#include "actors/shard/log_tiering.hpp"
 #include "actors/shard/raft_counters.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/log.hpp"
@@ -151,14 +152,32 @@ void log_replica::find_begin(storage::log& files) {
   if (!deleted || deleted->before <= visible_.first)
     return;
   visible_.first = deleted->before;
+  rough_begin_ns_.reset();
   const auto there = files.readable_from(visible_.first);
   if (there >= visible_.records)
     visible_.begin = visible_.end;
   else if (const auto at = files.find_record(there); at)
     visible_.begin = at->entry.offset;
   else if (auto* remote = files.remote(); remote != nullptr)
-    if (const auto row = remote->row_with(there))
+    if (const auto row = remote->row_with(there)) {
       visible_.begin = std::max(visible_.begin, row->facts.first_offset);
+      if (there > row->facts.first_record)
+        rough_begin_ns_ = never_ns;
+    }
+}
+
+std::optional<storage::piece_wish> log_replica::refine_begin() {
+  if (!rough_begin_ns_)
+    return std::nullopt;
+  auto& files = *log_.files;
+  const auto found = files.find_record(files.readable_from(visible_.first));
+  if (!found && found.error().code == errc::not_here &&
+      visible_.first > files.remote()->start().record)
+    return files.remote()->missing();
+  if (found)
+    visible_.begin = std::max(visible_.begin, found->entry.offset);
+  rough_begin_ns_.reset();
+  return std::nullopt;
 }
 
 // The stable end moves only with the log's first record or its end, and both wake the readers.
@@ -236,6 +255,8 @@ void log_replica::configure(const open_log& wanted) {
   }
   log_.config = wanted;
   replica_->set_policy(wanted.policy);
+  if (log_.tiering != nullptr)
+    shard_.tiering->look_at(log_);
   apply_losses();
 }
 
@@ -299,6 +320,17 @@ result<> log_replica::switch_compacted(const storage::compaction_switch& change)
 void log_replica::discard_switch(const storage::compaction_switch& change) {
   replica_->discard_switch(change);
   shard_.changed(log_);
+}
+
+// -- tiered storage --------------------------------------------------------------------------
+
+cluster::tiering_facts log_replica::tiering_facts(storage::disk_level disk) const {
+  return cluster::tiering_facts_of(*replica_, disk);
+}
+
+bool log_replica::offload(std::vector<storage::remote_row> rows) {
+  shard_.changed(log_);
+  return replica_->offload(shard_.now(), std::move(rows)).has_value();
 }
 
 // -- followers that catch up -----------------------------------------------------------------
@@ -556,6 +588,9 @@ bool log_replica::let_go(cluster::replica&, storage::log&) {
 void log_replica::opened(cluster::replica& who) {
   log_.files = who.log();
   visible_ = {};
+  rough_begin_ns_.reset();
+  if (log_.tiering != nullptr)
+    shard_.tiering->reopened(log_);
   shard_.readers->writes_changed(log_, false);
   shard_.readers->batches_wait(log_, 0);
   if (log_.files != nullptr) {
@@ -617,6 +652,11 @@ void log_replica::report_counts() {
   metrics.add(counter::group_messages_refused, now.messages_refused - before.messages_refused);
   metrics.add(counter::retention_segments, now.segments_dropped - before.segments_dropped);
   metrics.add(counter::retention_bytes, now.bytes_dropped - before.bytes_dropped);
+  if (shard_.tiering != nullptr && now.segments_offloaded > before.segments_offloaded)
+    shard_.tiering->service().board().add(remote_counter::offloaded_segments,
+                                          now.segments_offloaded - before.segments_offloaded);
+  if (log_.tiering != nullptr && now.segments_dropped > before.segments_dropped)
+    shard_.tiering->look_at(log_);
 }
 
 void log_replica::report_follower(const cluster::follower_event& what) {

@@ -21,6 +21,14 @@
 #include "actors/shard/leader_handover.hpp"
 #include "cluster/replica/replica.hpp"
 #include "runtime/log.hpp"
+#include "storage/node/watermark.hpp"
+
+namespace lance::cluster {
+struct tiering_facts;
+}
+namespace lance::storage {
+struct piece_wish;
+}
 
 namespace lance::actors {
 
@@ -102,6 +110,19 @@ class log_replica final : private cluster::replica_owner {
   [[nodiscard]] record_number compaction_horizon() const { return replica_->compaction_horizon(); }
   [[nodiscard]] bool copies_compacted() const { return replica_->copies_compacted(); }
   [[nodiscard]] std::optional<node_id> horizon_holder() const { return replica_->horizon_holder(); }
+
+  // -- tiered storage
+  [[nodiscard]] cluster::tiering_facts tiering_facts(storage::disk_level disk) const;
+  /// Returns whether cluster::replica::offload() has taken the rows.
+  [[nodiscard]] bool offload(std::vector<storage::remote_row> rows);
+  /// Returns true while visible().begin is only the beginning of a segment in the remote part.
+  [[nodiscard]] bool has_rough_begin() const noexcept { return rough_begin_ns_.has_value(); }
+  /// Makes that offset exact, or else returns the piece that is needed.
+  [[nodiscard]] std::optional<storage::piece_wish> refine_begin();
+  /// Returns the time of the first call since the beginning became rough.
+  [[nodiscard]] std::uint64_t begin_asked_ns(std::uint64_t now_ns) noexcept {
+    return *(rough_begin_ns_ = std::min(rough_begin_ns_.value_or(0), now_ns));
+  }
 
   // -- followers that catch up: these two are called by the shard's catch_up_window
   [[nodiscard]] bool in_flight(node_id to, batch_number end) const;
@@ -230,6 +251,7 @@ class log_replica final : private cluster::replica_owner {
   shard_log& log_;
   std::unique_ptr<cluster::replica> replica_;
   visible_part visible_;
+  std::optional<std::uint64_t> rough_begin_ns_; // The value is ~0 until a client asks.
   std::optional<leadership> leads_;
   follower_readers follower_readers_;
   struct confirmation {

@@ -6,6 +6,7 @@
 #include "actors/messages/internal_logs.hpp"
 #include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_lifecycle.hpp"
+#include "actors/shard/log_tiering.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -83,13 +84,10 @@ void log_upkeep::enforce_retention(shard_log& log) {
   auto plan = files.plan_retention(storage::now_of(shard_.lane.time()), policy);
   if (retention.hold != nullptr)
     plan.drop = wait_for_groups(log, plan.drop);
-  if (plan.drop > 0) {
-    const auto start = files.retained_at(plan.drop - 1).end_number();
-    if (log.replica.core().leads_alone())
-      decide_start(log, start);
-    else // the leader reports it, and all replicas drop the segments once that is decided
-      retention.wanted_start = std::max(retention.wanted_start, start);
-  }
+  if (plan.drop > 0)
+    move_start(log, files.retained_at(plan.drop - 1).end_number(), retention.wanted_start);
+  if (log.tiering != nullptr)
+    shard_.tiering->look_at(log);
   const bool leads = log.replica.leads().has_value();
   if (plan.drop > 0 && plan.drop == files.retained_count() && leads)
     follow_last_segment(log);
@@ -280,12 +278,20 @@ record_number log_upkeep::delete_segments(shard_log& log, record_number before) 
   const auto first = last.end_record;
   if (drop == files.retained_count())
     follow_last_segment(log);
-  if (log.replica.core().leads_alone())
-    decide_start(log, start); // which may take the segments away
-  else
-    log.retention.deleted_start = std::max(log.retention.deleted_start, start);
+  move_start(log, start, log.retention.deleted_start); // which may take the segments away
   shard_.changed(log);
   return first;
+}
+
+void log_upkeep::move_start(shard_log& log, batch_number start, batch_number& wanted) {
+  const bool alone = log.replica.core().leads_alone();
+  const auto way = cluster::way_of_start(alone, log.tiering != nullptr, shard_.disk_full);
+  if (way.reports && alone)
+    shard_.tiering->report_lone_start(log, start);
+  else if (way.reports)
+    wanted = std::max(wanted, start);
+  if (way.drops_now)
+    decide_start(log, start);
 }
 
 void log_upkeep::decide_start(shard_log& log, batch_number start) {

@@ -35,6 +35,9 @@ class log_upkeep {
   /// What a shortened retention deletes soon.
   [[nodiscard]] std::optional<wire::pending_deletion> pending_deletion(const shard_log& log) const;
   void announce_deletion(const shard_log& log);
+  /// Retention or a deletion wants the log to begin here. A log with other replicas notes the start
+  /// in `wanted`, which its leader reports.
+  void move_start(shard_log& log, batch_number start, batch_number& wanted);
   void drop_before(const actors::drop_before& wanted);
   /// Deletes the segments that have only records before this one, of a log that is led here. Where
   /// the log will begin.

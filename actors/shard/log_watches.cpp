@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t spare_watches_max = 16;
 
 std::uint64_t readable(const log_watches::entry& one, const log_extent& extent) noexcept {
+  if (one.loading)
+    return 0;
   const auto at = std::max(one.start, extent.start);
   const auto end = one.of->isolation == wire::isolation::committed ? extent.stable : extent.end;
   return end.value - std::min(end, at).value;
@@ -105,7 +107,7 @@ void log_watches::add(entry& one, list& to, const log_extent& extent) {
   if (one.start > extent.end)
     return look(one); // it is unknown when the log will reach that offset
   one.bytes = readable(one, extent);
-  if (note(one, extent.records) || one.bytes > 0)
+  if (note(one, extent.records) || one.bytes > 0 || one.loading)
     tell(one);
 }
 
@@ -167,7 +169,8 @@ std::optional<logs_changed> log_watches::take_news(fetch_address& to) {
   for (const auto at : fetch.news) {
     auto& each = fetch.logs[at];
     each.untold = false;
-    news.logs.push_back({at, each.bytes, each.wrong, each.wrong ? std::nullopt : each.records});
+    news.logs.push_back(
+        {at, each.bytes, each.wrong, each.wrong ? std::nullopt : each.records, each.loading});
   }
   fetch.news.clear();
   return news;

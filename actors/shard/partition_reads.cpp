@@ -88,14 +88,14 @@ void log_readers::watch(const watch_on& what) {
 
 void log_readers::watch(log_watches::entry& one) {
   auto* const log = shard_.find(one.log);
+  one.loading = false;
   if (log == nullptr || nobody_waits_ || !log->is<shard_log::serving>())
     return watches_.look(one);
-  if (one.record) {
-    const auto found = fetcher::offset_of(*one.record, *log->files, log->replica.visible());
-    if (!found)
-      return watches_.look(one);
-    one.start = *found;
-  }
+  data_fetch place{.start = one.start, .record = one.record};
+  const auto placed = fetcher::find_start(place, *log->files, log->replica.visible());
+  if (!placed && placed.error().code != errc::not_here)
+    return watches_.look(one);
+  one.start = place.start;
   read_request asked;
   asked.what = data_fetch{.start = one.start};
   asked.isolation = one.of->isolation;
@@ -105,6 +105,8 @@ void log_readers::watch(log_watches::entry& one) {
     return watches_.look(one);
   one.acknowledged = asked.acknowledged;
   one.looked_in = one.of->fetches;
+  if (log->files->remote() != nullptr)
+    watch_piece(*log, one, !placed);
   const auto& seen = log->replica.visible();
   watches_.add(one, log->watchers,
                extent_from(seen.readable_from(*log->files, one.start), seen, *log->files));
@@ -188,6 +190,8 @@ void log_readers::read_on(log_watches::watch& fetch) {
 }
 
 void log_readers::send_parts(log_watches::watch& fetch) {
+  if (shard_.tiering != nullptr)
+    keep_unread_pieces(fetch);
   auto reply = std::move(fetch.now.reply);
   reply->to = {.network = fetch.to.network, .ticket = fetch.to.fetch};
   reply->kind = read_kind::partitions;

@@ -9,6 +9,7 @@
 #include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_lifecycle.hpp"
 #include "actors/shard/log_readers.hpp"
+#include "actors/shard/log_tiering.hpp"
 #include "actors/shard/log_upkeep.hpp"
 
 namespace lance::actors {
@@ -38,7 +39,10 @@ shard_context::shard_context(runtime::resident_actor<>& of, runtime::lane_timer&
       compaction(std::make_unique<log_compaction>(*this)),
       moves(std::make_unique<move_pace>(chosen.move_min_bytes_per_s, [node = chosen.node_metrics] {
         return commit_latencies(node);
-      })) {}
+      })) {
+  if (chosen.remote != nullptr)
+    tiering = std::make_unique<log_tiering>(*this, *chosen.remote);
+}
 
 shard_context::~shard_context() = default;
 
@@ -66,6 +70,8 @@ void shard_context::forget(shard_log& log) {
   std::ranges::replace(changed_logs, &log, nullptr);
   compaction->forget(log);
   copied_segments.forget(log);
+  if (tiering != nullptr)
+    tiering->forget(log);
   elections.update(log.id, cluster::campaign_stage::none, false);
   buffer_holders.erase(log.id.value);
   finder.erase(log.id);

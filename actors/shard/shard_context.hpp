@@ -40,6 +40,7 @@ class leader_reports;
 class log_compaction;
 class log_lifecycle;
 class log_readers;
+class log_tiering;
 class log_upkeep;
 
 struct shard_context final : private catch_up_host {
@@ -136,6 +137,7 @@ struct shard_context final : private catch_up_host {
   std::unique_ptr<log_compaction> compaction;
   std::unique_ptr<move_pace> moves;
   segment_ends copied_segments{*this};
+  std::unique_ptr<log_tiering> tiering; ///< The pointer is null on a node without a bucket.
 
  private:
   std::uint64_t backlog_queued(node_id to) override { return peers.backlog_queued(to); }

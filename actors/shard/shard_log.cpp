@@ -1,5 +1,6 @@
 #include "actors/shard/shard_log.hpp"
 
+#include "actors/shard/log_tiering.hpp"
 #include "actors/shard/shard_context.hpp"
 
 namespace lance::actors {
@@ -13,6 +14,8 @@ shard_log::shard_log(shard_context& shard, const open_log& wanted)
   if (wanted.kept != nullptr)
     retention.hold = shard.options.holds->add(wanted.kept);
 }
+
+shard_log::~shard_log() = default;
 
 bool shard_log::is_damaged() const {
   return replica.was_damaged() || replica.core().stands_apart() ||

@@ -34,8 +34,11 @@ struct log_retention {
   std::shared_ptr<retention_holds::hold> hold{}; ///< With null, retention waits for no group.
 };
 
+struct tiered_log;
+
 struct shard_log {
   shard_log(shard_context& shard, const open_log& wanted);
+  ~shard_log();
 
   // -- what it does: one of these
   /// Takes batches, from producers or from its leader, and is read.
@@ -88,6 +91,7 @@ struct shard_log {
   log_replica replica;
   log_retention retention;
   std::unique_ptr<compacted_log> compaction; ///< The pointer is null while compaction is off.
+  std::unique_ptr<tiered_log> tiering;       ///< Only log_tiering sets the pointer.
 
   // -- clients that wait for it
   ack_line acks;                     ///< producers

@@ -11,6 +11,7 @@
 #include "actors/shard/log_lifecycle.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_sizes.hpp"
+#include "actors/shard/log_tiering.hpp"
 #include "actors/shard/log_upkeep.hpp"
 
 namespace lance::actors {
@@ -37,6 +38,7 @@ storage_actor::storage_actor(caf::actor_config& config, const storage_actor_opti
 // Buffers and messages may return after the actor has ended.
 storage_actor::~storage_actor() {
   shard_.compaction.reset(); // The compaction thread wakes this actor no more.
+  shard_.tiering.reset();    // Neither does the thread of the bucket.
   auto& memory = shard_.memory;
   memory.replies->on_return(nullptr, nullptr);
   memory.outcome_messages.on_return(nullptr, nullptr);
@@ -74,6 +76,8 @@ caf::behavior storage_actor::make_behavior() {
                         .chosen = options.storage,
                         .formats = &shard_.home.formats(),
                         .load = &load_};
+  if (shard_.tiering != nullptr)
+    shard_.tiering->start([this] { wake(this); });
   // Other threads open logs with this environment. A log uses the WAL only after its start(), which
   // its replica calls on this thread.
   shard_.wal.start();
@@ -119,7 +123,11 @@ caf::behavior storage_actor::make_behavior() {
           send(shard_.confirmer_of(asked.log),
                leadership_confirmed{asked.log, asked.cookie, false});
       },
-      [this](const reports_wanted&) { shard_.reports->report_all(); },
+      [this](const reports_wanted&) {
+        shard_.reports->report_all();
+        if (shard_.tiering != nullptr)
+          shard_.tiering->report_all();
+      },
       // -- logs
       [this](const open_log& wanted) { shard_.lifecycle->open(wanted); },
       [this](const log_wanted& what) { shard_.lifecycle->urge(what.log); },
@@ -205,6 +213,8 @@ bool storage_actor::poll() {
   if (woken) {
     shard_.lifecycle->deliver();
     shard_.compaction->advance();
+    if (shard_.tiering != nullptr)
+      shard_.tiering->advance();
   }
   settle_changed();
   if (shard_.elections.has_waiting())
@@ -414,6 +424,8 @@ void storage_actor::settle(shard_log& log) {
     shard_.compaction->settled(log);
   if (log.config.policy.uploads())
     shard_.copied_segments.settled(log);
+  if (shard_.tiering != nullptr)
+    shard_.tiering->settled(log);
   if (log.files != nullptr && std::exchange(log.retention.segments_closed, false))
     shard_.upkeep->enforce_retention(log);
   shard_.due(log, next_due_ns(log, shard_.recent_ns()));
@@ -512,6 +524,8 @@ void storage_actor::tick_shard(std::uint64_t now_ns) {
     shard_.turn_again();
   report_stalls(now_ns);
   shard_.impairment.tick(now_ns);
+  if (shard_.tiering != nullptr)
+    shard_.tiering->tick(now_ns);
   const bool became_idle = becomes_idle(now_ns);
   images_.share(*shard_.options.cache_memory, now_ns);
   shard_.lifecycle->tick(now_ns);

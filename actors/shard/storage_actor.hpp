@@ -9,6 +9,7 @@
 //   shard_wal       the write-ahead log, in which small commit groups of all logs share a flush
 //   log_upkeep      retention, full and failed disks
 //   log_compaction  schedules compaction by key, and drives its passes
+//   log_tiering     uploads and offloads the segments of copied logs
 //   log_readers     fetches
 //   damage_watch    scrub
 //   leader_reports  what metadata hears of the logs that are led here

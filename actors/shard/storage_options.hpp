@@ -16,12 +16,14 @@
 #include "storage/disk/disk_pulse.hpp"
 #include "storage/disk/options.hpp"
 #include "storage/node/log_extents.hpp"
+#include "storage/remote/remote_row.hpp"
 #include "storage/segments/cache_memory.hpp"
 
 namespace lance::actors {
 
 class compaction_thread;
 class retention_holds;
+class segment_service;
 
 struct replication_options {
   node_id self;
@@ -53,6 +55,9 @@ struct storage_actor_options {
   std::uint64_t move_min_bytes_per_s = MiB;
   /// The board outlives the actor. Only a shard whose topics name no groups may lack it.
   retention_holds* holds = nullptr;
+  /// The service outlives the actor. A node without a bucket has none.
+  segment_service* remote = nullptr;
+  std::uint32_t piece_bytes = storage::usual_piece_bytes; ///< Only tests choose another size.
 };
 
 /// Memory of one shard's storage actor; made before the actor system and destroyed after it.

@@ -50,15 +50,19 @@ struct visible_part {
   /// Returns true if the leader has to confirm its leadership before it answers. A replaced leader
   /// must never call a position out of range, because the consumer would give that position up.
   [[nodiscard]] bool needs_round_for(const read_request& request) const noexcept {
+    const auto* lookup = std::get_if<position_lookup>(&request.what);
+    if (lookup != nullptr && (lookup->kind == wire::lookup_kind::local_start ||
+                              lookup->kind == wire::lookup_kind::uploaded_end))
+      return false;
     if (request.confirms_end)
       return has_nothing_for(request);
     if (runtime::planted(runtime::plant::out_of_range_unconfirmed))
       return false;
     if (const auto* fetch = request.fetch())
       return fetch->start > end; // fetcher::find_start() puts a missing record behind the end.
-    const auto* lookup = std::get_if<position_lookup>(&request.what);
-    return lookup == nullptr ||
-           (lookup->kind == wire::lookup_kind::record && lookup->value > records.value);
+    return lookup == nullptr || ((lookup->kind == wire::lookup_kind::record ||
+                                  lookup->kind == wire::lookup_kind::near_record) &&
+                                 lookup->value > records.value);
   }
   /// Returns true if the answer to the request might differ if the log were longer.
   [[nodiscard]] bool is_reached_by(const read_request& request) const noexcept {

@@ -88,7 +88,7 @@ TEST_CASE("a lookup of an unknown kind is refused, reserved bytes are not looked
   CHECK(decode_offset_lookup(payload).value().kind == lookup_kind::deletions);
   payload[4] = std::byte{8};
   CHECK(decode_offset_lookup(payload).value().kind == lookup_kind::sent);
-  payload[4] = std::byte{9};
+  payload[4] = std::byte{13};
   CHECK(decode_offset_lookup(payload).error().code == errc::invalid_request);
 }
 

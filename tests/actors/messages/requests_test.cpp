@@ -34,7 +34,7 @@ TEST_CASE("a record batch brings its own producer, or counts as one of the conne
 TEST_CASE("a request for no data looks up the place that its start names") {
   CHECK(lookup_of(wire::partition_begin).kind == wire::lookup_kind::earliest);
   CHECK(lookup_of(wire::partition_end).kind == wire::lookup_kind::latest);
-  CHECK(lookup_of(record_number{12}).kind == wire::lookup_kind::record);
+  CHECK(lookup_of(record_number{12}).kind == wire::lookup_kind::near_record);
   CHECK(lookup_of(record_number{12}).value == 12);
 }
 

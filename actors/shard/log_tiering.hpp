@@ -1,0 +1,99 @@
+// This part of a storage actor carries out what the tiering_plan of each copied log decides: it
+// gives jobs to the node's segment_service, and offloads the segments that they have confirmed. It
+// also reports the starts by which the sweep deletes, and the shard's figures.
+//
+// A log takes a turn only when its plan may have something to do, so an idle log costs nothing. A
+// node without a bucket lacks the part. The part runs on the storage actor's thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "actors/remote/segment_service.hpp"
+#include "actors/shard/due_logs.hpp"
+#include "cluster/remote/tiering_plan.hpp"
+#include "wire/remote_status.hpp"
+
+namespace lance::actors {
+
+struct shard_context;
+struct shard_log;
+
+/// A log has this state once it is copied, or has a remote part.
+struct tiered_log {
+  cluster::tiering_plan plan;
+  std::uint64_t due_ns = never_ns;
+  bool ends_remote_part = false; ///< The wanted start is the border of the remote part.
+  batch_number lone_start{};     ///< The log leads alone, and wants to begin here.
+  record_number first_record{};  ///< `__meta` was last told this first record.
+  std::uint64_t missing_records = 0;
+};
+
+class log_tiering {
+ public:
+  log_tiering(shard_context& shard, segment_service& service) : shard_(shard), service_(service) {}
+  log_tiering(const log_tiering&) = delete;
+  ~log_tiering();
+
+  /// Another thread calls `wake` when advance() has work.
+  void start(std::function<void()> wake);
+  /// Takes the service's news, and gives the logs that are due their turns.
+  void advance();
+  void tick(std::uint64_t now_ns);
+
+  /// The owner calls the function after each change of any log.
+  void settled(shard_log& log);
+  /// The log gets a turn soon, because its segments or its settings may have changed.
+  void look_at(shard_log& log);
+  /// The log was opened again, so the plan begins without its memory.
+  void reopened(shard_log& log);
+  void forget(shard_log& log);
+
+  /// The start goes to `__meta`, and returns as drop_before.
+  void report_lone_start(shard_log& log, batch_number start);
+  /// Another node leads `__meta`, and may have missed reports.
+  void report_all() noexcept { next_full_report_ns_ = 0; }
+
+  [[nodiscard]] segment_service& service() const noexcept { return service_; }
+
+ private:
+  struct unreadable_piece {
+    cluster::piece_news news{};
+    std::uint64_t since_ns = 0;
+  };
+
+  [[nodiscard]] cluster::tiering_options options() const noexcept;
+  [[nodiscard]] cluster::tiering_facts facts_of(const shard_log& log) const;
+  void check_at(shard_log& log, std::uint64_t due_ns);
+  void run(shard_log& log);
+  void take(const cluster::segment_outcome& outcome);
+  void take(const cluster::piece_news& news);
+  void send_starts(std::uint64_t now_ns);
+  void publish_figures();
+
+  shard_context& shard_;
+  segment_service& service_;
+  std::uint64_t history_ = 0;
+  std::set<std::pair<std::uint64_t, log_id>> due_;
+  std::set<log_id> unreported_;  // The logs are in the next report of starts.
+  std::set<log_id> uncommitted_; // The lone starts of these logs have not returned yet.
+  std::uint64_t next_repeat_ns_ = 0;
+  std::uint64_t next_full_report_ns_ = 0;
+  std::vector<unreadable_piece> unreadable_;
+  bool figures_changed_ = false;
+  std::uint64_t next_figures_ns_ = 0;
+  std::uint32_t commit_ticks_ = 0; // Each bit says whether a log was written in a recent tick.
+  std::uint64_t backlog_segments_ = 0;
+  cluster::upload_demand demand_;
+};
+
+/// Returns nothing unless the log is copied, or has a remote part. The log's files must be open.
+[[nodiscard]] std::optional<wire::remote_status> remote_status_of(const shard_log& log);
+/// Returns the answer to lookup_kind::uploaded_end.
+[[nodiscard]] storage::log_place tiered_end_of(const shard_log& log);
+
+} // namespace lance::actors
