@@ -10,6 +10,7 @@
 #include "actors/kafka/locate.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/time_lookup.hpp"
+#include "runtime/formats.hpp"
 #include "wire/mirror_calls.hpp"
 
 namespace lance::actors::kafka {
@@ -21,12 +22,10 @@ namespace {
 
 constexpr std::int64_t of_end = -1;
 constexpr std::int64_t of_begin = -2;
-constexpr std::int64_t of_newest_record = -3;
 
-wire::read_position position_to_locate(std::int64_t timestamp, const timed_record& found) noexcept {
-  if (timestamp == of_end || timestamp == of_begin)
-    return timestamp == of_end ? wire::partition_end : wire::partition_begin;
-  return record_number{static_cast<std::uint64_t>(found.offset)};
+// Versions 7, 8 and 9 have each added a negative timestamp.
+std::int64_t least_timestamp_of(std::int16_t version) noexcept {
+  return of_begin - std::clamp(version - 6, 0, 3);
 }
 
 // A lookup by time has already put its offset into the entry. For a committed reader the log ends
@@ -78,17 +77,20 @@ task<std::vector<error_code>> await_sources(request_context& host, std::span<con
 task<list_offsets_response> handle_list_offsets(request_context& host,
                                                 const list_offsets_request& request,
                                                 std::int16_t version) {
-  constexpr std::int16_t has_newest_record = 7;
   constexpr std::int16_t has_offset_not_available = 5;
+  const bool knows_buckets = runtime::level_of(host.chosen().formats) >= runtime::remote_level;
   list_offsets_response answer;
   std::vector<wire::wanted_partition> ends;
   struct place {
     std::size_t topic = 0;
     std::size_t partition = 0;
+    wire::isolation level{};
   };
   std::vector<place> places;   // of the ends, and of records whose epoch is wanted
   std::vector<log_id> mirrors; // These logs wait for the ends of their sources.
   std::vector<std::size_t> mirror_places;
+  std::vector<time_question> questions;
+  std::vector<place> question_places;
   for (const auto& each : request.topics) {
     co_await host.share_lane();
     auto& topic = answer.topics.emplace_back();
@@ -96,31 +98,53 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
     for (const auto& one : each.partitions) {
       co_await host.share_lane();
       const auto log = log_of(host, each.name, one.partition_index);
-      timed_record found;
-      if (!log)
-        found.error = code_of_missing(host.view().tables);
-      else if (is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log)))
-        found.error = error_code::fenced_leader_epoch;
-      else if (one.timestamp < (version >= has_newest_record ? of_newest_record : of_begin))
-        found.error = error_code::unsupported_version; // later versions have more such numbers
-      else if (one.timestamp >= 0)
-        found = co_await find_record_since(host, *log, one.timestamp);
-      else if (one.timestamp == of_newest_record)
-        found = co_await find_newest_record(host, *log);
-      const bool of_an_end = one.timestamp == of_end || one.timestamp == of_begin;
-      if (found.error == error_code::none && (of_an_end || found.offset >= 0)) {
-        if (one.timestamp == of_end &&
+      const auto timestamp =
+          one.timestamp == of_local_begin && !knows_buckets ? of_begin : one.timestamp;
+      // The places of tiered storage do not depend on open transactions.
+      const place at{
+          answer.topics.size() - 1, topic.partitions.size(),
+          wire::isolation_of(request.isolation_level == 0 || timestamp <= of_local_begin)};
+      auto why = error_code::none;
+      if (!log) {
+        why = code_of_missing(host.view().tables);
+      } else if (is_fenced(one.current_leader_epoch, leader_epoch_of(host, *log))) {
+        why = error_code::fenced_leader_epoch;
+      } else if (one.timestamp < least_timestamp_of(version)) {
+        why = error_code::unsupported_version;
+      } else if (timestamp == of_end || timestamp == of_begin) {
+        if (timestamp == of_end &&
             cluster::end_is_the_sources(find_mirrored(host.view().topics, *log).row)) {
           mirrors.push_back(*log);
           mirror_places.push_back(places.size());
         }
-        places.push_back({answer.topics.size() - 1, topic.partitions.size()});
-        ends.push_back(wire::wanted_partition::at(*log, position_to_locate(one.timestamp, found)));
+        places.push_back(at);
+        ends.push_back(wire::wanted_partition::at(
+            *log, timestamp == of_end ? wire::partition_end : wire::partition_begin));
+      } else if (timestamp != of_last_uploaded || knows_buckets) {
+        questions.push_back({*log, timestamp});
+        question_places.push_back(at);
       }
       topic.partitions.push_back({.partition_index = one.partition_index,
-                                  .error_code = number_of(found.error),
-                                  .timestamp = found.time,
-                                  .offset = found.offset});
+                                  .error_code = number_of(why),
+                                  .timestamp = -1,
+                                  .offset = -1});
+    }
+  }
+  for (std::size_t from = 0; from < questions.size(); from += overlapping_commands_max) {
+    const auto round = std::span{questions}.subspan(
+        from, std::min(questions.size() - from, overlapping_commands_max));
+    const auto found = co_await find_records(host, round);
+    for (std::size_t i = 0; i < round.size(); ++i) {
+      const auto& at = question_places[from + i];
+      auto& to = answer.topics[at.topic].partitions[at.partition];
+      to.error_code = number_of(found[i].error);
+      to.timestamp = found[i].time;
+      to.offset = found[i].offset;
+      if (found[i].error != error_code::none || to.offset < 0)
+        continue;
+      places.push_back(at);
+      ends.push_back(wire::wanted_partition::at(
+          round[i].log, record_number{static_cast<std::uint64_t>(to.offset)}));
     }
   }
   if (!ends.empty()) {
@@ -135,7 +159,7 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
         found[mirror_places[i]].error = waits[i];
     for (std::size_t i = 0; i < places.size(); ++i) {
       auto& to = answer.topics[places[i].topic].partitions[places[i].partition];
-      complete_listed_offset(to, found[i], wire::isolation_of(request.isolation_level == 0));
+      complete_listed_offset(to, found[i], places[i].level);
     }
   }
   co_return answer;

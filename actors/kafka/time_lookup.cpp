@@ -74,12 +74,19 @@ class record_search {
   wire::kafka::expander expander_;
 };
 
-task<answered<wire::offset_lookup_reply>> look_up_batch(request_context& host,
-                                                        wire::offset_lookup_request request) {
-  request.uncommitted = host.has_transactions();
-  const auto bytes = wire::encode(request);
-  co_return co_await ask_for<wire::offset_lookup_reply>(
-      host, wire::command::offset_lookup, {bytes.begin(), bytes.end()}, wire::decode_offset_reply);
+wire::offset_lookup_request lookup_for(const time_question& question, bool uncommitted) {
+  switch (question.timestamp) {
+  case of_newest_record:
+    return {question.log, wire::lookup_kind::newest_record, 0, uncommitted};
+  case of_local_begin:
+    return {question.log, wire::lookup_kind::local_start, 0, uncommitted};
+  case of_last_uploaded:
+    return {question.log, wire::lookup_kind::uploaded_end, 0, uncommitted};
+  default: // The index has its greatest time for all batches with later ones.
+    return {question.log, wire::lookup_kind::record_time_ms,
+            std::min(static_cast<std::uint64_t>(question.timestamp), storage::record_time_ms_max),
+            uncommitted};
+  }
 }
 
 /// Reads the batches in [at, end), or up to the end of the log, until the search is over.
@@ -114,32 +121,46 @@ task<timed_record> search_batches(request_context& host, log_id log, byte_offset
   co_return search.found();
 }
 
-} // namespace
-
-task<timed_record> find_record_since(request_context& host, log_id log, std::int64_t time) {
-  // The index has its greatest time for all batches with later ones.
-  const wire::offset_lookup_request request{
-      log, wire::lookup_kind::record_time_ms,
-      std::min(static_cast<std::uint64_t>(time), storage::record_time_ms_max)};
-  const auto first = co_await look_up_batch(host, request);
-  if (!first)
-    co_return timed_record{wire::kafka::code_of(first.error().code)};
-  record_search search{time, first->first_record, false};
-  co_return co_await search_batches(host, log, first->offset, byte_offset{~std::uint64_t{0}},
-                                    search);
+task<timed_record> complete_lookup(request_context& host, time_question question,
+                                   wire::offset_lookup_reply batch) {
+  const auto record = static_cast<std::int64_t>(batch.first_record.value);
+  if (question.timestamp == of_local_begin || question.timestamp == of_last_uploaded)
+    co_return timed_record{.offset = question.timestamp == of_local_begin ? record : record - 1};
+  const bool greatest = question.timestamp == of_newest_record;
+  record_search search{greatest ? 0 : question.timestamp, batch.first_record, greatest};
+  const auto end = greatest ? batch.range_end() : byte_offset{~std::uint64_t{0}};
+  co_return co_await search_batches(host, question.log, batch.offset, end, search);
 }
 
-task<timed_record> find_newest_record(request_context& host, log_id log) {
-  // An older leader does not know this lookup. The client then asks the leader itself.
-  if (runtime::level_of(host.chosen().formats) < runtime::kafka_reads_level &&
-      host.view().leaders.where(log).at == place::node)
-    co_return timed_record{error_code::not_leader_or_follower};
-  const wire::offset_lookup_request request{log, wire::lookup_kind::newest_record, 0};
-  const auto range = co_await look_up_batch(host, request);
-  if (!range)
-    co_return timed_record{wire::kafka::code_of(range.error().code)};
-  record_search search{0, range->first_record, true};
-  co_return co_await search_batches(host, log, range->offset, range->range_end(), search);
+} // namespace
+
+task<std::vector<timed_record>> find_records(request_context& host,
+                                             std::span<const time_question> questions) {
+  std::vector<timed_record> found(questions.size(), {error_code::not_leader_or_follower});
+  std::vector<std::size_t> asked;
+  std::vector<std::vector<std::byte>> payloads;
+  for (std::size_t at = 0; at < questions.size(); ++at) {
+    // An older leader does not know this lookup. The client then asks the leader itself.
+    if (questions[at].timestamp == of_newest_record &&
+        runtime::level_of(host.chosen().formats) < runtime::kafka_reads_level &&
+        host.view().leaders.where(questions[at].log).at == place::node)
+      continue;
+    const auto payload = wire::encode(lookup_for(questions[at], host.has_transactions()));
+    payloads.emplace_back(payload.begin(), payload.end());
+    asked.push_back(at);
+  }
+  if (asked.empty())
+    co_return found;
+  const auto replies = co_await host.ask_all(wire::command::offset_lookup, std::move(payloads));
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    const auto batch =
+        replies[i] ? wire::decode_offset_reply(*replies[i]) : fail(replies[i].error().code);
+    if (batch)
+      found[asked[i]] = co_await complete_lookup(host, questions[asked[i]], *batch);
+    else
+      found[asked[i]] = {wire::kafka::code_of(batch.error().code)};
+  }
+  co_return found;
 }
 
 } // namespace lance::actors::kafka

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <vector>
 
 #include "actors/kafka/request_context.hpp"
 #include "runtime/task.hpp"
@@ -19,10 +21,20 @@ struct timed_record {
   std::int64_t time = -1;
 };
 
-/// The first record whose timestamp is this one or a later one.
-[[nodiscard]] task<timed_record> find_record_since(request_context& host, log_id log,
-                                                   std::int64_t time);
-/// The first of the records with the greatest timestamp.
-[[nodiscard]] task<timed_record> find_newest_record(request_context& host, log_id log);
+// Each of these timestamps of ListOffsets asks for a certain record of a partition.
+inline constexpr std::int64_t of_newest_record = -3; ///< The first with the greatest timestamp.
+inline constexpr std::int64_t of_local_begin = -4;   ///< The first on the leader's disk.
+inline constexpr std::int64_t of_last_uploaded = -5; ///< The last in the bucket.
+
+struct time_question {
+  log_id log{};
+  /// The value is one of the above, or else asks for the first record that is not older.
+  std::int64_t timestamp = 0;
+};
+
+/// Answers up to overlapping_commands_max questions. Their logs are asked together, because each
+/// may have to load a piece from the bucket.
+[[nodiscard]] task<std::vector<timed_record>>
+find_records(request_context& host, std::span<const time_question> questions);
 
 } // namespace lance::actors::kafka

@@ -287,7 +287,7 @@ struct fetch_response {
 };
 
 struct list_offsets_request {
-  static constexpr api_range api{2, 1, 7, 6};
+  static constexpr api_range api{2, 1, 9, 6};
   struct list_offsets_topic {
     struct list_offsets_partition {
       std::int32_t partition_index{};
@@ -322,7 +322,7 @@ struct list_offsets_request {
 };
 
 struct list_offsets_response {
-  static constexpr api_range api{2, 1, 7, 6};
+  static constexpr api_range api{2, 1, 9, 6};
   struct list_offsets_topic_response {
     struct list_offsets_partition_response {
       std::int32_t partition_index{};
