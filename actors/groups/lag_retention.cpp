@@ -88,7 +88,7 @@ retention_use worst_use(const watched_group& group, policies_by_topic& policies,
 
 // Producers choose the times of records, while retention counts from the append.
 bool use_append_time(retention_use& use, client::admin& server) {
-  if (use.by_age == 0 || !use.lag->next_record)
+  if (use.by_age == 0 || !use.lag->next_record || use.lag->estimated)
     return true;
   const auto batch =
       server.lookup(use.at->log, wire::lookup_kind::record, use.lag->next_record->value);

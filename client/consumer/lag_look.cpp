@@ -4,6 +4,7 @@
 
 #include "client/consumer/committed_place.hpp"
 #include "runtime/clock.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::client {
 
@@ -96,10 +97,59 @@ outcome<lag_look::first_unread> lag_look::find_unread(const wire::group_partitio
   return first_unread{next->front()};
 }
 
+// A stalled group would otherwise keep a piece of each partition in the server's cache, and its lag
+// would be unknown while the store is away.
+outcome<std::optional<group_lag>> lag_look::estimate(const wire::group_partition_info& of,
+                                                     const admin::extent& log) {
+  const auto& [first, last] = log;
+  const auto committed = of.committed.value_or(first.offset);
+  const auto record = of.committed ? of.committed_record : first.first_record;
+  const bool by_record = of.unplaced && record;
+  if ((by_record ? *record >= last.first_record : committed >= last.offset) ||
+      !server_.offers(wire::remote_feature))
+    return std::nullopt;
+  if (!local_starts_.contains(of.log)) {
+    const auto found = server_.lookup(of.log, wire::lookup_kind::local_start);
+    if (!found)
+      return tl::unexpected{found.error()};
+    local_starts_.emplace(of.log, *found);
+  }
+  const auto& local = local_starts_.at(of.log);
+  if (local.first_record <= first.first_record ||
+      (by_record ? *record >= local.first_record : committed >= local.offset))
+    return std::nullopt;
+  const auto batch = by_record
+                         ? server_.lookup(of.log, wire::lookup_kind::near_record, record->value)
+                         : server_.lookup(of.log, wire::lookup_kind::near_offset, committed.value);
+  if (!batch)
+    return tl::unexpected{batch.error()};
+  auto place = committed;
+  if (by_record) // The place of a deleted record stays before the log, as in committed_place().
+    place = *record < first.first_record ? std::min(committed, first.offset) : batch->offset;
+  const auto from = std::min(std::max(place, first.offset), last.offset);
+  const auto next =
+      std::clamp(record.value_or(batch->first_record), first.first_record, last.first_record);
+  const auto now = runtime::real_clock{}.wall_ns();
+  return group_lag{.bytes = last.offset.value - from.value,
+                   .records = last.first_record.value - next.value,
+                   .age_ns = batch->time_ns == 0 ? 0 : now - std::min(batch->time_ns, now),
+                   .end = last.offset,
+                   .skipped = from.value - std::min(place, from).value,
+                   .exact_offset = of.unplaced ? std::optional{place} : std::nullopt,
+                   .next_record = next,
+                   .end_record = last.first_record,
+                   .estimated = true};
+}
+
 outcome<group_lag> lag_look::measure(const wire::group_partition_info& of) {
   const auto log = extent_of(of.log);
   if (!log)
     return tl::unexpected{log.error()};
+  const auto estimated = estimate(of, *log);
+  if (!estimated)
+    return tl::unexpected{estimated.error()};
+  if (*estimated)
+    return **estimated;
   const auto& [first, last] = *log;
   const auto place =
       of.committed ? committed_place(server_, of, *log) : outcome<byte_offset>{first.offset};

@@ -24,6 +24,9 @@ struct group_lag {
   std::optional<byte_offset> exact_offset{};
   std::optional<record_number> next_record{}; ///< The group reads this record next.
   record_number end_record{};                 ///< The next record that is written gets this number.
+  /// The group's place is in the remote part of a tiered topic, which a look does not load. Bytes
+  /// and age may then be those of the beginning of its segment.
+  bool estimated = false;
   friend bool operator==(const group_lag&, const group_lag&) = default;
 };
 
@@ -56,6 +59,9 @@ class lag_look {
 
   [[nodiscard]] outcome<admin::extent> extent_of(log_id log);
   [[nodiscard]] outcome<group_lag> measure(const wire::group_partition_info& of);
+  /// Returns nothing unless the group reads next in the remote part.
+  [[nodiscard]] outcome<std::optional<group_lag>> estimate(const wire::group_partition_info& of,
+                                                           const admin::extent& log);
   [[nodiscard]] outcome<first_unread> find_unread(const wire::group_partition_info& of,
                                                   const start_position& from, byte_offset end,
                                                   deadline until);
@@ -65,6 +71,7 @@ class lag_look {
   probe narrow_; ///< The narrow probe fetches one batch at a time, which is usually enough.
   probe wide_;   ///< The wide probe passes over long runs of aborted batches.
   std::map<log_id, outcome<admin::extent>> known_;
+  std::map<log_id, wire::offset_lookup_reply> local_starts_;
   std::map<log_id, outcome<group_lag>> unread_; ///< the same for all groups without an offset there
   /// Groups with the same committed offset have the same lag. The key is all that measure() reads.
   std::map<std::tuple<log_id, byte_offset, std::optional<record_number>, bool>, group_lag>
