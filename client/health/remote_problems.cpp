@@ -242,7 +242,8 @@ class bucket_advisor {
         " Nothing is uploaded or deleted, and no disk space is freed." + consequences(nodes);
     made.remedy = "Check remote.url. Adopt the bucket only if no other cluster uses it any more, "
                   "and never in a drill.";
-    made.commands.push_back({"If this cluster is to own the bucket", "lnc remote adopt"});
+    made.commands.insert(made.commands.begin(),
+                         {"If this cluster is to own the bucket", "lnc remote adopt"});
   }
 
   void add_uploads_lag() {
@@ -284,8 +285,9 @@ class bucket_advisor {
                  remote_age(*first.state_age_ms) + ", and the deletion of objects may wait.";
     if (first.failure && first.failure->age_ms < *first.state_age_ms)
       made.cause += " " + remote_sentence("some requests fail: " + first.failure->answer);
-    made.remedy = "Read the events of the node that begin with remote_, and check that its "
-                  "credentials may write below state/.";
+    made.remedy =
+        "Check that the credentials of the node may list and write below state/, and read "
+        "its log.";
   }
 
   void add_kept_folders() {
@@ -299,7 +301,7 @@ class bucket_advisor {
                  " that belong to no partition of this cluster.";
     made.remedy = "They may hold the only copy of some records. When these are not needed, delete "
                   "them with lnc remote give-up.";
-    made.commands.push_back({"Delete the objects", "lnc remote give-up"});
+    made.commands.insert(made.commands.begin(), {"Delete the objects", "lnc remote give-up"});
   }
 
   const std::uint64_t now_ms_;

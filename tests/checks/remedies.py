@@ -23,7 +23,7 @@ HEALTH = ("actors/health/", "client/health/", "cluster/health/", ROWS)
 # The stop kinds only say why a node may be stopped or not, so they have no row.
 STOP_KINDS = {"interrupted", "needed", "stopped", "unknown"}
 
-NOUNS = "acl|client|cluster|group|mirror|quota|segment|tee|token|topic|transaction"
+NOUNS = "acl|client|cluster|group|mirror|quota|remote|segment|tee|token|topic|transaction"
 VERBS = "apply|backup|consume|export|import|produce|restore"
 COMMAND = re.compile(rf'(?:\blnc |\blnc_(?:line|command)\(\s*")'
                      rf"((?:{NOUNS}) [a-z][a-z-]*|{VERBS})"

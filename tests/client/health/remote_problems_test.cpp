@@ -98,7 +98,7 @@ TEST_CASE("remote problems: a node with another bucket is not told to adopt it")
   scene.node(1).standing = wire::remote_standing::restored;
   scene.node(1).kept_folders = 4;
   REQUIRE(scene.kinds() == "remote_folders_kept remote_read_only ");
-  CHECK(client::remote_problems(scene.seen, 0).at(1).commands.back().command == "lnc remote adopt");
+  CHECK(client::remote_problems(scene.seen, 0).at(1).commands.at(0).command == "lnc remote adopt");
 
   scene.node(1) = {};
   CHECK(scene.kinds().empty());
