@@ -10,11 +10,13 @@ Each wait is for a condition, and gives up only after mirror_sites.HANG_SECONDS.
 """
 
 import collections
+import functools
 import glob
 import itertools
 import json
 import os
 import sys
+import time
 
 import harness
 
@@ -65,6 +67,25 @@ class TieredSite(mirror_sites.Site):
             return [reports.get(number, {}).get("standing") for number in numbers]
 
         eventually(f"the standing of {numbers}", standings, [standing] * len(numbers))
+
+    def wait_state_stored(self):
+        """Waits until the bucket has each change of topics, users and offsets that is committed now."""
+        began = time.monotonic()
+
+        def is_stored():
+            passed_ms = 1000 * (time.monotonic() - began)
+            ages = [each["state_age_ms"] for each in self.reports().values() if "state_age_ms" in each]
+            return ages and max(ages) + 1 < passed_ms
+
+        until("the state is stored", is_stored, self.reports)
+
+    def restart(self):
+        """Stops and starts all nodes, which empties their caches."""
+        numbers = [node.number for node in self.cluster.running()]
+        codes = self.cluster.stop()
+        assert set(codes.values()) == {0}, f"SIGTERM ended the nodes with {codes}"
+        self.disconnect()
+        return self.start(numbers)
 
     def metric(self, name, **labels):
         """Returns the sum of lance_remote_NAME over the running nodes."""
@@ -185,6 +206,14 @@ class TieredTopic:
         """Waits until the leader has the records below `end`, by default all, only in the bucket."""
         return self._wait_for("local_first_record", partition, end)
 
+    def wait_freed(self, *numbers):
+        """Waits until these nodes, by default all that run, have no closed segment of partition 0."""
+        self.wait_offloaded()
+        for number in numbers or [node.number for node in self.site.cluster.running()]:
+            eventually(f"the size of {self.name} on node {number}",
+                       functools.partial(self.local_bytes, number), 0)
+        return self
+
     def log(self, partition=0):
         """Returns the id of the partition's log."""
         def described():
@@ -219,3 +248,13 @@ class TieredTopic:
         self.require([(each["record"], each.get("key"), each["value"].encode())
                       for each in map(json.loads, told.lines())], partition)
         return self
+
+
+def add_objects(rounds, *topics, write=TieredTopic.write):
+    """Gives each topic at least one further object in each round. A test that expects no event lets
+    some rounds pass in another topic."""
+    for _ in range(rounds):
+        for topic in topics:
+            write(topic)
+        for topic in topics:
+            topic.wait_uploaded()
