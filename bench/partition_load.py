@@ -78,6 +78,7 @@ class Load:
     codec: str = "none"
     replay: int = 0  # So many consumers each read the topics that Loader.filled() has written.
     existing: bool = False  # The topics exist already, and are not deleted.
+    each_second: bool = False  # Each measured second has a line with its latencies.
 
     def topic_names(self, name: str) -> list[str]:
         return [f"{name}-{number}" for number in range(self.topics)]
@@ -88,7 +89,7 @@ class Load:
                  "size": self.record_bytes, "skew": self.skew, "producers": self.producers,
                  "consumers": self.consumers, "rate": self.rate, "groups": self.groups,
                  "codec": self.codec, "replay": self.replay, "ca": target.ca,
-                 "existing": self.existing,
+                 "existing": self.existing, "each-second": self.each_second,
                  "window": min(WINDOW_BYTES // self.record_bytes, WINDOW_RECORDS_MAX),
                  "warm-up": f"{self.warm_up}s", "duration": f"{self.seconds}s"}
         return [f"-{flag}={value}" for flag, value in named.items()] + (

@@ -49,6 +49,17 @@ func (l *latencies) report(figures map[string]any, prefix string) {
 	figures[prefix+"_p99_ms"] = l.samples[(len(l.samples)-1)*99/100].Seconds() * 1000
 }
 
+// Returns the figures of the samples so far, and forgets these.
+func (l *latencies) sinceLastCall() map[string]any {
+	l.mutex.Lock()
+	taken := latencies{samples: l.samples}
+	l.samples = nil
+	l.mutex.Unlock()
+	figures := map[string]any{}
+	taken.report(figures, "ack")
+	return figures
+}
+
 // The producers and consumers of one run. A value starts with the time at which its record was due.
 type load struct {
 	topics           []string

@@ -4,6 +4,7 @@
 //
 // The program prints three lines of JSON: one when the measured time starts, one when it ends, and
 // one with the figures. The caller reads its own counters, or injects a fault, at the first two.
+// With -each-second, each measured second adds a line with its latencies between the first two.
 // With -fill or -delete, the program prints nothing.
 package main
 
@@ -40,6 +41,7 @@ var (
 	window     = flag.Int("window", 4096, "records in flight of all producers, without a rate")
 	warmUp     = flag.Duration("warm-up", 2*time.Second, "not measured")
 	duration   = flag.Duration("duration", 6*time.Second, "measured")
+	eachSecond = flag.Bool("each-second", false, "print the latencies of each measured second")
 	impatient  = flag.Bool("impatient", false, "producers give up on a silent node within 0.5 s")
 	keep       = flag.Bool("keep", false, "do not delete the topics")
 	existing   = flag.Bool("existing", false, "neither create nor delete the topics")
@@ -167,7 +169,11 @@ func main() {
 	began := time.Now()
 	run.measuring.Store(true)
 	say(map[string]any{"leader": leader})
-	time.Sleep(*duration)
+	for second := time.Second; *eachSecond && second <= *duration; second += time.Second {
+		time.Sleep(time.Until(began.Add(second)))
+		say(run.acks.sinceLastCall())
+	}
+	time.Sleep(time.Until(began.Add(*duration)))
 	run.measuring.Store(false)
 	say(map[string]any{"seconds": time.Since(began).Seconds(), "records": run.acks.count.Load()})
 

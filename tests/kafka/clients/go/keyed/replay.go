@@ -21,6 +21,8 @@ func replayTopics(admin *kadm.Client, topics []string) {
 		firsts++
 	})
 	var readers sync.WaitGroup
+	var first sync.Once
+	figures := map[string]any{}
 	say(map[string]any{})
 	began := time.Now()
 	for range *replay {
@@ -30,7 +32,9 @@ func replayTopics(admin *kadm.Client, topics []string) {
 			for read := int64(0); read < stored; {
 				fetches := client.PollFetches(context.Background())
 				check(fetches.Err())
-				read += int64(fetches.NumRecords())
+				if read += int64(fetches.NumRecords()); read > 0 {
+					first.Do(func() { figures["first_record_s"] = time.Since(began).Seconds() })
+				}
 			}
 			go client.Close() // The measured time does not wait for the broker's last answer.
 		})
@@ -38,5 +42,5 @@ func replayTopics(admin *kadm.Client, topics []string) {
 	readers.Wait()
 	say(map[string]any{"seconds": time.Since(began).Seconds(),
 		"records": (stored - firsts) * int64(*replay)})
-	say(map[string]any{})
+	say(figures)
 }
