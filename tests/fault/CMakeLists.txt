@@ -59,6 +59,7 @@ lance_fault_test("busy partitions, three nodes on ext4 and XFS" SCRIPT wal_crash
 lance_fault_test("compaction, one node" SCRIPT compaction_crash_test.py ARGS Kills PowerCuts)
 lance_fault_test("compaction, three nodes" SCRIPT compaction_crash_test.py
   ARGS ClusterKills ClusterPowerCuts)
+lance_fault_test("tiered storage, power cuts" SCRIPT remote_crash_test.py)
 # Three nodes each: what is judged is lance_workload's history.
 lance_fault_test("cluster, kill -9" SCRIPT cluster_kill_test.py ARGS ClusterKill)
 lance_fault_test("cluster, leaders die" SCRIPT cluster_kill_test.py ARGS ClusterLeader)

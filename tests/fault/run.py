@@ -35,6 +35,7 @@ KINDS = {
     "xfs": ("wal_crash_test.py", "Xfs"),
     "pass-kill": ("compaction_crash_test.py", "Kills"),
     "pass-power": ("compaction_crash_test.py", "PowerCuts"),
+    "tier-power": ("remote_crash_test.py", "PowerCuts"),
 }
 CLUSTER_KINDS = {
     "kill": ("cluster_kill_test.py", "ClusterKill"),
@@ -56,6 +57,7 @@ CLUSTER_KINDS = {
     "ext4-xfs": ("wal_crash_test.py", "ClusterRealDisks"),
     "pass-kill": ("compaction_crash_test.py", "ClusterKills"),
     "pass-power": ("compaction_crash_test.py", "ClusterPowerCuts"),
+    "tier-power": ("remote_crash_test.py", "ClusterPowerCuts"),
 }
 ROUND_SECONDS = (20, 120)  # long enough to say something; many seeds rather than one long round
 ENDING_SECONDS = 180  # the last cycle, its verification and the end of the program

@@ -26,7 +26,7 @@ def copy_files(source: os.PathLike | str, target: os.PathLike | str) -> None:
 @step(1)
 def continue_on_copies(stage: Stage) -> None:
     """All nodes stop or crash, and the run continues on copies of their directories. The copy of a
-    crashed node fences the transactional producers."""
+    crashed node fences the transactional producers. Copies only read the bucket until they adopt it."""
     in_order = stage.stop(stage.lance.numbers)
     for node in stage.cluster:
         copy_files(node.data_dir, node.data_dir + ".copy")
@@ -36,7 +36,10 @@ def continue_on_copies(stage: Stage) -> None:
     if not in_order:
         for job in stage.jobs:
             stage.replace(job)
+    stage.wait_standing("copied")
     stage.verify_all()
+    stage.insist("remote", "adopt", "--yes")
+    stage.wait_standing("owner")
 
 
 def copy_in_phases(stage: Stage, target: pathlib.Path) -> None:
@@ -109,7 +112,7 @@ def copy_a_running_node(stage: Stage) -> None:
     due = stage.history.due(stage.history.moment, {})
     target = pathlib.Path(stage.directory, "copy")
     copy_in_phases(stage, target)
-    site = Site(1, str(target))
+    site = Site(1, stage.remote(), str(target))
     with contextlib.closing(site):
         site.lance.start()
         for copied, later in zip(stage.logs(), commit_on_copy(stage, site), strict=True):

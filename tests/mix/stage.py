@@ -17,6 +17,8 @@ import evidence  # noqa: E402
 import harness  # noqa: E402
 import model  # noqa: E402
 import raw_transactions as kafka  # noqa: E402
+import s3_proxy  # noqa: E402
+import s3_server  # noqa: E402
 import topic_requests  # noqa: E402
 
 HANG_SECONDS = 240  # A condition that stays false for so long is a hang, on any machine.
@@ -35,6 +37,8 @@ ANY_SIZE = range(1, 10)  # A stage has one of these numbers of nodes.
 COMPACTION = {"max.compaction.lag.ms": "300", "segment.ms": "200", "delete.retention.ms": "1500",
               "min.cleanable.dirty.ratio": "0.01"}
 FOR_EVER, SHORT = {"retention.ms": "-1"}, {"retention.ms": "4000"}
+TIERED = {"remote.storage.enable": "true", "local.retention.ms": "1"}
+SEGMENT_SECONDS = 4  # The bucket has each record of a copied topic after this time.
 # A run always has one topic with each of these names and settings.
 TOPICS = {
     "plain": {"cleanup.policy": "delete"} | FOR_EVER,
@@ -42,6 +46,8 @@ TOPICS = {
     "table": {"cleanup.policy": "compact"} | COMPACTION,
     "cut-table": {"cleanup.policy": "compact,delete"} | COMPACTION | FOR_EVER,
     "brief-table": {"cleanup.policy": "compact,delete"} | COMPACTION | SHORT,
+    "tiered": {"cleanup.policy": "delete"} | TIERED | FOR_EVER,
+    "brief-tiered": {"cleanup.policy": "delete"} | TIERED | SHORT,
 }
 INPUT = "input"  # The jobs commit offsets in this topic, which no step changes.
 
@@ -92,6 +98,7 @@ class Topic:
         self.name, self.settings = name, settings
         self.compacted = "compact" in settings["cleanup.policy"]
         self.deletes = "delete" in settings["cleanup.policy"]
+        self.tiered = "remote.storage.enable" in settings
         age_ms = int(settings.get("retention.ms", -1))
         self.expires = age_ms > 0
         self.logs = [model.Log(name, each, self.compacted, age_ms / 1000 if self.expires else None)
@@ -139,11 +146,13 @@ def succeed(what: str, error: int) -> None:
 
 
 class Site:
-    """A site is a cluster or a single node, with the clients that ask it."""
+    """A site is a cluster or a single node, with the clients that ask it. `remote` is its section
+    [remote]. Without one, the site has a folder of its own as its store."""
 
-    def __init__(self, nodes: int, data_dir: str | None = None) -> None:
+    def __init__(self, nodes: int, remote: str = "", data_dir: str | None = None) -> None:
+        remote = remote or s3_server.section(url=f"file://{harness.temp_dir()}")
         options = {"env": PATIENT | SMALL_WAL, "data_dir": data_dir}
-        self.lance = brokers.Lance(nodes, more=RETENTION + MIRRORS, each=lambda _: options)
+        self.lance = brokers.Lance(nodes, more=RETENTION + MIRRORS + remote, each=lambda _: options)
         self.cluster, self.servers = self.lance.cluster, self.lance.servers
         self.reader = kafka.Reader(self.servers, seconds=HANG_SECONDS)
 
@@ -253,6 +262,15 @@ class Site:
             until(f"{name} has the settings {original.settings} on node {node.number}",
                   functools.partial(attempt, node.client_address))
 
+    def reports(self) -> list[dict]:
+        """Returns what the nodes that answer say of the bucket."""
+        told = self.insist("remote", "status", codes=(0, 1)).json_lines()
+        return [node["report"] for each in told for node in each["nodes"] if "report" in node]
+
+    def wait_standing(self, standing: str) -> None:
+        until(f"each node is {standing} to its bucket", lambda: [
+            each["standing"] for each in self.reports()] == [standing] * len(self.cluster.nodes))
+
     def wait_markers(self) -> None:
         """Waits until each transaction that has ended has its markers, also behind an open one."""
         until("all markers are stored", lambda: not any(
@@ -265,8 +283,9 @@ class Stage(Site):
     So a seed repeats the steps, whatever the timing is."""
 
     def __init__(self, nodes: int, seed: int) -> None:
-        super().__init__(nodes)
         self.random = random.Random(seed)
+        self.store, self.copies_all = s3_server.Server(), self.random.random() < 0.5
+        super().__init__(nodes, self.remote())
         self.spare = Site(1)  # Restores and imports go to this node.
         self.directory = harness.temp_dir()
         self.history = model.History()
@@ -281,7 +300,13 @@ class Stage(Site):
                              buffering=1)
         evidence.CLIENT_LOGS[:] = [self._journal.name]
 
+    def remote(self, via: s3_proxy.Proxy | None = None) -> str:
+        """Returns the section [remote] of a node that uses the stage's bucket."""
+        return self.store.section(via=via, segment_s=SEGMENT_SECONDS, copy_all=self.copies_all)
+
     def start(self) -> None:
+        self.note(f"copy_all is {self.copies_all}")
+        self.store.start()
         self.lance.start()
         self.spare.lance.start()
         self.create_topic(INPUT, 1, self.input.settings)
@@ -296,6 +321,7 @@ class Stage(Site):
             producer.close()
         self.spare.close()
         super().close()
+        self.store.kill()
         self._journal.close()
 
     def note(self, text: str) -> None:

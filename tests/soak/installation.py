@@ -12,6 +12,8 @@ import clusters
 import harness
 import keyed_topic
 import mock_issuer
+import netns
+import s3_server
 
 import plan
 import with_librdkafka
@@ -53,13 +55,14 @@ class Installation:
         self.tokens[with_tokens.KEY_FILE] = issuer.key_file("first")
         with open(made.path("jwks"), "w", encoding="ascii") as file:
             json.dump(issuer.jwks(), file)
+        self.store = s3_server.Server("versitygw", host=netns.CLIENTS if machinery else "127.0.0.1")
         session_ms = 1000 * plan.SESSION_SECONDS
         config = access.config(with_rules=False, segments="[disk]\nballast_bytes = 0\n", extra=(
             issuer.config(with_tokens.PREFIX, url=with_tokens.ISSUER, jwks_file=made.path("jwks")) +
             f'[tls]\ncert = "{made.path("node.crt")}"\nkey = "{made.path("node.key")}"\n'
             f'ca = "{self.ca}"\nprincipal_rules = "{plan.PRINCIPAL_RULES}"\n'
             f"[groups]\nsession_timeout_ms = {session_ms}\nheartbeat_ms = {session_ms // 5}\n" +
-            keyed_topic.NO_GRACE))
+            self.store.section(state_s=None) + keyed_topic.NO_GRACE))
         env = {"LANCE_NODE_MEMORY_BYTES": str(MEMORY_BYTES)}
         if cores:
             library = harness.program("many_cpus.so")
@@ -77,11 +80,13 @@ class Installation:
                            env=self.for_lnc)
 
     def set_up(self):
+        self.store.start()
         self.cluster.start()
         first = self.lnc("acl", "allow", "token:root", "all", "*", "--cluster")
         assert first.code == 0, first
         client = admin.AdminClient(self.as_root)
         settings = dict.fromkeys(self.plan.tables, self.plan.table_settings)
+        settings |= dict.fromkeys(self.plan.tiered, self.plan.tiered_settings)
         done(client.create_topics([admin.NewTopic(name, count, 3, config=settings.get(name, {}))
                                    for name, count in self.plan.all_topics.items()],
                                   operation_timeout=SECONDS, request_timeout=SECONDS))
@@ -159,6 +164,15 @@ class Installation:
 
     def health(self):
         return [self.lnc("cluster", "health", node=node) for node in self.cluster.running()]
+
+    def without_remote_part(self):
+        """Returns the tiered topics of which a partition has no record in its remote part."""
+        def is_tiered(topic):
+            told = self.lnc("--json", "remote", "status", topic)
+            return told.code == 0 and all(each.get("local_first_record")
+                                          for each in told.json_lines()[0]["partitions"])
+
+        return [topic for topic in self.plan.tiered if not is_tiered(topic)]
 
     def stored(self):
         """Returns the ids of all records by topic and partition, in the order of their offsets."""

@@ -49,6 +49,9 @@ TRANSACTION_OPEN_MS = 300
 TABLES = 5  # By default each of these compacted topics has a partition for each application.
 TABLE_BATCHES_PER_SECOND = 25  # The batches go to all compacted partitions in turn.
 TABLE_BATCHES_PER_PASS = 4  # A partition gets so many batches within max.compaction.lag.ms.
+# Each tiered partition ends a segment in this time. At a larger scale the time is longer, so that the
+# store, which shares the CPUs, gets at most so many objects.
+LOCAL_RETENTION_SECONDS, OBJECTS_PER_SECOND = 10, 3
 
 
 @dataclasses.dataclass
@@ -136,6 +139,18 @@ class Plan:
     @property
     def topics(self):
         return {name: count for each in self.applications for name, count in each.topics.items()}
+
+    @property
+    def tiered(self):
+        """Returns the topics with a backlog, and the outputs of the copy jobs."""
+        return dict(next(iter(each.topics.items())) for each in self.applications if each.backlog) | {
+            topic: copy_job.PARTITIONS for name in COPY_JOBS.values()
+            for topic in copy_job.topics_of(name)[1:]}
+
+    @property
+    def tiered_settings(self):
+        seconds = max(LOCAL_RETENTION_SECONDS, sum(self.tiered.values()) // OBJECTS_PER_SECOND)
+        return {"remote.storage.enable": "true", "local.retention.ms": str(1000 * seconds)}
 
     @property
     def all_topics(self):

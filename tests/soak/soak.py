@@ -234,13 +234,16 @@ class Soak:
         self.kill_node(wipe=True)
 
     def let_members_vanish(self):
-        """Their connections stay open and silent, as after a power cut of their machine."""
+        """Their connections stay open and silent, as after a power cut of their machine. The store
+        is down meanwhile, which no client may notice."""
+        self.site.store.kill()
         self.vanishing.process.send_signal(signal.SIGSTOP)
         time.sleep(plan.SESSION_SECONDS)
         self.await_progress(self.progress_seconds, absent=self.plan.vanishing, when="into")
+        self.site.store.start()
         self.vanishing.kill()
         self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
-        self.fault_ended("members of groups vanished")
+        self.fault_ended("members of groups and the store vanished")
 
     def disturb_copy_jobs(self):
         job = copy_job.CopyJob
@@ -290,6 +293,9 @@ class Soak:
 
     def judge(self):
         self.tables.stop()
+        # The verdicts below then read from the bucket.
+        self.wait(lambda: not self.site.without_remote_part(), PATIENCE,
+                  lambda: f"these topics have no remote part: {self.site.without_remote_part()}")
         of_jobs = [each for found in self.in_all_jobs(copy_job.CopyJob.finish) for each in found]
         for job in self.jobs:
             self.say(job.summary())
@@ -347,3 +353,4 @@ class Soak:
             for job in self.jobs:
                 job.close()
             self.cluster.kill()
+            self.site.store.kill()

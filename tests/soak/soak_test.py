@@ -18,6 +18,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "kafka"))
 import brokers  # noqa: E402, F401  (It makes tests/system importable.)
 import harness  # noqa: E402
+import s3_server  # noqa: E402
 
 import election_budget  # noqa: E402
 import ledger  # noqa: E402
@@ -94,6 +95,7 @@ class Installation(harness.Test):
             sys.path.insert(0, tools.python_packages())
             for name in ("soak", "copier"):  # The soak's own network does not reach Go's modules.
                 tools.go_program(name)
+            s3_server.versitygw()
         except tools.Missing as missing:
             raise unittest.SkipTest(str(missing)) from missing
         import soak

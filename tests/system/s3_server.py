@@ -57,9 +57,11 @@ def section(**keys):
 class Server:
     """A server with one bucket, whose objects outlive its process. Keys are those below PREFIX.
 
-    root: a directory for its files, such as one in memory. tls: the default is that of the kind."""
+    root: a directory for its files, such as one in memory. tls: the default is that of the kind.
+    host: an address in a network namespace that the test has made."""
 
-    def __init__(self, kind=None, root=None, tls=None):
+    def __init__(self, kind=None, root=None, tls=None, host="127.0.0.1"):
+        self.host = host
         self.kind = kind or os.environ.get("LANCE_S3", "versitygw")
         try:
             self.binary = {"versitygw": versitygw, "minio": minio}[self.kind]()
@@ -80,11 +82,11 @@ class Server:
         if self.kind == "minio" if tls is None else tls:
             made = certificates.Certificates(self.certs)
             made.make("public", made.authority("ca"),
-                      f"DNS:localhost,DNS:{BUCKET}.localhost,IP:127.0.0.1")
+                      f"DNS:localhost,DNS:{BUCKET}.localhost,IP:{host}")
             os.rename(made.path("public.key"), made.path("private.key"))  # MinIO wants these names.
             self.ca = made.path("ca.crt")
         self.context = self.ca and ssl.create_default_context(cafile=self.ca)
-        self.endpoint = f"{'https' if self.ca else 'http'}://127.0.0.1:{self.port}"
+        self.endpoint = f"{'https' if self.ca else 'http'}://{self.host}:{self.port}"
         atexit.register(self.kill)
 
     def settings(self, via=None, prefix=PREFIX, **keys):
@@ -100,7 +102,7 @@ class Server:
     # --- the process ---------------------------------------------------------------------------
 
     def _command(self):
-        address = f"127.0.0.1:{self.port}"
+        address = f"{self.host}:{self.port}"
         if self.kind == "minio":
             return ["server", "--address", address, "--certs-dir", self.certs, self.data], {
                 "MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_DOMAIN": "localhost",
@@ -158,14 +160,14 @@ class Server:
 
     def connect(self):
         if self.ca:
-            return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=120,
+            return http.client.HTTPSConnection(self.host, self.port, timeout=120,
                                                context=self.context)
-        return http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)
+        return http.client.HTTPConnection(self.host, self.port, timeout=120)
 
     def request(self, method, path, query=None, body=b"", headers=None):
         """Sends a signed request for a path below the bucket, and returns status and body."""
         stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
-        signed = {"host": f"127.0.0.1:{self.port}", "x-amz-content-sha256": "UNSIGNED-PAYLOAD",
+        signed = {"host": f"{self.host}:{self.port}", "x-amz-content-sha256": "UNSIGNED-PAYLOAD",
                   "x-amz-date": stamp}
         path = urllib.parse.quote(f"/{BUCKET}{path}")
         query = urllib.parse.urlencode(sorted((query or {}).items()), quote_via=urllib.parse.quote)

@@ -33,6 +33,7 @@ import offsets_in_upgrade
 import principals_test
 import producer_test
 import racks_in_upgrade
+import remote_in_upgrade
 import streams_in_upgrade
 import throttles_in_upgrade
 import transactions_in_upgrade
@@ -52,7 +53,8 @@ FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.Transaction
             long_ids_in_upgrade.LongTransactionalIds, groups_in_upgrade.GroupsNeverExpire,
             keep_for_in_upgrade.KeepFor, issuers_in_upgrade.Issuers,
             gaps_in_upgrade.Gaps, racks_in_upgrade.RackReads, mirrors_in_upgrade.Mirrors,
-            streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements)
+            streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements,
+            remote_in_upgrade.Remote)
 
 
 def released(name):

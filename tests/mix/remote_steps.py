@@ -1,0 +1,147 @@
+"""These steps move records to the bucket, take the store away, and restore a cluster from it."""
+
+import contextlib
+import glob
+import os
+import time
+
+import harness
+import s3_proxy
+from backup_steps import verify_copy
+from stage import HANG_SECONDS, INPUT, NotYet, Site, Stage, Topic, final, step, until
+
+
+def rows(stage: Stage, topic: Topic) -> list[dict]:
+    return stage.insist("remote", "status", topic.name).json_lines()[0]["partitions"]
+
+
+def wait_for_all_records(stage: Stage, topic: Topic, member: str) -> None:
+    """Waits until this member of each partition's status has reached the partition's end."""
+    def attempt() -> bool:
+        found = rows(stage, topic)
+        if len(found) < len(topic.logs) or any(
+                each.get(member, -1) < max(each.get("end_record", 0), log.end)
+                for each, log in zip(found, topic.logs, strict=False)):
+            raise NotYet(found)
+        return True
+
+    until(f"{member} of {topic.name} is its end", attempt)
+
+
+def end_transactions(stage: Stage) -> None:
+    """An open transaction delays uploads."""
+    stage.end_all()
+    stage.wait_markers()
+
+
+@step(2)
+def offload(stage: Stage) -> None:
+    """Lets all records leave the leaders' disks, so that a fast machine too reads from the bucket."""
+    topic = stage.any_topic(lambda each: each.tiered)
+    stage.note(f"  {topic.name}")
+    end_transactions(stage)
+    wait_for_all_records(stage, topic, "local_first_record")
+    for log in topic.logs:
+        stage.verify(log)
+
+
+@step(1)
+def miss_the_store(stage: Stage) -> None:
+    """Writers, local readers and starts do not need the store."""
+    hangs = stage.random.random() < 0.5
+    stage.note(f"  the store {'hangs' if hangs else 'is killed'}")
+    (stage.store.pause if hangs else stage.store.kill)()
+    stage.meanwhile(30)
+    if stage.random.random() < 0.5:
+        stage.stop(stage.lance.numbers)
+        stage.lance.start()
+    stage.meanwhile(30)
+    stage.verify(stage.any_log(lambda topic: not topic.tiered))
+    (stage.store.resume if hangs else stage.store.start)()
+    stage.verify(stage.any_log(lambda topic: topic.tiered))
+
+
+@step(1)
+def end_tiering(stage: Stage) -> None:
+    """The partitions then begin at their local parts, which the step has emptied on all replicas."""
+    topic = stage.any_topic(lambda each: each.tiered and not each.expires)
+    end_transactions(stage)
+    wait_for_all_records(stage, topic, "local_first_record")
+    until(f"no replica has a closed segment of {topic.name}", lambda: not any(
+        glob.glob(os.path.join(node.data_dir, "segments", topic.name, "*", "*-*.lnc"))
+        for node in stage.cluster))
+    stage.insist("topic", "set", topic.name, "--setting=remote.storage.enable=false",
+                 "--setting=remote.log.delete.on.disable=true")
+    for log in topic.logs:
+        until(f"{log} begins at {log.end}",
+              lambda log=log: stage.start_of(log.topic, log.partition) >= log.end)
+        log.start = log.end
+    stage.insist("topic", "set", topic.name, "--setting=remote.storage.enable=true")
+
+
+def wait_state_stored(stage: Stage) -> None:
+    """Waits until the bucket has the topics and offsets of this moment."""
+    since = time.monotonic()
+
+    def attempt() -> bool:
+        asked = time.monotonic()
+        reports = stage.reports()
+        ages = [each["state_age_ms"] for each in reports if "state_age_ms" in each]
+        if not ages or asked - max(ages) / 1000 < since:
+            raise NotYet(reports)
+        return True
+
+    until("the bucket has the state", attempt)
+
+
+@step(1)
+def drill(stage: Stage) -> None:
+    """A node is restored from the bucket beside the living cluster, and sends it only reads."""
+    topics = [*stage.topics.values(), stage.input]
+    copied = [each for each in topics if each.tiered or stage.copies_all]
+    end_transactions(stage)
+    for topic in copied:
+        wait_for_all_records(stage, topic, "uploaded_end_record")
+    wait_state_stored(stage)
+    with s3_proxy.Proxy(stage.store) as proxy, contextlib.closing(Site(1, stage.remote(proxy))) as site:
+        node = site.cluster[1]
+        restored = harness.run(node.binary, "new-cluster", "--from-bucket", "--yes", "--config",
+                               node.config_path, "--data-dir", node.data_dir, env=node.env,
+                               timeout=HANG_SECONDS)
+        stage.note(restored.text)
+        if restored.code != 0:
+            raise AssertionError(f"the restore from the bucket has failed: {restored}")
+        site.lance.start()
+        for topic in topics:
+            site.require_settings(topic.name, topic)
+        for log in (log for topic in copied for log in topic.logs):
+            verify_copy(site, log.topic, log, lambda _: True)
+        verify_positions(stage, site)
+        if writes := [each for each in proxy.requests if each.verb in ("PUT", "DELETE", "POST")]:
+            raise AssertionError(f"the drill has changed the bucket: {writes}")
+
+
+def verify_positions(stage: Stage, site: Site) -> None:
+    """A restore sets an offset beyond the end of a log to that end."""
+    end = site.reader.end(INPUT)
+    for job in stage.jobs:
+        if (got := site.position(job.name)) != (wanted := min(stage.history.position(job.name), end)):
+            raise AssertionError(f"the restored {job.name} has the offset {got}, and not {wanted}")
+
+
+@final
+def deleted_topics_leave_the_bucket(stage: Stage) -> None:
+    """An upload may have arrived behind the sweep of its topic. A new leader of `__meta` lists all
+    folders, as it does once a day."""
+    stage.stop(stage.lance.numbers)
+    stage.lance.start()
+    names = [INPUT, *stage.topics, *(tee.target for each in stage.topics.values() for tee in each.tees)]
+    living = {each["log_id"] for name in names
+              for each in stage.insist("topic", "describe", name).json_lines()[0]["partitions"]}
+
+    def attempt() -> bool:
+        if orphans := [key for key in stage.store.objects("logs/") if int(key.split("/")[1]) not in living]:
+            raise NotYet(orphans)
+        return True
+
+    until("the bucket has only objects of living logs", attempt)
