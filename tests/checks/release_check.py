@@ -32,6 +32,7 @@ PARTS = {
     "suites": ["kafka --suite kgo", "kafka --suite librdkafka", "kafka --suite kafka-python"],
     "frameworks": ["kafka --frameworks --nodes 3"],
     "mirrors": ["kafka --mirror", "bench --only mirror --check"],
+    "remote": ["remote", "kafka --remote", "bench --only remote --check"],
     "simulation": ["sim --seeds 1000", "sim --cluster --seeds 100000",
                    "sim --cluster --disks --seeds 10000", "sim --groups --seeds 100000",
                    "sim --transactions --seeds 100000", "sim --compaction --seeds 100000",

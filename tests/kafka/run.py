@@ -10,6 +10,7 @@
     run.py <bindir> --frameworks [NAMES] [--nodes 3]               Streams, Debezium and others
     run.py <bindir> --scene [NAMES]                                transactions, moves, compaction
     run.py <bindir> --mirror [NAMES]                               moves from Apache Kafka
+    run.py <bindir> --remote [NAMES]                               records in a bucket
     run.py <bindir> --speed                                        Kafka's performance tools
     run.py <bindir> --churn [MEMBERS]                              groups that change all the time
     run.py <bindir> --differences [SCENES]                         answers that differ from Kafka's
@@ -36,6 +37,7 @@ import harness
 import keyed_topic
 import mirror_trials
 import racks
+import remote_reads
 import speed
 import suites
 import tools
@@ -69,6 +71,9 @@ def arguments(words):
                              "moved leader, a rolling restart and compaction")
     parser.add_argument("--mirror", metavar="NAMES", nargs="?", const=",".join(mirror_trials.ALL),
                         help=f"some of the trials of mirrors: {', '.join(mirror_trials.ALL)}")
+    parser.add_argument("--remote", metavar="NAMES", nargs="?", const=",".join(remote_reads.READERS),
+                        help=f"some of {', '.join(remote_reads.READERS)} read from a bucket whose "
+                             "store is slow, and then away")
     parser.add_argument("--suite", choices=suites.ALL, help="a client's own tests")
     parser.add_argument("--differences", metavar="SCENES", nargs="?", const="",
                         help="the same requests to LANCE and Apache Kafka; SCENES is a pattern")
@@ -92,6 +97,12 @@ def arguments(words):
                      f"{', '.join(mirror_trials.ALL)}")
     if given.mirror and (given.bootstrap or given.secure or given.reference is not None):
         parser.error("--mirror starts both clusters itself: leave out --bootstrap, --secure and "
+                     "--reference")
+    if given.remote and (unknown := set(given.remote.split(",")) - set(remote_reads.READERS)):
+        parser.error(f"no such reader: {', '.join(sorted(unknown))}; there are "
+                     f"{', '.join(remote_reads.READERS)}")
+    if given.remote and (given.bootstrap or given.secure or given.reference is not None):
+        parser.error("--remote starts its node itself: leave out --bootstrap, --secure and "
                      "--reference")
     own = given.faults or given.delay or given.secure or given.reference is not None
     if given.bootstrap and own:
@@ -201,6 +212,11 @@ def run_mirror(given):
     return 1 if "FAILED" in results else SKIP if "skipped" in results else 0
 
 
+def run_remote(given):
+    results = remote_reads.run(given.remote.split(","))
+    return 1 if "FAILED" in results else SKIP if "skipped" in results else 0
+
+
 def run_differences(given):
     jars, scenes, agree = tools.kafka_jars(given.reference or None), given.differences, []
     if compare.chosen(side.SCENES, scenes):
@@ -240,7 +256,8 @@ def main(words):
         ways = {run_faults: given.faults, run_delay: given.delay, run_speed: given.speed,
                 run_frameworks: given.frameworks, run_suite: given.suite, run_churn: given.churn,
                 run_differences: given.differences is not None, run_elections: given.elections,
-                run_scene: given.scene, run_racks: given.racks, run_mirror: given.mirror}
+                run_scene: given.scene, run_racks: given.racks, run_mirror: given.mirror,
+                run_remote: given.remote}
         run = next((way for way, wanted in ways.items() if wanted), run_clients)
         return run(given)
     except tools.Missing as missing:

@@ -1,4 +1,4 @@
-// sarama and segmentio/kafka-go play their roles of client_scene.py.
+// sarama, segmentio/kafka-go and franz-go play their roles of client_scene.py.
 //
 //	scene LIBRARY ROLE SERVERS TOPIC
 package main
@@ -15,6 +15,7 @@ import (
 
 	"github.com/IBM/sarama"
 	"github.com/segmentio/kafka-go"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kafkaclients/story"
 )
@@ -87,9 +88,21 @@ func readWithKafkaGo(servers []string, topic string) {
 	}
 }
 
+func readWithFranzGo(servers []string, topic string) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(servers...), kgo.ConsumeTopics(topic),
+		kgo.FetchMaxPartitionBytes(fetchBytes), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	story.Must(err)
+	for {
+		fetches := client.PollFetches(context.Background())
+		story.Must(fetches.Err())
+		fetches.EachRecord(func(record *kgo.Record) { fmt.Println(record.Offset, string(record.Value)) })
+	}
+}
+
 func main() {
 	sarama.Logger = log.Default()
 	roles := map[string]func([]string, string){"sarama write": writeWithSarama,
-		"sarama read": readWithSarama, "kafka-go read": readWithKafkaGo}
+		"sarama read": readWithSarama, "kafka-go read": readWithKafkaGo,
+		"franz-go read": readWithFranzGo}
 	roles[os.Args[1]+" "+os.Args[2]](strings.Split(os.Args[3], ","), os.Args[4])
 }
