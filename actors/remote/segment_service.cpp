@@ -65,6 +65,17 @@ void segment_service::add_jobs(log_id log, bool cancels, std::vector<cluster::se
   });
 }
 
+void segment_service::offer_compacted(log_id log, std::optional<cluster::compacted_offer> offer) {
+  if (with_.compacted == nullptr)
+    return;
+  with_.post([this, log, offered = std::move(offer)]() mutable {
+    if (offered)
+      with_.compacted->offer(std::move(*offered));
+    else
+      with_.compacted->withdraw(log);
+  });
+}
+
 void segment_service::wish(const storage::piece_wish& wanted) {
   std::unique_lock lock{mutex_};
   const bool is_first = wishes_.empty();

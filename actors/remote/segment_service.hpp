@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "actors/messages/remote_board.hpp"
+#include "cluster/remote/compacted_uploads.hpp"
 #include "cluster/remote/piece_loads.hpp"
 #include "cluster/remote/segment_courses.hpp"
 
@@ -31,6 +32,7 @@ struct segment_surroundings {
   std::string data_directory;
   std::uint64_t cache_bytes = 0;
   std::size_t shards = 1;
+  cluster::compacted_uploads* compacted = nullptr; ///< Only tests leave it out.
 };
 
 struct segment_news {
@@ -56,6 +58,8 @@ class segment_service {
 
   /// With `cancels`, the earlier jobs of the log are cancelled first.
   void add_jobs(log_id log, bool cancels, std::vector<cluster::segment_job> jobs);
+  /// Without an offer, the node no longer leads the log, or that has no compacted part.
+  void offer_compacted(log_id log, std::optional<cluster::compacted_offer> offer);
   void wish(const storage::piece_wish& wanted);
   void set_demand(std::size_t shard, const cluster::upload_demand& demand);
 

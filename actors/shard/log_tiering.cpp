@@ -9,6 +9,7 @@
 #include "actors/shard/log_upkeep.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/log.hpp"
+#include "storage/compaction/compacted_list.hpp"
 #include "storage/log/remote_part.hpp"
 
 namespace lance::actors {
@@ -104,6 +105,7 @@ void log_tiering::settled(shard_log& log) {
   const bool leads = log.replica.core().now() == cluster::role::leader;
   if (state.plan.awaits_news(leads) && state.plan.has_news(*log.files, facts_of(log)))
     look_at(log);
+  offer_compacted(log, leads);
   const auto first = leads ? first_record_to_keep(log) : record_number{};
   if (std::exchange(state.first_record, first) < first)
     unreported_.insert(log.id);
@@ -129,7 +131,23 @@ void log_tiering::forget(shard_log& log) {
     return;
   check_at(log, never_ns);
   service_.add_jobs(log.id, true, {});
+  offer_compacted(log, false);
   figures_changed_ = true;
+}
+
+void log_tiering::offer_compacted(shard_log& log, bool leads) {
+  const auto& policy = log.config.policy;
+  const auto* list = leads && policy.uploads() ? log.files->compacted() : nullptr;
+  std::optional<offered_part> now;
+  if (list != nullptr)
+    now = offered_part{log.replica.core().current_term(), list->start.number, list->border.number,
+                       list->passes, policy.compaction.has_value()};
+  if (std::exchange(log.tiering->offered, now) == now)
+    return;
+  std::optional<cluster::compacted_offer> offer;
+  if (now)
+    offer = cluster::compacted_offer{log.id, policy.directory, now->in_term, now->is_compacted};
+  service_.offer_compacted(log.id, std::move(offer));
 }
 
 void log_tiering::check_at(shard_log& log, std::uint64_t due_ns) {

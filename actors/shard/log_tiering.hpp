@@ -23,6 +23,16 @@ namespace lance::actors {
 struct shard_context;
 struct shard_log;
 
+/// The compacted part of a log is offered for its upload whenever one of these values changes.
+struct offered_part {
+  term in_term{};
+  batch_number start{};
+  batch_number border{};
+  std::uint64_t passes = 0;
+  bool is_compacted = false;
+  friend bool operator==(const offered_part&, const offered_part&) = default;
+};
+
 /// A log has this state once it is copied, or has a remote part.
 struct tiered_log {
   cluster::tiering_plan plan;
@@ -30,6 +40,7 @@ struct tiered_log {
   bool ends_remote_part = false; ///< The wanted start is the border of the remote part.
   batch_number lone_start{};     ///< The log leads alone, and wants to begin here.
   record_number first_record{};  ///< `__meta` was last told this first record.
+  std::optional<offered_part> offered{};
   std::uint64_t missing_records = 0;
 };
 
@@ -70,6 +81,7 @@ class log_tiering {
   [[nodiscard]] cluster::tiering_facts facts_of(const shard_log& log) const;
   void check_at(shard_log& log, std::uint64_t due_ns);
   void run(shard_log& log);
+  void offer_compacted(shard_log& log, bool leads);
   void take(const cluster::segment_outcome& outcome);
   void take(const cluster::piece_news& news);
   void send_starts(std::uint64_t now_ns);

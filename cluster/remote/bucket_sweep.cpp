@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/remote/compacted_sweep.hpp"
 #include "cluster/remote/state_uploads.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/remote/remote_row.hpp"
@@ -178,6 +179,12 @@ task<> bucket_sweep::sweep_log(log_id log) {
       failures_ += answer ? 0U : 1U;
       has_failed = has_failed || !answer;
     }
+  }
+  if (const auto* living = view_->find(log); living != nullptr && living->may_have_lists) {
+    const auto now_ms = loop_.clock().wall_ns() / ms_in_ns;
+    const bool is_swept = co_await sweep_compacted(bucket_, watch_, log, known.range.end, now_ms);
+    failures_ += is_swept ? 0U : 1U;
+    has_failed = has_failed || !is_swept;
   }
   if (!has_failed)
     known.due_ns = std::exchange(known.expects_late_puts, false)

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/plant.hpp"
+#include "wire/compaction_settings.hpp"
 
 namespace lance::cluster {
 
@@ -20,16 +21,17 @@ bucket_view view_of(const metadata& topics, const topology& places, const bucket
                     const wire::remote_node& node, const log_reports* reports) {
   const auto& kept = table.kept_folders();
   bucket_view view{table.ownership(), next_ids_of(topics, places), {}, {kept.begin(), kept.end()}};
-  const auto add = [&](log_id log, bool is_copied) {
+  const auto add = [&](log_id log, bool is_copied, bool may_have_lists) {
     auto start = places.start_of(log);
     if (runtime::planted(runtime::plant::remote_sweep_uncommitted) && reports != nullptr)
       if (const auto* report = reports->last(log))
         start = std::max(start, report->facts.drop_before);
-    view.logs.push_back({log, start, table.kept_below(log), is_copied});
+    view.logs.push_back({log, start, table.kept_below(log), is_copied, may_have_lists});
   };
   // The log of partition 0 exists with its topic, also before it is placed.
   const auto add_topic = [&](const topic& row) {
-    add(log_of(row.id), wire::remote_settings_of(row.policy.settings, {}, node).has_value());
+    add(log_of(row.id), wire::remote_settings_of(row.policy.settings, {}, node).has_value(),
+        wire::compaction_switch_of(row.policy.settings).has_value());
   };
   add_topic(topics.default_topic());
   for (const auto& [id, row] : topics.topics())
@@ -37,7 +39,7 @@ bucket_view view_of(const metadata& topics, const topology& places, const bucket
   for (const auto& [log, row] : places.logs())
     if (row.partition != 0) {
       const auto* first = view.find(log_of(row.topic));
-      add(log, first != nullptr && first->is_copied);
+      add(log, first != nullptr && first->is_copied, first != nullptr && first->may_have_lists);
     }
   return view;
 }

@@ -17,6 +17,7 @@ struct swept_log {
   batch_number kept_below{};
   /// The log may get a folder at any time. That of another log shows in the daily listing.
   bool is_copied = false;
+  bool may_have_lists = false; ///< The topic is compacted, or was.
 };
 
 struct bucket_view {

@@ -66,8 +66,8 @@ result<> begin_replica_at(storage::disk& door, const std::string& directory,
                           byte_view producers, batch_number first, batch_number end);
 
 /// Writes a replica whose batches are all in the bucket, as storage::write_restored_log() does, and
-/// with its errors. Before other nodes may share the log, `votes.log` needs a row with at least the
-/// term of the last batch: the replica is not fit otherwise.
+/// with its errors. In a cluster the replica must open with replica_identity::from_bucket, because
+/// `votes.log` lacks the term of its last batch.
 result<> write_restored_replica(storage::disk& door, const std::string& directory,
                                 const storage::restored_log& what, const membership& members);
 

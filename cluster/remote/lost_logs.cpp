@@ -1,0 +1,121 @@
+#include "cluster/remote/lost_logs.hpp"
+
+#include "cluster/remote/owner_object.hpp"
+#include "runtime/log.hpp"
+#include "storage/format/log_files.hpp"
+#include "storage/format/log_start.hpp"
+#include "storage/node/data_dir.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+namespace layout = storage::layout;
+
+/// The restores share their requests with the consumers of other logs.
+constexpr std::size_t lost_logs_at_once = 2;
+
+// Each start of the node empties the trash, so a crash leaves nothing of an unfinished restore.
+std::string staging_directory_of(const lost_log& lost, std::uint64_t number) {
+  const auto trash = layout::join(lost.data_dir, layout::trash_name);
+  return layout::join(layout::join(trash, "restored"), std::to_string(number));
+}
+
+result<> publish_lost_log(storage::disk& files, const lost_log& lost, const std::string& staging) {
+  const auto topic = layout::parent(lost.directory);
+  auto done = lost.claim->unless_cancelled([&] {
+    auto step = files.exists(lost.directory) ? storage::remove_tree(files, lost.directory)
+                                             : files.make_directories(topic);
+    return step ? files.rename(staging, lost.directory) : step;
+  });
+  for (const auto& changed : {topic, layout::parent(topic), layout::parent(staging)})
+    if (done)
+      done = files.sync_directory(changed);
+  return done;
+}
+
+void report_restored_log(const lost_log& lost, const log_outcome& found) {
+  runtime::log(runtime::log_level::warning, "lost_log_restored",
+               {{"log", lost.wanted.log.value},
+                {"directory", lost.directory},
+                {"first_record", found.begin.record.value},
+                {"end_record", found.end.record.value},
+                {"newest_ms", found.newest_ns / ms_in_ns},
+                {"gaps", found.gaps.size()},
+                {"corrupted_objects", found.corrupted.size()},
+                {"meaning", "the partition has lost all replicas, and has now what the bucket had. "
+                            "Later records are lost, and groups may have offsets beyond its end"}});
+}
+
+} // namespace
+
+// Only the start of an emptied log has no sort key of a last batch.
+bool awaits_restore(storage::disk& files, const std::string& directory, log_id log) {
+  const auto found = storage::list_log_files(files, directory);
+  if (!found || !found->segments.empty())
+    return false;
+  const auto start = storage::read_log_start(files, directory, log);
+  return start && (!*start || (*start)->last_key == wire::sort_key{});
+}
+
+void lost_logs::add(lost_log lost) {
+  waiting_.push_back(std::move(lost));
+  if (running_.size() < lost_logs_at_once)
+    running_.spawn(work());
+}
+
+task<> lost_logs::work() {
+  while (!waiting_.empty()) {
+    const auto lost = std::move(waiting_.front());
+    waiting_.pop_front();
+    const auto is_wanted = [&lost] {
+      return lost.claim->unless_cancelled([] { return result<>{}; });
+    };
+    store_result<log_outcome> outcome = tl::unexpected{store_failure{}};
+    if (is_wanted())
+      outcome = co_await restore(lost);
+    if (outcome)
+      report_restored_log(lost, *outcome);
+    else if (is_wanted())
+      runtime::log(runtime::log_level::error, "lost_log_not_restored",
+                   {{"log", lost.wanted.log.value},
+                    {"directory", lost.directory},
+                    {"reason", outcome.error().sentence},
+                    {"effect", "the partition has lost all replicas, and is unavailable until the "
+                               "bucket can be read"}});
+    lost.done(outcome.has_value());
+  }
+}
+
+task<store_result<log_outcome>> lost_logs::restore(const lost_log& lost) {
+  // A wrong prefix has no objects either, and must not let the log begin empty.
+  const std::string key{owner_key};
+  const auto owner = co_await tools_.bucket.get(key, owner_bytes_max);
+  if (!owner)
+    co_return tl::unexpected{owner.error()};
+  const auto staging = staging_directory_of(lost, ++restores_);
+  log_request request{lost.wanted, restore_target{staging, lost.self}, true, lost.piece_bytes};
+  auto& files = tools_.files;
+  // `lance new-cluster` has noted there how far the log's readers have come.
+  const auto read_start = [&](const stop_flag& /*stop*/) {
+    return storage::read_log_start(files, lost.directory, lost.wanted.log);
+  };
+  const auto noted = co_await tools_.loop.offload(work_class::load, read_start);
+  if (const auto start = noted.value_or(std::nullopt)) {
+    request.wanted.reached = {start->next_number, start->next_offset, start->next_record};
+    request.wanted.keeps_reached = true;
+  }
+  auto outcome = co_await restore_log(tools_, std::move(request));
+  const auto finish = [&](const stop_flag& /*stop*/) {
+    const auto done = outcome ? publish_lost_log(files, lost, staging) : result<>{};
+    if (files.exists(staging))
+      (void)storage::remove_tree(files, staging); // Else the next start deletes it.
+    return done;
+  };
+  const auto published = co_await tools_.loop.offload(work_class::load, finish);
+  if (!published)
+    co_return restore_unwritable(lost.directory, published.error());
+  co_return outcome;
+}
+
+} // namespace lance::cluster

@@ -1,0 +1,294 @@
+#include "cluster/remote/restore_tables.hpp"
+
+#include <algorithm>
+#include <random>
+
+#include "cluster/mirror/mirrors_rows.hpp"
+#include "cluster/remote/state_object.hpp"
+#include "cluster/transactions/transaction.hpp"
+#include "runtime/plant.hpp"
+#include "wire/remote_settings.hpp"
+
+namespace lance::cluster {
+
+namespace {
+
+// An entry that does not fit its table changes nothing, as on a node that runs.
+result<> apply_decoded(auto& table, const auto& decoded, const auto&... others) {
+  return decoded.map([&](const auto& entry) { (void)table.apply(entry, others...); });
+}
+
+void append_entries(encoded_entries& to, encoded_entries more) {
+  std::ranges::move(more, std::back_inserter(to));
+}
+
+partition_in_restore* find_in_restore(auto& partitions, topic_partition at) {
+  const auto found = partitions.find(at);
+  return found == partitions.end() ? nullptr : &found->second;
+}
+
+std::optional<group_entry> without_members(const group_table::group_state& group) {
+  if (!group.has_members())
+    return std::nullopt;
+  if (group.classic)
+    return classic_kept{group.row.name,
+                        group.row.revision,
+                        {.generation = group.classic->generation,
+                         .protocol_type = group.classic->protocol_type,
+                         .assigned = true}};
+  auto row = group.row;
+  row.members.clear();
+  row.places.clear();
+  return group_kept{std::move(row)};
+}
+
+// A consumer would wait for a leader with a committed epoch that the restored log has not reached.
+partition_offset fitted_offset(partition_offset offset, partition_in_restore& partition) {
+  const auto& log = partition.restored.found;
+  if (offset.leader_epoch && *offset.leader_epoch >= log.next_term.value)
+    offset.leader_epoch.reset();
+  if (offset.is_negative() ||
+      !partition.moves_back(offset.offset, offset.record.value_or(record_number{})))
+    return offset;
+  // In another history the same record may lie at a lower byte offset.
+  offset.unplaced = offset.record && *offset.record < log.end.record;
+  offset.verified = false;
+  offset.offset = offset.unplaced ? log.begin.offset : log.end.offset;
+  if (offset.record)
+    offset.record = std::min(*offset.record, log.end.record);
+  offset.leader_epoch.reset();
+  return offset;
+}
+
+} // namespace
+
+// A client may commit any number, and a log cannot begin at each of them.
+void partition_in_restore::note_position(byte_offset offset, record_number record) noexcept {
+  if (std::max(offset.value, record.value) > wire::log_begin_max)
+    return;
+  wanted.reached.offset = std::max(wanted.reached.offset, offset);
+  wanted.reached.record = std::max(wanted.reached.record, record);
+}
+
+bool partition_in_restore::moves_back(byte_offset offset, record_number record) noexcept {
+  const auto& end = restored.found.end;
+  const bool is_beyond = (offset > end.offset || record > end.record) &&
+                         !runtime::planted(runtime::plant::remote_offset_beyond_end);
+  restored.moved_offsets += is_beyond ? 1 : 0;
+  return is_beyond;
+}
+
+// -- __meta --------------------------------------------------------------------------------------
+
+result<restored_meta> restored_meta::of(const encoded_entries& state, node_id self) {
+  restored_meta made;
+  for (const auto& entry : state)
+    if (const auto taken = made.take(entry, self); !taken)
+      return tl::unexpected{taken.error()};
+  if (!made.bucket_.has_bucket())
+    return fail(errc::bad_format);
+  return made;
+}
+
+result<> restored_meta::take(const std::vector<std::byte>& entry, node_id self) {
+  const auto kind = kind_of(entry);
+  if (!kind)
+    return tl::unexpected{kind.error()};
+  if (*kind == entry_kind::remote_log_lost) // The restore does for all logs what that entry asks.
+    return {};
+  result<> done = fail(errc::bad_format);
+  switch (family_of(*kind)) {
+  case entry_family::topology:
+    return decode_topology(entry).and_then([&](auto one) { return take_place(one, self); });
+  case entry_family::consumer_offsets:
+    return decode_offset(entry).map([this](const offset_entry& one) {
+      if (const auto* committed = std::get_if<offset_committed>(&one))
+        offsets_.push_back(*committed);
+    });
+  case entry_family::tees:
+    return apply_decoded(tees_, decode_tee_entry(entry));
+  case entry_family::metadata:
+    done = apply_decoded(topics_, decode_metadata(entry));
+    break;
+  case entry_family::security:
+    done = apply_decoded(rights_, decode_security(entry));
+    break;
+  case entry_family::mirrors:
+    done = apply_decoded(mirrors_, decode_mirror_entry(entry));
+    break;
+  case entry_family::bucket:
+    done = apply_decoded(bucket_, decode_bucket_entry(entry), topics_, places_);
+    break;
+  case entry_family::summary:
+    break;
+  }
+  entries_.push_back(entry);
+  return done;
+}
+
+// The tables become those of a node that has always run alone, whose internal logs are new.
+result<> restored_meta::take_place(topology_entry entry, node_id self) {
+  const auto* throttles = std::get_if<throttles_kept>(&entry);
+  if (std::holds_alternative<node_kept>(entry) ||
+      std::holds_alternative<removed_node_kept>(entry) || (throttles != nullptr && throttles->node))
+    return {};
+  if (auto* placed = std::get_if<log_placed>(&entry)) {
+    auto& row = placed->row;
+    row = {row.log, row.topic, row.partition, {self}, row.start, {self}, {}, {}};
+  }
+  if (auto* moved = std::get_if<log_start_moved>(&entry);
+      moved != nullptr && moved->log.value >= internal_logs) {
+    moved->start = batch_number{1};
+    if (moved->log != meta_state_log)
+      group_logs_ = std::max(group_logs_, moved->log.value - internal_logs + 1);
+  }
+  (void)places_.apply(entry);
+  return {};
+}
+
+topic_partition restored_meta::partition_of(log_id log) const noexcept {
+  const auto* placed = places_.find(log);
+  return placed != nullptr ? topic_partition{placed->topic, placed->partition}
+                           : topic_partition{topic_id{log.value}, 0};
+}
+
+partitions_in_restore restored_meta::partitions() const {
+  partitions_in_restore made;
+  const auto add = [&](const topic& row) {
+    for (std::uint32_t partition = 0; partition < row.policy.partitions; ++partition) {
+      const auto* placed = places_.find(row.id, partition);
+      if (placed == nullptr && partition > 0)
+        continue;
+      const auto log = placed != nullptr ? placed->log : log_of(row.id);
+      const auto start = placed != nullptr ? placed->start : batch_number{1};
+      made[{row.id, partition}] = {wanted_log_of(row, partition, log, start, bucket_),
+                                   {row.name, partition}};
+    }
+  };
+  add(topics_.default_topic());
+  for (const auto& [id, row] : topics_.topics())
+    add(row);
+  for (const auto& each : offsets_)
+    if (auto* partition = find_in_restore(made, partition_of(each.log)))
+      partition->note_position(each.offset);
+  for (const auto& [id, row] : tees_.rows())
+    if (auto* partition = find_in_restore(made, {row.topic, row.partition}))
+      partition->note_position(row.cursor.offset);
+  return made;
+}
+
+void restored_meta::count(restore_report& report) const {
+  report.topics = topics_.topics().size();
+  report.users = rights_.tokens().rows().size();
+  report.acls = rights_.acls().size() + rights_.rules().rules().size();
+  report.quotas = rights_.quotas().size();
+  report.tees = tees_.rows().size();
+  report.mirrors = mirrors_.links().size();
+}
+
+encoded_entries restored_meta::finish(partitions_in_restore& partitions,
+                                      std::span<const log_id> folders, std::uint64_t history,
+                                      std::uint64_t seed) && {
+  // Each table has its placements before the entries of the bucket, which need them.
+  const auto behind_topics = std::ranges::find_if(entries_, [](const auto& entry) {
+    return family_of(*kind_of(entry)) != entry_family::metadata;
+  });
+  const auto places = places_.snapshot();
+  entries_.insert(behind_topics, places.begin(), places.end());
+  // With this setting a topic that was once tiered would delete the restored remote parts.
+  for (const auto& [id, row] : topics_.topics())
+    if (std::ranges::count(row.policy.settings, wire::remote_ended_setting,
+                           &wire::topic_setting::name) > 0) {
+      policy_changed change{id, {}};
+      change.members.settings = {{std::string{wire::remote_ended_setting}, {}}};
+      entries_.push_back(encode(metadata_entry{std::move(change)}));
+    }
+  for (auto each : offsets_)
+    if (auto* partition = find_in_restore(partitions, partition_of(each.log))) {
+      if (partition->moves_back(each.offset))
+        each.offset = partition->restored.found.end.offset;
+      entries_.push_back(encode(offset_entry{each}));
+    }
+  // A target may have later batches of the tee's producer, and would take new ones for duplicates.
+  std::mt19937_64 chance{seed};
+  for (auto [id, row] : tees_.rows()) {
+    auto* partition = find_in_restore(partitions, {row.topic, row.partition});
+    const bool moves = partition != nullptr && partition->moves_back(row.cursor.offset);
+    row.paused = true;
+    row.producer = chance() >> 1U | 1U;
+    row.cursor = {0, moves ? partition->restored.found.end.offset : row.cursor.offset, 0};
+    entries_.push_back(encode(tee_entry{tee_kept{std::move(row)}}));
+  }
+  for (const auto& each : plan_reading_only(mirrors_))
+    entries_.push_back(encode(each));
+  for (const auto& [at, partition] : partitions) {
+    const auto log = partition.wanted.log;
+    const auto& found = partition.restored.found;
+    entries_.push_back(encode(bucket_entry{log_restored{log, found.end.number, history}}));
+    if (found.older_objects_below)
+      entries_.push_back(encode(bucket_entry{older_objects_kept{log, *found.older_objects_below}}));
+  }
+  append_entries(entries_,
+                 plan_restored_bucket(bucket_, next_ids_of(topics_, places_), folders, history));
+  return std::move(entries_);
+}
+
+// -- __groups ------------------------------------------------------------------------------------
+
+result<restored_groups> restored_groups::of(const encoded_entries& state) {
+  restored_groups made;
+  const auto count_open = [&made](const transaction_entry& entry) {
+    if (const auto* kept = std::get_if<transactions_kept>(&entry))
+      for (const auto& row : kept->rows)
+        made.open_transactions_ += row.is_open() ? 1 : 0;
+  };
+  for (const auto& entry : state) {
+    const bool is_transaction = is_transaction_entry(entry);
+    const auto taken = is_transaction ? decode_transaction(entry).map(count_open)
+                                      : apply_decoded(made.table_, decode_group(entry));
+    if (!taken)
+      return tl::unexpected{taken.error()};
+    if (is_transaction)
+      made.transactions_.push_back(entry);
+  }
+  return made;
+}
+
+void restored_groups::note_positions(partitions_in_restore& partitions) const {
+  for (const auto& [name, group] : table_.groups())
+    for (const auto& [at, offset] : group.offsets)
+      if (auto* partition = find_in_restore(partitions, at);
+          partition != nullptr && !offset.is_negative())
+        partition->note_position(offset.offset, offset.record.value_or(record_number{}));
+}
+
+void restored_groups::count(restore_report& report) const {
+  report.consumer_groups += table_.groups().size();
+  report.open_transactions += open_transactions_;
+}
+
+// The state may be newer than that of `__meta`, and name partitions that the cluster lacks.
+encoded_entries restored_groups::finish(partitions_in_restore& partitions) && {
+  std::vector<group_entry> changes;
+  for (const auto& [name, group] : table_.groups()) {
+    if (auto emptied = without_members(group))
+      changes.push_back(std::move(*emptied));
+    for (const auto& [which, pending] : group.pending.transactions())
+      changes.emplace_back(offsets_settled{name, which, false});
+    for (const auto& [at, offset] : group.offsets) {
+      auto* partition = find_in_restore(partitions, at);
+      if (partition == nullptr)
+        changes.emplace_back(positions_removed{name, {at}});
+      else if (auto fitted = fitted_offset(offset, *partition); fitted != offset)
+        changes.emplace_back(positions_restored{name, {std::move(fitted)}});
+    }
+    // A change of one group leaves the map of the groups as it is.
+    for (const auto& change : std::exchange(changes, {}))
+      (void)table_.apply(change);
+  }
+  auto entries = table_.snapshot();
+  append_entries(entries, std::move(transactions_));
+  return entries;
+}
+
+} // namespace lance::cluster

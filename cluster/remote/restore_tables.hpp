@@ -1,0 +1,76 @@
+// These two classes take the stored state of an internal log, and return the entries with which
+// that log begins in the restored cluster. They are plain, and have one owner.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "cluster/groups/group_table.hpp"
+#include "cluster/metadata/consumer_offsets.hpp"
+#include "cluster/metadata/tees.hpp"
+#include "cluster/mirror/mirrors.hpp"
+#include "cluster/remote/restore_report.hpp"
+#include "cluster/security/security.hpp"
+
+namespace lance::cluster {
+
+/// The restore has this row for each partition that has a log.
+struct partition_in_restore {
+  wanted_log wanted{};
+  restored_partition restored{};
+
+  /// A reader has come so far.
+  void note_position(byte_offset offset, record_number record = {}) noexcept;
+  /// Returns whether a position lies beyond the restored end, and counts it then.
+  [[nodiscard]] bool moves_back(byte_offset offset, record_number record = {}) noexcept;
+};
+using partitions_in_restore = std::map<topic_partition, partition_in_restore>;
+
+class restored_meta {
+ public:
+  /// The errors are unsupported and bad_format. All logs get their only replica on `self`.
+  [[nodiscard]] static result<restored_meta> of(const encoded_entries& state, node_id self);
+
+  [[nodiscard]] std::uint32_t group_logs() const noexcept { return group_logs_; }
+  /// The result has the positions of LWP's consumers and of the tees noted.
+  [[nodiscard]] partitions_in_restore partitions() const;
+  void count(restore_report& report) const;
+  /// `seed` gives the tees new producer ids, and `history` is the highest one in the bucket.
+  [[nodiscard]] encoded_entries finish(partitions_in_restore& partitions,
+                                       std::span<const log_id> folders, std::uint64_t history,
+                                       std::uint64_t seed) &&;
+
+ private:
+  result<> take(const std::vector<std::byte>& entry, node_id self);
+  result<> take_place(topology_entry entry, node_id self);
+  [[nodiscard]] topic_partition partition_of(log_id log) const noexcept;
+
+  encoded_entries entries_;
+  metadata topics_;
+  topology places_;
+  std::vector<offset_committed> offsets_;
+  security rights_;
+  tees tees_;
+  mirrors mirrors_;
+  bucket_table bucket_;
+  std::uint32_t group_logs_ = 0;
+};
+
+class restored_groups {
+ public:
+  /// The errors are unsupported and bad_format.
+  [[nodiscard]] static result<restored_groups> of(const encoded_entries& state);
+
+  void note_positions(partitions_in_restore& partitions) const;
+  void count(restore_report& report) const;
+  /// The groups lose their members and pending offsets. The rows of transactions stay: a
+  /// coordinator aborts those of another cluster, and gives their ids new producers.
+  [[nodiscard]] encoded_entries finish(partitions_in_restore& partitions) &&;
+
+ private:
+  group_table table_;
+  encoded_entries transactions_;
+  std::uint64_t open_transactions_ = 0;
+};
+
+} // namespace lance::cluster
