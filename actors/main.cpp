@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "actors/doctor/doctor.hpp"
+#include "actors/node/bucket_restore.hpp"
 #include "actors/node/choice.hpp"
 #include "actors/node/dev_cluster.hpp"
 #include "actors/node/dev_node.hpp"
@@ -47,6 +48,7 @@ struct arguments {
   bool check = false;
   std::optional<lance::actors::doctor::doctor_options> doctor;
   std::optional<lance::actors::new_cluster_options> new_cluster;
+  bool from_bucket = false;
   unsigned dev_nodes = 0;
   std::string dev_remote_dir;
   std::vector<std::pair<std::string, std::string>> flags;
@@ -234,12 +236,17 @@ bool become_owner_of(const std::string& directory) {
   return ::setegid(there.st_gid) == 0 && ::seteuid(there.st_uid) == 0;
 }
 
-int run_new_cluster(const std::string& data_dir,
-                    const lance::actors::new_cluster_options& options) {
+int run_new_cluster(const lance::config::config& values,
+                    const lance::actors::new_cluster_options& options, bool from_bucket) {
+  const auto& data_dir = values.node.data_dir;
   if (!become_owner_of(data_dir)) {
     std::cerr << "lance: new-cluster: cannot act as the owner of " << data_dir << ": "
               << std::strerror(errno) << '\n';
     return exit_failed;
+  }
+  if (from_bucket) {
+    ::signal(SIGPIPE, SIG_IGN); // The store may close a connection at any time.
+    return lance::actors::run_bucket_restore(values, options, std::cout, std::cerr);
   }
   return lance::actors::run_new_cluster(data_dir, options, std::cout, std::cerr);
 }
@@ -263,7 +270,7 @@ int run(const arguments& given, temporary_node* temporary = nullptr) {
   if (!from.ok())
     return exit_usage;
   if (given.new_cluster)
-    return run_new_cluster(from.values.node.data_dir, *given.new_cluster);
+    return run_new_cluster(from.values, *given.new_cluster, given.from_bucket);
   if (given.print_config) {
     std::cout << lance::config::print_config(from)
               << lance::actors::describe_placement(from.values);
@@ -393,6 +400,9 @@ int main(int count, char** values) {
   auto* beginning = app.add_subcommand(
       "new-cluster", "after the other nodes of a cluster are lost for good: show what this stopped "
                      "node has, and with --yes make it the first node of a new cluster");
+  beginning->add_flag("--from-bucket", given.from_bucket,
+                      "all nodes are lost: restore the cluster from the bucket of [remote] into an "
+                      "empty data directory; the bucket is only read");
   beginning->add_flag("--yes", new_cluster.yes, "do it; without this flag nothing is changed");
   beginning->add_flag("--json", new_cluster.json, "print JSON instead of text");
   beginning->callback([&] { given.new_cluster = new_cluster; });

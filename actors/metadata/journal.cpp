@@ -234,7 +234,8 @@ constexpr std::string_view journal_remedy =
 /// The journal, open without any actor. `cache` outlives it.
 result<std::unique_ptr<storage::log>>
 open_journal(storage::disk& door, storage::data_dir& home, const runtime::clock& time,
-             const storage::options& chosen, storage::tail_cache& cache, std::string& explanation) {
+             const storage::options& chosen, storage::tail_cache& cache, std::string& explanation,
+             log_id log = meta_log) {
   storage::log_environment environment;
   environment.door = &door;
   environment.cache = &cache;
@@ -244,10 +245,12 @@ open_journal(storage::disk& door, storage::data_dir& home, const runtime::clock&
   environment.formats = &home.formats();
   environment.chosen = chosen;
   storage::log_policy policy;
-  policy.log = meta_log;
-  policy.directory = home.log_directory(meta_name, 0);
+  policy.log = log;
+  policy.directory = log == meta_log
+                         ? home.log_directory(meta_name, 0)
+                         : home.log_directory(groups_name, log.value - cluster::internal_logs);
   policy.direct = false;
-  policy.allocate_bytes = journal_allocate_bytes;
+  policy.allocate_bytes = log == meta_log ? journal_allocate_bytes : 0;
   policy.read_whole = true;
   auto opened = storage::log::open(environment, policy);
   if (!opened) {
@@ -388,13 +391,13 @@ class journal_appender {
 
 result<> append_to_journal(storage::disk& door, storage::data_dir& home, const runtime::clock& time,
                            std::span<const std::vector<std::byte>> entries,
-                           std::string& explanation) {
+                           std::string& explanation, log_id log) {
   const storage::options chosen;
   auto pool = runtime::buffer_pool::make({.count = 64, .buffer_bytes = 256 * KiB});
   if (!pool)
     return tl::unexpected{pool.error()};
   storage::tail_cache cache{0};
-  auto opened = open_journal(door, home, time, chosen, cache, explanation);
+  auto opened = open_journal(door, home, time, chosen, cache, explanation, log);
   if (!opened)
     return tl::unexpected{opened.error()};
   journal_appender to{**opened, chosen, **pool, home, time};

@@ -82,10 +82,10 @@ result<read_tables> read_journal(storage::disk& door, storage::data_dir& home,
                                  journal_contents empty, std::string& explanation);
 
 /// Writes entries behind all that the journal has. Durable on return; after an error or a crash the
-/// first of them may be there. As read_journal().
+/// first of them may be there. As read_journal(). `log` may also be one of `__groups`.
 result<> append_to_journal(storage::disk& door, storage::data_dir& home, const runtime::clock& time,
                            std::span<const std::vector<std::byte>> entries,
-                           std::string& explanation);
+                           std::string& explanation, log_id log = meta_log);
 
 /// Gives each partition of each topic a place on this node where it has none, and returns the
 /// entries that say so. A directory of format level 1 that ran alone lacks those of first

@@ -31,6 +31,9 @@ void metadata_actor::replica_part::place_all() {
   for (const auto& [log, what] : here_)
     if (actor_.contents_.places.find(log) == nullptr)
       gone.push_back(log);
+  for (const auto& [log, what] : restoring_)
+    if (actor_.contents_.places.find(log) == nullptr)
+      gone.push_back(log);
   for (const auto log : gone)
     place(log);
 }
@@ -59,6 +62,7 @@ void metadata_actor::replica_part::place(log_id log, bool awaited) {
     arrive_late(log);
   if (topic != nullptr && row->open_on(actor_.options_.node))
     return open(*topic, *row);
+  cancel_restore(log);
   if (const auto known = here_.find(log); known != here_.end() && !known->second.going)
     remove(log);
   else if (topic == nullptr || !awaited)
@@ -99,6 +103,8 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
   }
   const auto shard = actor_.shard_of(log);
   const bool is_new = !here_.contains(log);
+  if (is_new && restores(topic, row))
+    return actor_.tell_placed(log, row.replicas);
   if (is_new) {
     here_[log] = {topic.name};
     actor_.send(actor_.routes_.ingestion[shard], log_absent{log});
@@ -111,6 +117,7 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
   group.mode = topic.policy.mode;
   group.losses = row.losses();
   group.start = row.start;
+  group.from_bucket = actor_.contents_.bucket.was_lost(log);
   group.throttle = throttle_;
   group.listed_as_throttled = wire::lists_as_throttled(topic.policy.settings, row.partition);
   auto policy = actor_.policy_of(topic, {row.partition, log});
@@ -180,7 +187,7 @@ bool metadata_actor::replica_part::more_are_due() const {
   const auto waits_for_directory = [&](const auto& each) {
     const auto known = here_.find(each.first);
     return each.second.open_on(self.id) && tables.topics.find(each.second.topic) != nullptr &&
-           (known == here_.end() || known->second.going);
+           !restoring_.contains(each.first) && (known == here_.end() || known->second.going);
   };
   return std::ranges::any_of(tables.places.logs(), waits_for_directory) ||
          cluster::replicas_are_due(tables.topics, tables.places, self);

@@ -12,6 +12,10 @@
 #include "actors/metadata/metadata_actor.hpp"
 #include "cluster/metadata/node_start.hpp"
 
+namespace lance::cluster {
+class restore_claim;
+}
+
 namespace lance::actors {
 
 class metadata_actor::replica_part {
@@ -48,6 +52,17 @@ class metadata_actor::replica_part {
     bool going = false; ///< its files are being removed
   };
 
+  struct restoring_log {
+    std::string topic;
+    std::string directory;
+    std::shared_ptr<cluster::restore_claim> claim;
+  };
+
+  /// Returns true while a log that has lost all replicas waits for what the bucket has of it.
+  bool restores(const cluster::topic& topic, const cluster::log_placement& row);
+  void restore_ended(log_id log, const std::shared_ptr<cluster::restore_claim>& claim, bool made);
+  /// The log is deleted or has moved, and then counts as a replica that is to be removed.
+  void cancel_restore(log_id log);
   void arrive_late(log_id log);
   void open(const cluster::topic& topic, const cluster::log_placement& row);
   void opened(log_id log, bool is_new, bool made, errc refusal);
@@ -55,6 +70,7 @@ class metadata_actor::replica_part {
 
   metadata_actor& actor_;
   std::map<log_id, replica_here> here_;
+  std::map<log_id, restoring_log> restoring_;
   std::set<log_id> current_internal_logs_;
   cluster::node_start start_;
   bool opened_without_bucket_ = false; // A log has got its policy while no bucket could be used.

@@ -389,8 +389,12 @@ int run_new_cluster(const std::string& data_dir, const new_cluster_options& opti
     return code;
   };
   const auto door = storage::make_posix_disk({});
+  if (door->exists(layout::join(data_dir, layout::restoring_name)))
+    return give_up("a restore has not finished on " + data_dir + ": repeat it with --from-bucket",
+                   exit_usage);
   if (!door->exists(layout::join(data_dir, layout::node_name)))
-    return give_up(data_dir + " is no data directory of a node: name it with --data-dir",
+    return give_up(data_dir + " is no data directory of a node: name it with --data-dir, or "
+                              "restore the cluster with --from-bucket",
                    exit_usage);
   left_node node{*door, data_dir};
   std::optional<result<new_cluster_report>> report;

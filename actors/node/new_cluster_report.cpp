@@ -6,6 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cluster/remote/restore_report.hpp"
+
 namespace lance::actors {
 
 namespace {
@@ -80,6 +82,9 @@ std::string missing_text(const new_cluster_report& report) {
     text += (topic.missing.size() > partitions_named ? ", ..." : "");
     text += " on this node. It stays, and is empty\n";
   }
+  if (lines > 0 && report.has_bucket)
+    text += "  Those of them that were copied to the bucket get what it has when the node starts "
+            "with [remote]\n";
   const bool newest = std::ranges::any_of(report.topics, &topic_left::may_lack_newest);
   if (newest)
     text += "  Records that other nodes acknowledged after the newest record above, per topic\n";
@@ -87,7 +92,155 @@ std::string missing_text(const new_cluster_report& report) {
          time_text(report.tables_ns) + "\n";
 }
 
+constexpr const char* adopt_command = "lnc remote adopt";
+
+std::string name_of_restored(const cluster::restored_partition& one) {
+  return one.topic + "/" + std::to_string(one.partition);
+}
+
+// Kafka's tools call the number of a record its offset.
+std::optional<std::uint64_t> last_offset_of(const cluster::log_outcome& found) {
+  return found.begin.record < found.end.record ? std::optional{found.end.record.value - 1}
+                                               : std::nullopt;
+}
+
+std::string restored_table(const std::vector<cluster::restored_partition>& partitions) {
+  std::size_t width = 11;
+  for (const auto& each : partitions)
+    width = std::max(width, name_of_restored(each).size() + 2);
+  auto text = "  " + padded("PARTITION", width) + padded("FIRST OFFSET", 16) +
+              padded("LAST OFFSET", 16) + "LAST APPEND\n";
+  for (const auto& each : partitions) {
+    const auto first = std::to_string(each.found.begin.record.value);
+    const auto last = last_offset_of(each.found);
+    text += "  " + padded(name_of_restored(each), width) +
+            (last ? padded(first, 16) + padded(std::to_string(*last), 16) +
+                        time_text(each.found.newest_ns)
+                  : "empty: the bucket has no record; the next one gets offset " + first) +
+            "\n";
+  }
+  return text;
+}
+
+std::string restored_losses(const cluster::restore_report& found) {
+  std::string text;
+  std::uint64_t moved = 0;
+  for (const auto& each : found.partitions) {
+    const auto name = "  " + name_of_restored(each) + ": ";
+    moved += each.moved_offsets;
+    for (const auto& gap : each.found.gaps)
+      text += name + "gap: the offsets " +
+              (gap.first ? std::to_string(gap.first->value) + " to " : "up to ") +
+              std::to_string(gap.end.value - 1) + " are missing\n";
+    for (const auto& key : each.found.corrupted)
+      text += name + "the object " + key + " is corrupted or incomplete, and was left out\n";
+    if (each.found.older_objects_below)
+      text += name + "older objects cannot be used, and stay until: lnc remote give-up\n";
+  }
+  for (const auto& warning : found.warnings)
+    text += "  " + warning + "\n";
+  text += "  The records behind each last offset: those of the last remote.segment_s, or more if "
+          "uploads\n    were behind. A transaction may be there in part\n"
+          "  Topics, users, ACLs, committed offsets and deletions that changed after " +
+          time_text(found.tables_ms * ms_in_ns) + "\n";
+  if (moved > 0)
+    text += "  " + counted(moved, "committed offset") +
+            " beyond the end of a partition: set to that end\n";
+  if (found.open_transactions > 0)
+    text += "  " + counted(found.open_transactions, "open transaction") +
+            ": dropped with the offsets in them. Their producers begin again\n";
+  if (found.unknown_folders > 0)
+    text += "  " + counted(found.unknown_folders, "folder") +
+            " of topics that were deleted before that time, or created after it\n";
+  return text;
+}
+
+nlohmann::json json_of_restored(const cluster::restored_partition& one) {
+  const auto& found = one.found;
+  auto gaps = nlohmann::json::array();
+  for (const auto& gap : found.gaps)
+    gaps.push_back(
+        {{"first_record", gap.first ? nlohmann::json(gap.first->value) : nlohmann::json()},
+         {"end_record", gap.end.value}});
+  const auto last = last_offset_of(found);
+  return {{"topic", one.topic},
+          {"partition", one.partition},
+          {"first_record", found.begin.record.value},
+          {"end_record", found.end.record.value},
+          {"last_offset", last ? nlohmann::json(*last) : nlohmann::json()},
+          {"newest_ms", found.newest_ns / ms_in_ns},
+          {"empty", !last},
+          {"remote_bytes", found.remote_bytes},
+          {"local_bytes", found.local_bytes},
+          {"gaps", std::move(gaps)},
+          {"corrupted_objects", found.corrupted},
+          {"moved_offsets", one.moved_offsets}};
+}
+
 } // namespace
+
+std::string text_of(const bucket_restore_report& report) {
+  const auto& found = report.found;
+  std::uint64_t local_bytes = 0;
+  for (const auto& each : found.partitions)
+    local_bytes += each.found.local_bytes;
+  auto text = (report.done ? "Restored the cluster " : "This restores the cluster ") +
+              to_text(found.cluster) + " from " + report.url + "\nas the single node " +
+              std::to_string(report.node.value) + " in " + report.data_dir +
+              ".\n\nWhat it has: " + counted(found.topics, "topic") + ", " +
+              counted(found.consumer_groups, "consumer group") + ", " +
+              counted(found.users, "user") + ", " + counted(found.acls, "ACL") + ", " +
+              counted(found.quotas, "quota") + ", " + counted(found.tees, "tee") + "\n";
+  if (!found.partitions.empty())
+    text += restored_table(found.partitions);
+  if (local_bytes > 0)
+    text += "Compacted topics take " + std::to_string((local_bytes + MiB - 1) / MiB) +
+            " MiB of the disk.\n";
+  text += "\nWhat is lost:\n" + restored_losses(found);
+  if (found.tees > 0)
+    text += "\nTees are paused. After lnc tee resume they may send some records again.\n";
+  if (found.mirrors > 0)
+    text += "\nMirrors (" + counted(found.mirrors, "link") +
+            ") only read their sources: see lnc mirror status, and repeat what you need.\n";
+  if (!report.done)
+    return text + "\nNothing was changed. To restore, run the command again with --yes.\n";
+  return text +
+         "\nStart the node now, and restart all clients. The node only reads the bucket, so a "
+         "drill "
+         "ends here.\nIf the previous cluster is lost for good, let the node upload and delete:\n "
+         " " +
+         adopt_command +
+         "\nThen start the other nodes on empty directories, and add each one:\n"
+         "  lnc cluster add NODE HOST:PORT\n"
+         "Topics get their replicas automatically, which copy nothing from the bucket.\n";
+}
+
+std::string json_of(const bucket_restore_report& report) {
+  const auto& found = report.found;
+  auto partitions = nlohmann::json::array();
+  for (const auto& each : found.partitions)
+    partitions.push_back(json_of_restored(each));
+  const nlohmann::json object{{"data_dir", report.data_dir},
+                              {"node", report.node.value},
+                              {"url", report.url},
+                              {"cluster", to_text(found.cluster)},
+                              {"history", found.history},
+                              {"tables_ms", found.tables_ms},
+                              {"warnings", found.warnings},
+                              {"topics", found.topics},
+                              {"partitions", std::move(partitions)},
+                              {"consumer_groups", found.consumer_groups},
+                              {"users", found.users},
+                              {"acls", found.acls},
+                              {"quotas", found.quotas},
+                              {"tees", found.tees},
+                              {"mirrors", found.mirrors},
+                              {"open_transactions", found.open_transactions},
+                              {"unknown_folders", found.unknown_folders},
+                              {"adopt_command", adopt_command},
+                              {"done", report.done}};
+  return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+}
 
 std::string text_of(const new_cluster_report& report) {
   const auto name = "node " + std::to_string(report.node.value);

@@ -10,6 +10,10 @@
 
 #include "runtime/types.hpp"
 
+namespace lance::cluster {
+struct restore_report;
+}
+
 namespace lance::actors {
 
 struct topic_left {
@@ -41,5 +45,17 @@ struct new_cluster_report {
 [[nodiscard]] std::string text_of(const new_cluster_report& report);
 /// One line.
 [[nodiscard]] std::string json_of(const new_cluster_report& report);
+
+/// With --from-bucket the command reports this instead.
+struct bucket_restore_report {
+  const cluster::restore_report& found;
+  std::string data_dir{};
+  std::string url{};
+  node_id node{};
+  bool done = false; ///< The directory is filled. Otherwise nothing was changed.
+};
+
+[[nodiscard]] std::string text_of(const bucket_restore_report& report);
+[[nodiscard]] std::string json_of(const bucket_restore_report& report);
 
 } // namespace lance::actors

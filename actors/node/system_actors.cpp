@@ -139,7 +139,7 @@ void node_actors::start_bucket() {
                     const auto& actor = wanted.log == meta_log ? metadata : groups;
                     caf::anon_send(actor, std::move(wanted));
                   },
-                  to_metadata, to_metadata});
+                  to_metadata, to_metadata, to_metadata});
 }
 
 void node_actors::spawn_networks(const config::config& values, const client_sockets& listeners,

@@ -140,6 +140,11 @@ result<> node_disk::open(const config::config& values, const storage::options& c
     explanation = "lance new-cluster was interrupted on " + path + ": run it again, with --yes";
     return fail(errc::bad_config);
   }
+  if (files->exists(storage::layout::join(path, storage::layout::restoring_name))) {
+    explanation = "lance new-cluster --from-bucket has not finished on " + path +
+                  ": run it again, with --yes";
+    return fail(errc::bad_config);
+  }
   storage::producer_table::set_bytes_max(chosen.producer_bytes_max);
   storage::node_identity fresh;
   fresh.id = node_id{static_cast<std::uint16_t>(values.node.id)};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/messages/bucket_messages.hpp"
+#include "actors/messages/messages.hpp"
 #include "runtime/log.hpp"
 
 namespace lance::actors {
@@ -17,12 +18,16 @@ remote_service::remote_service(std::unique_ptr<remote_thread> thread, const conf
       // A restore needs the topic of each record that is older than segment_s.
       keeper_(thread_->loop(), store_, *this,
               std::min(values.remote.state_s, values.remote.segment_s) * s_in_ns),
+      compacted_(thread_->loop(), store_, files, keeper_.watch(),
+                 values.remote.segment_s * s_in_ns),
       segments_({thread_->loop(), store_,
                  [this](std::function<void()> step) { thread_->post(std::move(step)); },
                  [&watch = keeper_.watch()] {
                    return watch.may_write() ? std::optional{watch.history()} : std::nullopt;
                  },
-                 files, board, values.node.data_dir, values.remote.cache_bytes, shards}) {
+                 files, board, values.node.data_dir, values.remote.cache_bytes, shards,
+                 &compacted_}),
+      lost_(thread_->loop(), store_, files) {
   board_.set_bucket(url_, values.remote.endpoint, thread_->loop().clock().steady_ns());
   keeper_.on_standing([this] { show_standing(); });
 }
@@ -56,6 +61,13 @@ void remote_service::change(wire::bucket_change asked, const reply_address& to) 
       routes_.answer({to, std::move(outcome)});
     });
   });
+}
+
+void remote_service::restore(cluster::lost_log lost, std::uint64_t cookie) {
+  lost.done = [this, log = lost.wanted.log, cookie](bool restored) {
+    routes_.restored({log, cookie, restored, {}});
+  };
+  thread_->post([this, added = std::move(lost)]() mutable { lost_.add(std::move(added)); });
 }
 
 // -- the thread lance-remote -----------------------------------------------------------------

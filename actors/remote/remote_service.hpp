@@ -14,18 +14,21 @@
 #include "actors/remote/remote_thread.hpp"
 #include "actors/remote/segment_service.hpp"
 #include "cluster/remote/bucket_keeper.hpp"
+#include "cluster/remote/lost_logs.hpp"
 
 namespace lance::actors {
 
 struct bucket_change_ended;
 struct capture_tables;
 struct commit_bucket_entries;
+struct log_opened;
 
 /// Each function sends its message to the actor that bucket_messages.hpp names.
 struct remote_routes {
   std::function<void(capture_tables)> capture{};
   std::function<void(commit_bucket_entries)> commit{};
   std::function<void(bucket_change_ended)> answer{};
+  std::function<void(log_opened)> restored{}; ///< The message goes to the metadata actor.
 };
 
 class remote_service final : private cluster::keeper_host {
@@ -41,9 +44,11 @@ class remote_service final : private cluster::keeper_host {
 
   [[nodiscard]] segment_service& segments() noexcept { return segments_; }
 
-  // The metadata actor calls the next two functions.
+  // The metadata actor calls the next three functions.
   void set_facts(std::optional<cluster::bucket_facts> facts, bool has_level);
   void change(wire::bucket_change asked, const reply_address& to);
+  /// The answer is a log_opened with this cookie.
+  void restore(cluster::lost_log lost, std::uint64_t cookie);
 
  private:
   cluster::task<std::optional<cluster::captured_tables>> capture(log_id log,
@@ -65,7 +70,9 @@ class remote_service final : private cluster::keeper_host {
   bool has_level_ = true;
   wire::remote_standing logged_standing_ = wire::remote_standing::unknown;
   cluster::bucket_keeper keeper_;
+  cluster::compacted_uploads compacted_;
   segment_service segments_;
+  cluster::lost_logs lost_;
 };
 
 } // namespace lance::actors

@@ -56,7 +56,7 @@ recovery_advice::advice recovery_advice::for_partition(const wire::cluster_log& 
   else if (nodes.online.empty())
     found.remedy = "start " + nodes_named(nodes.stopped) +
                    "; if the disk is lost, start the node on an empty data directory: the "
-                   "partition then begins empty";
+                   "partition then begins empty, or with what the bucket has of it";
   else
     found.remedy =
         unless_they_return(nodes.stopped, nodes.replaced) +
