@@ -385,7 +385,8 @@ result<front_part::batch_pair> remote_part::find_newest_records(batch_number fro
   auto above = storage::find_newest_records(segments_, std::max(from, border_.number), end, now);
   if (from >= border_.number || hides_all() || (!above && !found_nothing(above)))
     return above;
-  const auto above_s = above ? greatest_times{above->first.entry, now}.newest_s(now) : std::nullopt;
+  const auto above_s =
+      (above ? greatest_times{above->first.entry, now} : greatest_times{}).newest_s(now);
   auto times = all_times();
   if (times && times->newest_s(now) >= above_s)
     times = visible_times();
@@ -398,7 +399,7 @@ result<front_part::batch_pair> remote_part::find_newest_records(batch_number fro
   const auto first = first_batch_with(is_newest, now);
   auto last = first;
   if (first && below_s > 0U)
-    last = below_s == above_s ? above->second : end_of_last_piece_with(is_newest);
+    last = *below_s == above_s.value_or(0) ? above->second : end_of_last_piece_with(is_newest);
   return last.map([&](const located_batch& second) { return batch_pair{*first, second}; });
 }
 
