@@ -8,6 +8,7 @@
 #include "tests/fuzz/target.hpp"
 #include "wire/access_commands.hpp"
 #include "wire/batch_commands.hpp"
+#include "wire/bucket_commands.hpp"
 #include "wire/cluster_commands.hpp"
 #include "wire/consumer_id.hpp"
 #include "wire/control.hpp"
@@ -216,6 +217,8 @@ constexpr std::array decoders{
     by_bytes<wire::decode_mirror_survey>,
     by_bytes<wire::decode_missing_page>,
     sign_on_issuers,
+    plain<wire::decode_change_bucket>,
+    plain<wire::decode_bucket_changed>,
 };
 
 } // namespace

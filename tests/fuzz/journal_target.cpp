@@ -3,15 +3,18 @@
 // nothing; and a snapshot makes an empty table, and one that has applied any latter part of the
 // history, equal to the table it was taken of.
 //
-// Input: where the latter part begins, then entries, each after its length in one byte.
+// Input: where the latter part begins, then entries, each after its length in one byte. The
+// whole input is also read as the key and as the content of a state object.
 #include "cluster/entries/entry.hpp"
 #include "cluster/metadata/consumer_offsets.hpp"
 #include "cluster/metadata/metadata.hpp"
 #include "cluster/metadata/tees.hpp"
 #include "cluster/metadata/topology.hpp"
 #include "cluster/mirror/mirrors.hpp"
+#include "cluster/remote/state_object.hpp"
 #include "cluster/security/security.hpp"
 #include "tests/fuzz/target.hpp"
+#include "wire/byte_layout.hpp"
 
 namespace lance::fuzz {
 
@@ -23,6 +26,7 @@ struct tables {
   cluster::security callers;
   cluster::tees tees;
   cluster::mirrors mirrors;
+  cluster::bucket_table bucket;
   cluster::consumer_offsets offsets{8, 8}; // few, so that the bound is met
 };
 
@@ -57,6 +61,14 @@ bool apply(tables& to, byte_view entry, bool thorough) {
   only_of(entry_family::consumer_offsets, offset_entry.has_value());
   only_of(entry_family::tees, tee_entry.has_value());
   only_of(entry_family::mirrors, mirror_entry.has_value());
+  const auto bucket_entry = cluster::decode_bucket_entry(entry);
+  only_of(entry_family::bucket, bucket_entry.has_value());
+  if (bucket_entry) {
+    LANCE_CHECK(same(cluster::encode(*bucket_entry), entry), entry.size());
+    return to.bucket.apply(*bucket_entry, to.topics, to.places).has_value();
+  }
+  if (const auto* gone = topic_entry ? std::get_if<cluster::topic_deleted>(&*topic_entry) : nullptr)
+    to.bucket.log_deleted(log_id{gone->id.value});
   if (offset_entry) {
     LANCE_CHECK(same(cluster::encode(*offset_entry), entry), entry.size());
     return to.offsets.apply(*offset_entry).has_value();
@@ -85,6 +97,18 @@ void apply_snapshot(const tables& of, tables& to) {
     LANCE_CHECK(apply(to, entry, false), entry.size());
   for (const auto& entry : of.offsets.snapshot())
     LANCE_CHECK(apply(to, entry, false), entry.size());
+  for (const auto& entry : of.bucket.snapshot())
+    LANCE_CHECK(apply(to, entry, false), entry.size());
+}
+
+// The content gets its checksum here, which would otherwise stop every mutation.
+void read_as_state(byte_view input) {
+  if (const auto key = cluster::parse_state_key(as_text(input)))
+    LANCE_CHECK(same(as_bytes(text_of(*key)), input), input.size());
+  auto bytes = copy_of(input);
+  wire::append_bytes(bytes, wire::castagnoli(input));
+  if (const auto state = cluster::decode_state(bytes, {{}, cluster::meta_state_log, 1}))
+    LANCE_CHECK(same(encode(*state), bytes), bytes.size());
 }
 
 } // namespace
@@ -93,6 +117,7 @@ void apply_snapshot(const tables& of, tables& to) {
 const std::uint64_t allocated_bytes_max = 8 * MiB;
 
 void one_input(byte_view input) {
+  read_as_state(input);
   decisions choose{input};
   const std::size_t latter_from = choose.byte();
   tables all;
@@ -110,6 +135,7 @@ void one_input(byte_view input) {
   LANCE_CHECK(fresh.callers == all.callers, taken.size());
   LANCE_CHECK(fresh.tees == all.tees, taken.size());
   LANCE_CHECK(fresh.mirrors == all.mirrors, taken.size());
+  LANCE_CHECK(fresh.bucket == all.bucket, taken.size());
   LANCE_CHECK(fresh.offsets == all.offsets, taken.size());
 
   tables latter;
@@ -117,11 +143,13 @@ void one_input(byte_view input) {
     (void)apply(latter, taken[at], false);
   // A node empties an incomplete table of mirrors, so a snapshot meets only none or all of it.
   latter.mirrors = all.mirrors;
+  latter.bucket = all.bucket;
   apply_snapshot(all, latter);
   LANCE_CHECK(latter.topics == all.topics, taken.size(), latter_from);
   LANCE_CHECK(latter.places == all.places, taken.size(), latter_from);
   LANCE_CHECK(latter.callers == all.callers, taken.size(), latter_from);
   LANCE_CHECK(latter.tees == all.tees, taken.size(), latter_from);
+  LANCE_CHECK(latter.bucket == all.bucket, taken.size(), latter_from);
   LANCE_CHECK(latter.mirrors == all.mirrors, taken.size(), latter_from);
 }
 

@@ -204,6 +204,7 @@ class Matrix(Auth):
             "describe_access": (b"", set(), "done"),
             "change_access": (b'{"deny":"token:a"}', set(), "done"),
             "finish_upgrade": (b"", set(), "done"),
+            "change_bucket": (b'{"action":"adopt","dry_run":true}', set(), "done"),
             "delete_topic": (u32, {"keeper"}, "done"),
         }
 

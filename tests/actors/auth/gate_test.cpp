@@ -114,6 +114,7 @@ const std::map<command, needs> table{
     {command::remove_node, needs::admin_of_all},
     {command::move_replicas, needs::admin_of_all},
     {command::set_throttles, needs::admin_of_all},
+    {command::change_bucket, needs::admin_of_all},
     {command::describe_access, needs::admin_of_all},
     {command::change_access, needs::admin_of_all},
     {command::finish_upgrade, needs::admin_of_all},

@@ -30,6 +30,14 @@ TEST_CASE("report outbox: a newer report replaces one that waits for a late lead
   CHECK_FALSE(outbox.take().has_value());
 }
 
+TEST_CASE("report outbox: starts travel in requests of their own") {
+  report_outbox outbox{node_id{2}};
+  const std::vector starts{wire::start_report{log_id{7}, batch_number{5}}};
+  outbox.add(std::vector{wire::log_report{.log = log_id{7}}}, {}, starts);
+  CHECK(outbox.take() == wire::logs_report{.node = node_id{2}, .starts = starts});
+  CHECK(outbox.take().value().logs.size() == 1);
+}
+
 TEST_CASE("report outbox: long lists are split into requests that the leader accepts") {
   std::vector<wire::log_report> logs;
   std::vector<log_id> damaged;
