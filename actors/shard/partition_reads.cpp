@@ -105,7 +105,8 @@ void log_readers::watch(log_watches::entry& one) {
     return watches_.look(one);
   one.acknowledged = asked.acknowledged;
   one.looked_in = one.of->fetches;
-  if (log->files->remote() != nullptr)
+  if (log->files->remote() != nullptr &&
+      !runtime::planted(runtime::plant::remote_parked_holds_buffer))
     watch_piece(*log, one, !placed);
   const auto& seen = log->replica.visible();
   watches_.add(one, log->watchers,

@@ -64,6 +64,19 @@ TEST_CASE("a fetch waits for all its partitions, and reads the one that has some
   CHECK(steps_of(fetch, fetch_until_ns).empty());
 }
 
+TEST_CASE("a fetch without a wait gives partitions in the bucket a moment to load") {
+  const std::vector asked{wanted_log(4), wanted_log(6)};
+  partition_fetch fetch{asked, {1000, 1, 0}, two_shards};
+  CHECK(steps_of(fetch) == "watch 0");
+  fetch.heard(
+      0, std::vector<logs_changed::log>{{.at = 0, .loading = true}, {.at = 1, .loading = true}});
+  CHECK(steps_of(fetch).empty());
+  CHECK(fetch.wake_ns() == load_wait_ns);
+  fetch.heard(0, std::vector<logs_changed::log>{{.at = 1, .bytes = 10}});
+  CHECK(steps_of(fetch, 1) == "read 0");
+  CHECK(wanted_text(fetch, 0) == "1 1000 bytes, whole");
+}
+
 TEST_CASE("nothing is read before every shard has said what it has") {
   const std::vector asked{wanted_log(4), wanted_log(5)};
   partition_fetch fetch{asked, {1000, 1, fetch_until_ns}, two_shards};

@@ -14,8 +14,12 @@
 
 #include "actors/net/partition_fetches.hpp"
 #include "actors/shard/log_readers.hpp"
+#include "actors/shard/log_tiering.hpp"
 #include "actors/shard/shard_context.hpp"
+#include "storage/remote/remote_job.hpp"
+#include "tests/cluster/remote/memory_store.hpp"
 #include "tests/storage/bench_of_log.hpp"
+#include "tests/storage/remote/memory_bucket.hpp"
 #include "tests/storage/sim_disk.hpp"
 #include "tests/wire/random.hpp"
 
@@ -29,6 +33,8 @@ using wire::test::random_source;
 constexpr std::uint16_t shard_count = 2;
 constexpr std::uint32_t log_count = 4;
 constexpr node_id own_node{1};
+/// In a world with a bucket, the logs from this one on have all their batches there.
+constexpr std::uint32_t first_tiered_log = 3;
 
 /// Provides the actor that a shard sends from, and the mailbox that it sends to.
 struct idle_lane {
@@ -58,6 +64,7 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
     };
     storage_actor_options options;
     options.shard = number;
+    options.remote = &service_;
     options.groups.self = own_node;
     options.groups.alone = true;
     options.storage = storage::testing::setup{}.chosen;
@@ -79,6 +86,7 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
     environment.clock = &clock_;
     environment.owner = this;
     environment.chosen = options.storage;
+    context_->tiering->start([this] { context_->turn_again(); });
     context_->replica_places = {
         &environment, memory.copies.get(), &readers().disk(), options.groups.raft, own_node, 0};
     memory.replies->on_return([](void* to) { static_cast<shard_context*>(to)->turn_again(); },
@@ -90,14 +98,17 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
   }
 
   /// Returns the end of the new log. Its batches take up to two reply buffers.
-  byte_offset add_log(log_id id, random_source& random) {
+  byte_offset add_log(log_id id, random_source& random, bool tiered) {
     storage::testing::setup how;
     how.policy.log = id;
     how.policy.directory = "data/segments/t/" + std::to_string(id.value);
+    how.policy.unshared = tiered;
     storage::testing::log_bench writer{disk, how, [this] { return disk.step(); }};
     REQUIRE(writer.open());
     for (int batch = 0; batch < 3; ++batch)
       writer.append_durably(1, 1 + random.up_to(100'000));
+    if (tiered)
+      offload(writer);
     writer.close();
 
     open_log wanted;
@@ -123,17 +134,36 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
       return;
     for (; messages > 0 && !inbox.empty(); --messages, inbox.pop_front())
       std::visit([this](auto& each) { take(each); }, inbox.front());
+    context_->tiering->advance();
     readers().serve_waiting();
     readers().send_replies();
     readers().send_news();
   }
   log_readers& readers() { return *context_->readers; }
+  void run_courses() {
+    for (const auto& step : std::exchange(posted_, {}))
+      step();
+    loop_.turn();
+  }
 
   sim::sim_disk disk;
+  cluster::testing::memory_store store;
   storage_memory memory;
   std::deque<fetch_step> inbox;
 
  private:
+  void offload(storage::testing::log_bench& writer) {
+    writer.end_segment();
+    auto& log = writer.log();
+    storage::testing::memory_bucket bucket;
+    bucket.piece_bytes = 64 * KiB;
+    const auto trailer = bucket.upload(disk, log.source_of_object(batch_number{1}).value()).value();
+    store.objects.merge(bucket.objects);
+    auto job = log.begin_offload({trailer.row}).value();
+    REQUIRE(job.run(disk));
+    log.finish_remote_job(job);
+    REQUIRE(log.drop_segments_before(log.border()));
+  }
   void take(const read_request& what) { readers().add(what); }
   void take(read_logs& what) { readers().read(what); }
   void take(const watch_logs& what) { readers().watch(what); }
@@ -149,6 +179,12 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
   runtime::metric_set metrics_;
   storage::tail_cache cache_{0, nullptr};
   std::unique_ptr<storage::data_dir> home_;
+  cluster::course_loop loop_{clock_, store};
+  std::vector<std::function<void()>> posted_;
+  remote_board board_;
+  segment_service service_{
+      {loop_, store, [this](std::function<void()> step) { posted_.push_back(std::move(step)); },
+       [] { return std::optional<std::uint64_t>{}; }, disk, board_, "data", 16 * MiB, shard_count}};
   std::optional<shard_context> context_;
 };
 
@@ -169,11 +205,12 @@ struct consumer {
 
 class world final : fetch_host {
  public:
-  world(idle_lane& on, random_source& random) : on_(on), random_(random) {
+  world(idle_lane& on, random_source& random, bool has_bucket = false)
+      : on_(on), random_(random), local_end_(has_bucket ? first_tiered_log : log_count + 1) {
     for (std::uint16_t number = 0; number < shard_count; ++number)
-      shards_.emplace_back(on, number, random);
+      shards_.emplace_back(on, number, random).store.hangs = true;
     for (std::uint32_t log = 1; log <= log_count; ++log)
-      ends_[log] = shards_[log % shard_count].add_log(log_id{log}, random);
+      ends_[log] = shards_[log % shard_count].add_log(log_id{log}, random, log >= local_end_);
     consumers_.resize(16 + random.up_to(16));
     for (auto& each : consumers_) {
       each.does = static_cast<habit>(random.up_to(3));
@@ -191,8 +228,10 @@ class world final : fetch_host {
     const auto event = random_.up_to(99);
     if (event < 25)
       one.turn(1 + random_.up_to(7));
-    else if (event < 45)
+    else if (event < 42)
       one.disk.step();
+    else if (event < 45)
+      one.run_courses();
     else if (event < 65)
       deliver();
     else if (event < 99)
@@ -200,11 +239,20 @@ class world final : fetch_host {
     else
       one.readers().ask_for_buffers(now_ns_ += s_in_ns);
   }
-  /// Counts the clients that read, and have not reached the ends of their logs.
-  [[nodiscard]] auto unserved() const {
-    return std::ranges::count_if(consumers_, [](const consumer& each) {
-      return each.does <= habit::reads_onward && !each.backlog.empty();
+  /// Counts the clients that read, and have not reached the ends of their logs below `end`.
+  [[nodiscard]] auto unserved(std::uint32_t end = log_count + 1) const {
+    return std::ranges::count_if(consumers_, [end](const consumer& each) {
+      return each.does <= habit::reads_onward && !each.backlog.empty() &&
+             each.backlog.begin()->first < end;
     });
+  }
+  void serve(std::uint32_t end = log_count + 1) {
+    for (int steps = 0; steps < 200'000 && unserved(end) > 0; ++steps)
+      step();
+  }
+  void release_stores() {
+    for (auto& each : shards_)
+      each.store.release();
   }
   void disconnect_all() {
     for (auto& each : consumers_)
@@ -231,7 +279,8 @@ class world final : fetch_host {
       return random_.up_to(1) == 0 ? disconnect(client) : fetches_.give_up(client.fetch);
     if (client.fetch != 0 || (client.does == habit::never_reads && !client.unsent.empty()))
       return;
-    if (std::exchange(client.may_read_onward, false) && !client.backlog.empty()) {
+    if (std::exchange(client.may_read_onward, false) && !client.backlog.empty() &&
+        client.backlog.begin()->first < local_end_) {
       read_request onward;
       onward.log = log_id{client.backlog.begin()->first};
       onward.what = data_fetch{.start = client.backlog.begin()->second, .max_bytes = 1 * MiB};
@@ -245,10 +294,10 @@ class world final : fetch_host {
       for (const auto& [log, position] : client.backlog)
         wanted.push_back({log_id{log}, position, 1 * MiB, {}, {place::here, {}}});
       const auto first = static_cast<std::uint32_t>(random_.up_to(wanted.size() - 1));
-      client.fetch =
-          fetches_.open(address, std::move(wanted), {1 * MiB, 1, s_in_ns, first}, shard_count);
+      client.fetch = fetches_.open(address, std::move(wanted),
+                                   {1 * MiB, 1, began_ns_ + 3600 * s_in_ns, first}, shard_count);
     }
-    fetches_.start(client.fetch, 1);
+    fetches_.start(client.fetch, began_ns_);
   }
 
   /// Hands the next message of a shard to the network actor. Returns false if there is none.
@@ -297,6 +346,8 @@ class world final : fetch_host {
 
   idle_lane& on_;
   random_source& random_;
+  const std::uint32_t local_end_; ///< The logs below this one have no remote part.
+  const std::uint64_t began_ns_ = on_.lane.time().steady_ns();
   std::deque<shard> shards_;
   std::map<std::uint32_t, byte_offset> ends_;
   partition_fetches fetches_{*this, 0, wire::batches_head_bytes};
@@ -313,8 +364,7 @@ TEST_CASE("pools: more consumers than reply and read buffers are all served") {
   for (int run = 0; run < 20; ++run) {
     INFO("run " << run);
     reply_pool::world world{lane, random};
-    for (int steps = 0; steps < 200'000 && world.unserved() > 0; ++steps)
-      world.step();
+    world.serve();
     CHECK(world.unserved() == 0);
     world.disconnect_all();
     for (int steps = 0; steps < 5000; ++steps)
@@ -323,6 +373,39 @@ TEST_CASE("pools: more consumers than reply and read buffers are all served") {
     shortages += world.shortages;
   }
   CHECK(shortages > 20);
+}
+
+// No wait ends by time here, so each client that gets records from the bucket was woken for them.
+TEST_CASE("pools: reads that wait for a hanging store keep no buffers from local readers") {
+  wire::test::random_source random{"reply pool with a bucket"};
+  reply_pool::idle_lane lane;
+  for (int run = 0; run < 8; ++run) {
+    INFO("run " << run);
+    reply_pool::world world{lane, random, true};
+    world.serve(reply_pool::first_tiered_log);
+    CHECK(world.unserved(reply_pool::first_tiered_log) == 0);
+    world.release_stores();
+    world.serve();
+    CHECK(world.unserved() == 0);
+    world.disconnect_all();
+    for (int steps = 0; steps < 5000; ++steps)
+      world.step();
+    REQUIRE(world.all_returned());
+  }
+#ifdef LANCE_PLANTS
+  runtime::planted_now = runtime::plant::remote_parked_holds_buffer;
+  bool starved = false;
+  for (int run = 0; run < 20 && !starved; ++run) {
+    reply_pool::world world{lane, random, true};
+    world.serve(reply_pool::first_tiered_log);
+    starved = world.unserved(reply_pool::first_tiered_log) > 0;
+    world.disconnect_all();
+    for (int steps = 0; steps < 5000; ++steps)
+      world.step();
+  }
+  runtime::planted_now = {};
+  CHECK(starved);
+#endif
 }
 
 } // namespace

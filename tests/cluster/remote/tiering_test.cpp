@@ -1,0 +1,298 @@
+// One log, its plan and a node's courses work on a store in memory. The test plays the replica.
+#include <catch2/catch.hpp>
+
+#include "cluster/remote/piece_loads.hpp"
+#include "cluster/remote/segment_courses.hpp"
+#include "cluster/remote/tiering_plan.hpp"
+#include "storage/format/layout.hpp"
+#include "storage/log/remote_part.hpp"
+#include "tests/cluster/remote/memory_store.hpp"
+#include "tests/storage/bench_of_log.hpp"
+#include "tests/storage/sim_disk.hpp"
+
+namespace lance::cluster {
+namespace {
+
+// Each segment has eight batches of one record, in two pieces.
+struct tiering_scene {
+  static constexpr tiering_options chosen{.piece_bytes = 1024};
+  static storage::testing::setup lone() {
+    storage::testing::setup how;
+    how.policy.unshared = true;
+    how.policy.allocate_bytes = 64 * KiB;
+    how.pool_buffers = 24;
+    return how;
+  }
+
+  explicit tiering_scene(int segments) {
+    bench.environment().pieces = &cache;
+    REQUIRE(bench.open());
+    for (int made = 0; made < segments; ++made) {
+      bench.append_durably(8, 150);
+      bench.end_segment();
+    }
+    facts.upload_limit = facts.offload_limit = log().durable_next();
+  }
+
+  storage::log& log() { return bench.log(); }
+  static batch_number end_of(std::uint64_t segments) { return batch_number{1 + 8 * segments}; }
+  [[nodiscard]] std::uint64_t now_ns() const { return bench.clock.steady_ns(); }
+  auto object(std::ptrdiff_t at) { return std::next(store.objects.begin(), at); }
+  void free_disk() {
+    settings.frees_disk = true;
+    settings.local_bytes = 1;
+  }
+
+  // Returns the time of the plan's next turn.
+  std::uint64_t turn() {
+    auto steps = plan.next(log(), settings, facts, now_ns());
+    start = steps.start;
+    if (steps.cancels)
+      courses.cancel(log().id());
+    for (auto& each : steps.jobs)
+      courses.add(std::move(each));
+    if (steps.rows.empty())
+      return steps.due_ns;
+    auto job = log().begin_offload(steps.rows).value();
+    REQUIRE(job.run(files));
+    log().finish_remote_job(job);
+    REQUIRE(log().drop_segments_before(log().border()));
+    plan.note_offload();
+    REQUIRE(plan.has_news(log(), facts));
+    return now_ns();
+  }
+  // The plan gets only the turns that its owner owes it.
+  void pass(std::uint64_t duration_ns) {
+    const auto until_ns = now_ns() + duration_ns;
+    for (auto due_ns = turn();;) {
+      loop.turn();
+      for (const auto& each : std::exchange(outcomes, {})) {
+        plan.take(each, now_ns());
+        due_ns = now_ns();
+      }
+      if (due_ns <= now_ns())
+        due_ns = turn();
+      else if (now_ns() == until_ns)
+        return;
+      else
+        bench.clock.advance_ns(std::min({until_ns, due_ns, loop.next_turn_ns()}) - now_ns());
+    }
+  }
+
+  // A reader wishes for the record twice a second. Returns the loader's last news.
+  std::optional<piece_state> read(std::uint64_t record, std::uint64_t seconds = 1) {
+    news.clear();
+    for (auto rounds = 2 * seconds; rounds > 0 && !log().find_record(record_number{record});
+         --rounds) {
+      loads.wish(log().remote()->missing());
+      pass(500 * ms_in_ns);
+    }
+    return news.empty() ? std::nullopt : std::optional{news.back().state};
+  }
+
+  sim::sim_disk files{1};
+  storage::testing::log_bench bench{files, lone(), [this] { return files.step(); }};
+  storage::piece_cache cache{files, bench.clock, "data/remote-cache", 1 * MiB};
+  testing::memory_store store;
+  course_loop loop{bench.clock, store};
+  std::optional<std::uint64_t> history = 3;
+  std::vector<segment_outcome> outcomes;
+  std::vector<piece_news> news;
+  segment_courses courses{loop, store, files, [this] { return history; },
+                          [this](segment_outcome made) { outcomes.push_back(std::move(made)); }};
+  piece_loads loads{loop, store, cache, [this](const piece_news& what) { news.push_back(what); }};
+  tiering_plan plan{chosen};
+  wire::remote_settings settings{.uploads = true};
+  tiering_facts facts{.leads = true};
+  std::optional<batch_number> start;
+};
+
+segment_job upload_of_log(std::uint32_t log) {
+  storage::segment_facts facts;
+  facts.last_ns = log;
+  return {segment_work::upload, {.log = log_id{log}}, {facts}};
+}
+
+} // namespace
+
+TEST_CASE("tiering: a leader uploads final segments once, and its successor fills the holes") {
+  tiering_scene scene{8};
+  scene.history.reset();
+  scene.facts.upload_limit = batch_number{scene.end_of(7).value - 1};
+  scene.pass(10 * s_in_ns);
+  CHECK(scene.store.requests.empty());
+  CHECK(scene.plan.backlog().segments == 6);
+
+  scene.history = 3;
+  scene.pass(s_in_ns);
+  CHECK(scene.store.count(store_verb::put) == 6);
+  CHECK(scene.plan.uploaded_end(scene.log()).record == record_number{48});
+  CHECK(scene.plan.backlog().segments == 0);
+  CHECK_FALSE(scene.plan.has_news(scene.log(), scene.facts));
+  scene.facts.upload_limit = scene.end_of(8);
+  CHECK(scene.plan.has_news(scene.log(), scene.facts));
+
+  scene.settings.lag_ns = 100 * s_in_ns;
+  scene.settings.lag_bytes = wire::endless_remote_lag;
+  scene.pass(10 * s_in_ns);
+  CHECK(scene.store.objects.size() == 6);
+  scene.pass(100 * s_in_ns);
+  REQUIRE(scene.store.objects.size() == 8);
+
+  const auto whole = scene.store.objects;
+  scene.object(5)->second.pop_back();
+  scene.store.objects.erase(scene.object(2));
+  scene.store.requests.clear();
+  scene.plan = tiering_plan{scene.chosen};
+  scene.pass(0);
+  CHECK(scene.store.objects == whole);
+  CHECK(scene.store.count(store_verb::list) == 1);
+  CHECK(scene.store.requests.size() == 5);
+  CHECK(scene.turn() == forever_ns);
+}
+
+TEST_CASE("tiering: a replica offloads only what its own HEAD has shown") {
+  tiering_scene scene{4};
+  scene.pass(0);
+  scene.object(1)->second.pop_back();
+  scene.facts.leads = false;
+  scene.free_disk();
+  scene.history.reset();
+  scene.pass(10 * s_in_ns);
+  CHECK(scene.log().remote() == nullptr);
+
+  scene.history = 3;
+  scene.facts.offload_limit = scene.end_of(3);
+  scene.pass(500 * s_in_ns);
+  CHECK(scene.log().start_number() == scene.end_of(1));
+  CHECK(scene.store.count(store_verb::put) == 4);
+
+  // The follower uploads the segment when it has missed it twice.
+  scene.pass(200 * s_in_ns);
+  CHECK(scene.store.count(store_verb::put) == 5);
+  CHECK(scene.log().start_number() == scene.end_of(3));
+}
+
+TEST_CASE("tiering: a low disk gives up stored segments by eighths, and a full one all") {
+  tiering_scene scene{10};
+  scene.settings.frees_disk = true;
+  scene.pass(s_in_ns);
+  CHECK(scene.log().remote() == nullptr);
+  scene.facts.disk = storage::disk_level::warn;
+  scene.pass(0);
+  CHECK(scene.log().border() == scene.end_of(2));
+  scene.facts.disk = storage::disk_level::stop_writes;
+  scene.pass(2 * s_in_ns);
+  CHECK(scene.log().border() == scene.end_of(10));
+
+  scene.settings = {.deletes_remote_part = true};
+  scene.pass(59 * s_in_ns);
+  CHECK_FALSE(scene.start);
+  scene.pass(s_in_ns);
+  CHECK(scene.start == scene.end_of(10));
+}
+
+TEST_CASE("tiering: uploads continue behind deleted and corrupted segments after an outage") {
+  tiering_scene scene{5};
+  scene.facts.upload_limit = scene.end_of(2);
+  scene.store.is_away = true;
+  scene.pass(600 * s_in_ns);
+  CHECK(scene.store.requests.size() < 20);
+
+  const auto third = scene.log().segment_at(2);
+  const auto path = storage::layout::join(scene.log().directory(),
+                                          storage::layout::closed_name(third.id, third.last_ns));
+  REQUIRE(scene.files.open(path, {}).value()->write_now(100, as_bytes("corrupted")));
+  REQUIRE(scene.log().drop_segments_before(scene.end_of(1)));
+  scene.facts.upload_limit = scene.end_of(5);
+  scene.store.is_away = false;
+  scene.pass(120 * s_in_ns);
+  CHECK(scene.store.objects.size() == 3);
+  CHECK(scene.plan.uploaded_end(scene.log()).number == scene.end_of(2));
+  CHECK(scene.plan.backlog().segments == 1);
+  CHECK(scene.plan.backlog().problem == error{errc::corrupt});
+}
+
+TEST_CASE("tiering: readers share a load, and hear of a missing, corrupted or absent piece") {
+  tiering_scene scene{5};
+  scene.free_disk();
+  scene.pass(0);
+  REQUIRE(scene.log().border() == scene.end_of(5));
+  for (int readers = 0; readers < 3; ++readers) {
+    REQUIRE_FALSE(scene.log().find_record(record_number{1}));
+    scene.loads.wish(scene.log().remote()->missing());
+  }
+  CHECK(scene.read(1) == piece_state::loaded);
+  CHECK(scene.store.count(store_verb::get) == 2);
+
+  scene.object(2)->second[100] ^= std::byte{1};
+  CHECK(scene.read(16) == piece_state::corrupted);
+  CHECK(scene.read(23) == piece_state::loaded);
+  scene.object(3)->second.pop_back();
+  CHECK(scene.read(24) == piece_state::corrupted);
+
+  const auto kept = scene.store.objects.extract(scene.object(1));
+  CHECK(scene.read(8) == piece_state::missing);
+  piece_failures failures;
+  failures.note(scene.news.back(), 0);
+  CHECK(failures.refusal(scene.news.back().object) == errc::not_here);
+  scene.store.objects.emplace(kept.key(), kept.mapped());
+  CHECK(scene.read(8, 6) == piece_state::loaded);
+  failures.note(scene.news.back(), 0);
+  CHECK_FALSE(failures.refusal(scene.news.back().object));
+
+  (GENERATE(true, false) ? scene.store.hangs : scene.store.is_away) = true;
+  CHECK_FALSE(scene.read(32, 29));
+  CHECK(scene.read(32, 2) == piece_state::unavailable);
+  scene.store.is_away = false;
+  scene.store.release();
+  CHECK(scene.read(32, 2) == piece_state::loaded);
+}
+
+TEST_CASE("tiering: one job at a time tries a failing store, and a bad job stops no other") {
+  segment_queue queue;
+  for (std::uint32_t log = 10'000; log > 0; --log)
+    queue.add(upload_of_log(log));
+  std::uint64_t now_ns = 0;
+  std::uint32_t tries = 0;
+  for (; now_ns < 3600 * s_in_ns; now_ns = queue.due_ns(now_ns))
+    while (const auto* job = queue.take(4, now_ns)) {
+      CHECK(job->source.log == log_id{++tries});
+      CHECK_FALSE(queue.end(*job, job_end::failed, now_ns));
+    }
+  CHECK(tries == 65);
+
+  queue.cancel(log_id{2});
+  int reported = 0;
+  for (int rounds = 0; rounds < 3; ++rounds, now_ns += s_in_ns)
+    while (const auto* job = queue.take(4, now_ns))
+      reported += queue.end(
+          *job, job->source.log == log_id{1} ? job_end::failed : job_end::answered, now_ns);
+  CHECK(reported == 9'998);
+}
+
+TEST_CASE("tiering: uploads yield to producers unless the backlog grows or the disk is low") {
+  upload_pace pace;
+  pace.set({2, true}, 0);
+  CHECK(pace.yields(0));
+  pace.set({1000, true}, 10 * s_in_ns);
+  CHECK_FALSE(pace.yields(60 * s_in_ns));
+  pace.set({900, true}, 65 * s_in_ns);
+  CHECK(pace.yields(70 * s_in_ns));
+  pace.set({900, true, true}, 70 * s_in_ns);
+  CHECK_FALSE(pace.yields(70 * s_in_ns));
+  pace.set({1, false}, 70 * s_in_ns);
+  CHECK_FALSE(pace.yields(70 * s_in_ns));
+}
+
+TEST_CASE("tiering: a copied log that leads alone deletes before its report only on a full disk") {
+  const auto way = [](bool copied, bool disk_full) {
+    const auto found = way_of_start(true, copied, disk_full);
+    return std::pair{found.drops_now, found.reports};
+  };
+  CHECK(way(false, false) == std::pair{true, false});
+  CHECK(way(true, false) == std::pair{false, true});
+  CHECK(way(true, true) == std::pair{true, true});
+}
+
+} // namespace lance::cluster
