@@ -32,7 +32,7 @@ MISTAKES = re.compile(r"command not found|No such file or directory|syntax error
 COMMANDS = re.compile(r"^ *(lnc|lance|systemctl|apt|kubectl|openssl|curl|cmake|\./dev) ", re.MULTILINE)
 PAGES = ("README.md", "docs/tools.md", "docs/operation.md", "docs/security.md", "docs/configuration.md",
          "docs/monitoring.md", "docs/client.md", "docs/kafka.md", "docs/upgrades.md",
-         "docs/gaps.md", "docs/schemas.md",
+         "docs/gaps.md", "docs/schemas.md", "docs/remote.md",
          "docs/production.md")  # The last one is run by production_test.py.
 
 HOSTS = ("10.0.0.1", "10.0.0.2", "10.0.0.3")  # of the manual's clusters
@@ -64,6 +64,8 @@ ELSEWHERE = (
     ("docs/production.md", "./dev build", BUILDS),
     ("docs/schemas.md", "APICURIO_STORAGE_KIND", "needs Apicurio's archive and Java"),
     ("docs/client.md", "apt install", PACKAGES),
+    ("docs/remote.md", "lance new-cluster", "needs a lost cluster: remote_restore_test.py"),
+    ("docs/remote.md", "systemctl", SYSTEMD),
     ("docs/client.md", "cmake", "installs the library: install_test.py"),
 )
 # Exit codes that are right, where 0 is not the only one.
@@ -368,6 +370,9 @@ class Pages(PageTest):
             self.assertEqual(told.code, 0, told)
         for name in ("docs/monitoring.md", "docs/gaps.md", "docs/schemas.md"):
             self.run_page(name)
+
+    def test_remote(self):
+        self.run_page("docs/remote.md")
 
     def test_what_needs_nothing(self):
         for name in ("docs/client.md", "docs/kafka.md"):
