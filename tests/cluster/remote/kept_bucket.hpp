@@ -37,10 +37,13 @@ struct kept_bucket final : course_workers, object_store {
       const auto& [absent, etag] = request.condition;
       if ((absent && exists) || (!etag.empty() && (!exists || found->second != etag)))
         return tl::unexpected{store_failure{store_fault::precondition}};
-      objects[request.key] = as_text(request.content.bytes);
+      std::vector<std::byte> bytes(request.content.size());
+      LANCE_CHECK(request.content.read(0, bytes).has_value());
+      objects[request.key] = as_text(bytes);
     } else if (exists) {
-      return store_answer{.etag = found->second,
-                          .bytes = content_of(as_bytes(found->second)).bytes};
+      const auto whole = as_bytes(found->second);
+      const auto part = request.offset ? whole.subspan(*request.offset, request.length) : whole;
+      return store_answer{whole.size(), found->second, content_of(part).bytes};
     } else {
       return tl::unexpected{store_failure{store_fault::missing}};
     }
