@@ -11,6 +11,7 @@
 #include "cluster/metadata/tees.hpp"
 #include "cluster/metadata/topology.hpp"
 #include "cluster/mirror/mirrors.hpp"
+#include "cluster/remote/compacted_keys.hpp"
 #include "cluster/remote/state_object.hpp"
 #include "cluster/security/security.hpp"
 #include "tests/fuzz/target.hpp"
@@ -104,6 +105,8 @@ void apply_snapshot(const tables& of, tables& to) {
 // The content gets its checksum here, which would otherwise stop every mutation.
 void read_as_state(byte_view input) {
   if (const auto key = cluster::parse_state_key(as_text(input)))
+    LANCE_CHECK(same(as_bytes(text_of(*key)), input), input.size());
+  if (const auto key = cluster::parse_compacted_key(as_text(input)))
     LANCE_CHECK(same(as_bytes(text_of(*key)), input), input.size());
   auto bytes = copy_of(input);
   wire::append_bytes(bytes, wire::castagnoli(input));
