@@ -9,10 +9,10 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 
 #include "cluster/remote/reading_store.hpp"
 #include "cluster/remote/restore_log.hpp"
+#include "runtime/cancellable.hpp"
 
 namespace lance::cluster {
 
@@ -21,22 +21,7 @@ namespace lance::cluster {
 [[nodiscard]] bool awaits_restore(storage::disk& files, const std::string& directory, log_id log);
 
 /// Any thread may cancel a restore. Once cancel() has returned, the directory stays as it is.
-class restore_claim {
- public:
-  void cancel() {
-    const std::lock_guard lock{mutex_};
-    is_cancelled_ = true;
-  }
-  /// The error is closed after cancel(), and else that of the step.
-  result<> unless_cancelled(const std::function<result<>()>& step) {
-    const std::lock_guard lock{mutex_};
-    return is_cancelled_ ? fail(errc::closed) : step();
-  }
-
- private:
-  std::mutex mutex_;
-  bool is_cancelled_ = false;
-};
+class restore_claim : public runtime::cancellable {};
 
 struct lost_log {
   wanted_log wanted{};

@@ -1,7 +1,6 @@
 #include "cluster/remote/restore_tables.hpp"
 
 #include <algorithm>
-#include <random>
 
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/remote/state_object.hpp"
@@ -210,12 +209,12 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
       entries_.push_back(encode(offset_entry{each}));
     }
   // A target may have later batches of the tee's producer, and would take new ones for duplicates.
-  std::mt19937_64 chance{seed};
+  // The seed is random, so ids that follow each other are as unlikely to be in use as any others.
   for (auto [id, row] : tees_.rows()) {
     auto* partition = find_in_restore(partitions, {row.topic, row.partition});
     const bool moves = partition != nullptr && partition->moves_back(row.cursor.offset);
     row.paused = true;
-    row.producer = chance() >> 1U | 1U;
+    row.producer = (seed += 4) >> 1U | 1U;
     row.cursor = {0, moves ? partition->restored.found.end.offset : row.cursor.offset, 0};
     entries_.push_back(encode(tee_entry{tee_kept{std::move(row)}}));
   }
