@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """No key of the configuration is ignored: every key of config/keys.cpp is read by the server, as
-`section.key` or `section_.key`, somewhere in actors/.
+`section.key`, somewhere in actors/. The store's classes keep their section, and read `remote_.key`.
 
     config_keys.py [root]
 """
@@ -29,9 +29,9 @@ def server_text(root):
 
 
 def ignored(root):
-    text = server_text(root)
+    text = re.sub(r"\bremote_\.", "remote.", server_text(root))
     return [f"{section}.{name}" for section, name in keys(root)
-            if not re.search(rf"\b{section}_?\.{name}\b", text)]
+            if not re.search(rf"\b{section}\.{name}\b", text)]
 
 
 def main():

@@ -48,6 +48,11 @@ const std::set<std::string> on_disk{"open_replica",       "replica",           "
                                     "compaction_leader",  "replica_checks",    "mirror_frames",
                                     "replica_offload",    "snapshot_rows"};
 
+// The other files of cluster/remote are courses, which reach the disk and the store through
+// interfaces, or use the types of storage/.
+const std::set<std::string> remote_cores{"bucket_table", "bucket_view", "owner_object",
+                                         "state_object", "upload_pace"};
+
 } // namespace
 
 TEST_CASE("what decides in a cluster is pure, and its files are small") {
@@ -58,8 +63,9 @@ TEST_CASE("what decides in a cluster is pure, and its files are small") {
     if (extension != ".cpp" && extension != ".hpp")
       continue;
     const auto name = std::filesystem::relative(each.path(), root).string();
-    const bool core = // The courses of tiered storage reach the disk through storage/, too.
-        !on_disk.contains(each.path().stem().string()) && !name.starts_with("cluster/remote/");
+    const auto stem = each.path().stem().string();
+    const bool core =
+        name.starts_with("cluster/remote/") ? remote_cores.contains(stem) : !on_disk.contains(stem);
     cores += core ? 1 : 0;
     std::set<std::string> seen;
     walk(name, core, seen, wrong);
