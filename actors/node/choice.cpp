@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "actors/messages/limits.hpp"
+#include "cluster/remote/object_store.hpp"
 
 namespace lance::actors {
 
@@ -27,6 +28,16 @@ std::uint64_t bytes_of_all_pools(const config::config& values, const runtime::pl
 std::uint64_t descriptors_of_shard_pairs(const config::config& values, std::size_t shards) {
   const auto nodes = values.replication.peers.size();
   return nodes == 0 || shards < 2 ? 0 : shards * (3 + 2 * nodes);
+}
+
+/// Returns the descriptors that the store takes at most. Each open request and the renewal of the
+/// credentials have a connection with three, and each upload has its file.
+std::uint64_t descriptors_of_store(const config::config& values) {
+  using enum cluster::request_class;
+  const auto uploads = cluster::requests_at_once(upload);
+  const auto requests =
+      cluster::requests_at_once(load) + uploads + cluster::requests_at_once(control);
+  return values.remote.enabled() ? 3 * (requests + 1) + uploads : 0;
 }
 
 /// Places the lanes with fewer buffers if the pools would leave too little for the memory_shares.
@@ -65,21 +76,21 @@ void choose_wal(const config::config& values, choice& made) {
                                "io.wal_bytes sets another size.");
 }
 
-/// Chooses how many clients may connect, and says so if the shards' connections leave them few.
+/// Chooses how many clients may connect, and says so if the node's own connections leave them few.
 void choose_connections(const config::config& values, choice& made) {
   const auto files = made.machine.open_files;
-  const auto of_shards = descriptors_of_shard_pairs(values, made.plan.shards.size());
-  // Clients get half of plentiful descriptors, so those of the shards count twice then.
-  const auto reserved = std::min({2 * of_shards, std::max(of_shards, files / 2), files});
+  const auto own =
+      descriptors_of_shard_pairs(values, made.plan.shards.size()) + descriptors_of_store(values);
+  // Clients get half of plentiful descriptors, so the node's own count twice then.
+  const auto reserved = std::min({2 * own, std::max(own, files / 2), files});
   made.max_connections = connections_allowed(values, made.memory_limit_bytes(), files - reserved);
   if (reserved > 0 && values.network.max_connections == 0 &&
       made.max_connections < connections_at_least)
-    made.plan.why.push_back("Of " + std::to_string(files) +
-                            " descriptors, the connections between "
-                            "nodes take " +
-                            std::to_string(of_shards) + ", so only " +
-                            std::to_string(made.max_connections) +
-                            " clients may connect: raise the limit of open files.");
+    made.plan.why.push_back(
+        "Of " + std::to_string(files) + " descriptors, the connections between nodes" +
+        (values.remote.enabled() ? " and to the store" : "") + " take " + std::to_string(own) +
+        ", so only " + std::to_string(made.max_connections) +
+        " clients may connect: raise the limit of open files.");
 }
 
 } // namespace

@@ -84,6 +84,9 @@ TEST_CASE("many shards with few descriptors leave some to clients, and say so", 
   const auto of_shards = plenty.plan.shards.size() * (3 + 2 * 7);
   CHECK(plenty.max_connections == 32'768 - of_shards);
   CHECK_FALSE(advises(plenty));
+  auto with_bucket = values;
+  with_bucket.remote.url = "s3://bucket";
+  CHECK(choose(with_bucket, machine, {}).max_connections == plenty.max_connections - 91);
 
   machine.open_files = of_shards + 300;
   const auto few = choose(values, machine, {});
