@@ -3,6 +3,7 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -337,6 +338,11 @@ exit_code recover_group_logs(context& shared, admin& server,
                              node_list(request.lost) + ", which is removed from the cluster");
 }
 
+bool has_all_replicas(const wire::cluster_log& log, const std::vector<node_id>& nodes) {
+  return std::ranges::all_of(
+      nodes, [&](node_id node) { return std::ranges::count(log.replicas, node) > 0; });
+}
+
 exit_code move(context& shared, const cluster_options& options) {
   admin server{shared.connection()};
   const auto wanted = *parse_partition(options.log);
@@ -355,15 +361,28 @@ exit_code move(context& shared, const cluster_options& options) {
   auto log = server.move_replicas(request);
   if (log && options.wait) {
     const auto at_first = spare_copies(*log);
+    bool rested_elsewhere = false;
     const auto end = wait_until_done(shared, "moving " + options.log, [&]() -> outcome<move_state> {
       auto now = find_log(server, wanted);
       if (!now)
         return tl::unexpected{now.error()};
       log = std::move(now);
-      return state_of_move(*log, at_first);
+      auto state = state_of_move(*log, at_first);
+      // A paused move rests on other nodes for a moment before it resumes, so two looks decide.
+      const bool rests = state.complete() && !has_all_replicas(*log, request.replicas);
+      if (!std::exchange(rested_elsewhere, rests) && rests)
+        ++state.total;
+      return state;
     });
     if (end != exit_code::done)
       return end;
+    if (rested_elsewhere) {
+      shared.complain("the move of " + options.log + " has ended on the nodes " +
+                      node_list(log->replicas) + ", not on " + node_list(request.replicas) +
+                      ": another change has replaced it, or the rebuilding of a corrupted replica; "
+                      "repeat the command");
+      return exit_code::failed;
+    }
   }
   if (!log)
     return shared.give_up(log.error());

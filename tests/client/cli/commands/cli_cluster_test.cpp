@@ -42,6 +42,7 @@ class cluster_server {
   bool older = false;        ///< a server from before these commands
   /// What a server that judges has found.
   std::optional<std::vector<wire::finding>> findings;
+  std::atomic<bool> loses_move = false;
 
  private:
   void serve(peer& from) {
@@ -103,6 +104,8 @@ class cluster_server {
 
   std::string describe(const wire::describe_cluster_request& wanted) {
     ++looks_;
+    if (loses_move)
+      cluster_.logs[0].replicas = cluster_.logs[0].voters;
     if (looks_ >= 3) {
       cluster_.logs[0].voters = cluster_.logs[0].replicas;
       cluster_.nodes[1].replicas = 0;
@@ -344,6 +347,12 @@ TEST_CASE("waiting ends when nothing is left to do") {
   const auto told = moved.lnc({"--json", "cluster", "move", "orders/0", "2,3", "--wait"});
   CHECK(told.code == exit_code::done);
   CHECK(nlohmann::json::parse(told.out)["voters"] == nlohmann::json::array({2, 3}));
+
+  cluster_server forgetful;
+  forgetful.loses_move = true;
+  const auto lost = forgetful.lnc({"cluster", "move", "orders/0", "2,4", "--wait"});
+  CHECK(lost.code == exit_code::failed);
+  CHECK(has(lost.errors, ", not on 2,4: "));
 }
 
 TEST_CASE("words that cannot be meant are refused here") {
