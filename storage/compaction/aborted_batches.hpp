@@ -1,7 +1,6 @@
 // The class tells a pass or an upload which batches of its segments belong to aborted transactions.
-// It reads the
-// `.abt` files itself, and rebuilds missing ones, because the log's own outcomes belong to another
-// thread. It blocks, and keeps the outcomes of one segment.
+// It reads the `.abt` files itself, and rebuilds missing ones, because the log's own outcomes
+// belong to another thread. It blocks, and keeps the outcomes of one segment.
 #pragma once
 
 #include <memory>

@@ -30,7 +30,8 @@ std::vector<storage::remote_row> rows_on(replica_bench& node) {
 // Each bench takes itself for node 1, and the other one for node 2. The leader is restored from so
 // many rows, without the sixth one.
 struct tiered_pair {
-  explicit tiered_pair(std::uint64_t count) {
+  explicit tiered_pair(std::uint64_t count, std::uint64_t piece_bytes = 8 * KiB) {
+    leader.chosen.append_bytes = piece_bytes;
     storage::restored_log what{log_id{7}, storage::testing::made_up_rows(0, count)};
     what.rows.erase(what.rows.begin() + 5);
     REQUIRE(write_restored_replica(leader.door, log_place, what, leader.identity().created));
@@ -45,6 +46,7 @@ struct tiered_pair {
         start->members.members = follower.identity().created;
       if (std::holds_alternative<piece_request>(each.what.body))
         before_piece(++pieces);
+      largest_message = std::max(largest_message, each.beside.size());
       if (!from.door.dead())
         to.receive(each.what.body, each.what.in_term.value, each.beside);
     }
@@ -69,6 +71,7 @@ struct tiered_pair {
   replica_bench follower{{{node_id{2}}, {node_id{1}}}};
   std::function<void(int)> before_piece = [](int) {};
   int pieces = 0;
+  std::size_t largest_message = 0;
 };
 
 } // namespace
@@ -137,6 +140,29 @@ TEST_CASE("offload: a learner copies the list while the leader offloads and drop
     CHECK(each->one->log()->front() == nullptr);
     CHECK(each->one->log()->first_number() == second.facts.end_number());
   }
+}
+
+TEST_CASE("offload: a learner copies a list that no message could hold, each row once") {
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+  constexpr std::uint64_t count = 12'000;
+#else
+  constexpr std::uint64_t count = 200'000;
+#endif
+  constexpr auto rows_of_piece = MiB / 200;
+  tiered_pair nodes{count, MiB};
+  nodes.run(3);
+  CHECK(static_cast<std::uint64_t>(nodes.pieces) == count / rows_of_piece + 1);
+  CHECK(nodes.largest_message <= MiB);
+
+  auto& copy = *nodes.follower.one->log();
+  const auto& original = *nodes.leader.one->log();
+  CHECK(copy.durable_next() == original.durable_next());
+  REQUIRE(copy.remote() != nullptr);
+  CHECK(copy.remote()->count() == count);
+  CHECK(copy.remote()->bytes() == original.remote()->bytes());
+  CHECK(missing_records(copy) == 3);
+  for (std::uint64_t at = 0; at < count; at += 997)
+    REQUIRE(copy.remote()->row_with(record_number{3 * at}) == storage::testing::made_up_row(at));
 }
 
 TEST_CASE("offload: a crash of a copy leaves the follower's old log or the whole list") {

@@ -1,4 +1,10 @@
 // The tests upload real segments, and load their pieces through a cache that is too small for all.
+#include <atomic>
+#include <cstdlib>
+#include <filesystem>
+#include <thread>
+
+#include "storage/disk/posix_disk.hpp"
 #include "tests/storage/compaction/keyed_segments.hpp"
 #include "tests/storage/remote/memory_bucket.hpp"
 
@@ -152,4 +158,58 @@ TEST_CASE("piece cache: abandoned pieces make room in time, and pinned ones do n
   CHECK(here.cache.counts().bytes == cache_scene::cached_bytes);
   REQUIRE(piece_cache(here.log.files, here.clock, "cache", MiB).clear());
   CHECK(here.log.files.list("cache").value().empty());
+}
+
+// The clock stands still, so a piece makes room only when a reader has reached its end.
+TEST_CASE("piece cache: readers and loaders on threads get the right bytes, and leave no file",
+          "[threads]") {
+  const cache_scene stored{8, 0};
+  auto directory = (std::filesystem::temp_directory_path() / "lance_cache_XXXXXX").string();
+  REQUIRE(::mkdtemp(directory.data()) != nullptr);
+  const auto files = make_posix_disk({});
+  piece_cache cache{*files, stored.clock, directory, 3 * cache_scene::cached_bytes};
+  std::atomic<int> readers = 3;
+  std::atomic<int> faults = 0;
+
+  // Returns false if the piece is not cached, or another reader has just discarded it.
+  const auto read_piece = [&](const remote_row& row, bool discards) {
+    const auto key = key_of(log_id{7}, row);
+    const auto pinned = cache.pin({key, 0});
+    if (pinned == nullptr || !pinned->open(*files))
+      return false;
+    std::vector<std::byte> bytes(row.facts.file_bytes);
+    if (!pinned_piece::as_segment(pinned)->data().read_now(0, bytes) ||
+        as_text(bytes) != as_text(stored.bucket.get(key, pinned->piece().range())) ||
+        pinned->index().entry(0).offset != row.facts.first_offset)
+      ++faults;
+    pinned->note_read(row.facts.end_offset);
+    if (discards)
+      pinned->discard();
+    return true;
+  };
+  const auto replay = [&](std::size_t step) {
+    for (std::size_t count = 0; count < 100; ++count) {
+      const auto& row = stored.rows[count * step % stored.rows.size()];
+      for (; !read_piece(row, count % 10 == step); std::this_thread::yield())
+        stored.bucket.order(cache, {log_id{7}, row, row.facts.first_offset});
+    }
+    --readers;
+  };
+  const auto load_pieces = [&] {
+    for (; readers > 0; std::this_thread::yield())
+      if (const auto load = cache.next_load())
+        if (!cache.store(*load, stored.bucket.get(load->id().object, load->range())) ||
+            cache.counts().pieces > 3)
+          ++faults;
+  };
+  std::array threads{std::thread{replay, 1U}, std::thread{replay, 3U}, std::thread{replay, 5U},
+                     std::thread{load_pieces}, std::thread{load_pieces}};
+  for (auto& each : threads)
+    each.join();
+
+  CHECK(faults == 0);
+  CHECK(cache.counts().loaded_pieces > stored.rows.size());
+  cache.set_bound(0);
+  CHECK((cache.counts().bytes == 0 && cache.counts().waiting == 0));
+  CHECK(std::filesystem::remove_all(directory) == 1);
 }
