@@ -119,7 +119,9 @@ std::size_t log_upkeep::wait_for_groups(shard_log& log, std::size_t expired) {
     disk = storage::disk_level::stop_writes;
   else if (shard_.disk_low || holds.has_low_disk(log.config.group.wanted, now_ns))
     disk = storage::disk_level::warn;
-  const auto drop = committed + segments_given_up(expired - committed, disk);
+  // Deleting segments that are only in the bucket would free no disk space.
+  const bool frees_disk = files.remote() == nullptr || expired > files.front()->count();
+  const auto drop = committed + (frees_disk ? segments_given_up(expired - committed, disk) : 0);
   holds.note_held(hold, files.retained_bytes(drop, expired), now_ns);
   if (drop == committed)
     return drop;
