@@ -167,6 +167,20 @@ inline constexpr std::array<std::string_view, plant_kinds> plant_names{
     "mirror_name_unclaimed",
     "mirror_recopy_old_base",
     "mirror_old_producers_kept",
+    "remote_trim_without_head",
+    "remote_upload_unstable",
+    "remote_key_without_checksum",
+    "remote_sweep_uncommitted",
+    "remote_missing_is_deleted",
+    "remote_parked_holds_buffer",
+    "remote_offset_beyond_end",
+    "remote_foreign_owner_ignored",
+    "remote_owner_made_again",
+    "remote_new_cluster_sweeps",
+    "remote_restore_by_term",
+    "remote_restore_revives",
+    "remote_list_before_files",
+    "remote_lone_start_unreported",
 };
 
 static_assert(!plant_names.back().empty(), "every plant has a name");
