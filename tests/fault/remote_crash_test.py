@@ -24,7 +24,6 @@ import s3_server
 import tiered_sites
 
 TOPIC = "tiered"
-SETTINGS = tiered_sites.TIERED | {"retention.ms": -1}
 # An offload, and the copy of a list, have these steps: an operation and a pattern of dropfs.
 LIST_STEPS = (("write", "*/remote/list*"), ("fsync", "*/remote/list*"),
               ("fsync", f"*/{TOPIC}/*log.start*"))
@@ -49,7 +48,7 @@ class PowerCuts(harness.Test):
             node.data_dir = os.path.join(disk.path, "data")
         self.addCleanup(self.site.kill)
         self.site.start()
-        self.topic = tiered_sites.TieredTopic(self.site, TOPIC).create(SETTINGS).write()
+        self.topic = tiered_sites.TieredTopic(self.site, TOPIC).create().write()
 
     @contextlib.contextmanager
     def writing(self):
@@ -99,6 +98,7 @@ class PowerCuts(harness.Test):
 
     def verify(self):
         """Only a leader serves reads, so each node becomes the leader."""
+        self.site.disconnect()  # The crash has broken these connections.
         for node in self.cluster:
             if self.NODES > 1:
                 self.site.lead(TOPIC, node.number)
