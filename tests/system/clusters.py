@@ -246,10 +246,10 @@ class Cluster:
         self.kill(numbers)
         return self.start(numbers, seconds)
 
-    def add(self, number, seconds=FORM_SECONDS):
-        """Starts a node that the cluster does not know, and lets it in."""
+    def add(self, number, seconds=FORM_SECONDS, env=None):
+        """Starts a node that the cluster does not know, and lets it in. `env` is that of lnc."""
         asked, node = self.running()[0], self.nodes[number].launch()
-        _done(asked.lnc("cluster", "add", str(number), node.peer_address))
+        _done(asked.lnc("cluster", "add", str(number), node.peer_address, env=env))
         node.wait_ready(seconds)
 
     def remove(self, number):

@@ -92,7 +92,7 @@ class Outage(Faults):
         goes_on(2)
         site.start([1])
         site.create("new")
-        site.restart()  # Neither the stop nor the start waits for the requests that hang.
+        cluster[2].restart()  # Neither the stop nor the start waits for the requests that hang.
         self.store.kill()
         self.proxy.heal()
         goes_on(3)

@@ -15,7 +15,7 @@ from keyed_topic import EAGER, table_of
 from tiered_sites import TIERED, TieredSite, TieredTopic, add_objects, eventually
 
 import raw_line  # The module tiered_sites has added the path of these modules.
-from mirror_sites import until
+from mirror_sites import PATIENCE, until
 
 READS = {"GET", "HEAD", "LIST"}
 ANN_READS = raw_line.acl("ann", "Read", raw_line.TOPIC, "orders")
@@ -151,8 +151,9 @@ class Restore(Clusters):
 
         orders.wait_freed()
         for number in (2, 3):
-            new.cluster.add(number)
-        new.cluster.wait_whole()
+            new.cluster.add(number, env=new.environment)
+        new.lnc("topic", "set", "--all", "--replicas", 3, "--mode", "L2", *PATIENCE)
+        new.cluster.wait_whole(prefix=("env", *map("=".join, new.environment.items())))
         for topic in topics:
             new.lead(topic.name, 3)
         orders.write(3).wait_uploaded()
@@ -204,6 +205,36 @@ class Copies(Clusters):
         self.assert_only_reads(second, TieredTopic(second, "other").create())
         self.assertEqual({each.verb for each in second.proxy.requests} - READS, set())
         topic.verify()
+
+
+class Losses(Clusters):
+    def test_an_only_replica_that_is_lost_returns_from_the_bucket(self):
+        site = self.new_site(3).start()
+        cluster = site.cluster
+        topic = TieredTopic(site, "orders").create(TIERED, "--replicas", 1, "--mode", "L1")
+        add_objects(2, topic)
+        site.wait_state_stored()
+        (node,) = (each for each in cluster if each.client_address == site.committed.find_leader("orders")[1])
+        cluster.kill([node.number])
+        cluster.wipe(node.number)
+        site.start([node.number])
+        self.assert_logged("event=lost_log_restored", *cluster)
+        topic.verify().write().set({}, "--replicas", 3).wait_freed()
+        site.lead("orders", node.number % 3 + 1)
+        topic.verify()
+
+    def test_an_interrupted_restore_starts_no_node_and_is_repeated(self):
+        old, new = self.new_site(), self.new_site()
+        topic = TieredTopic(old.start(), "orders").create().write().wait_uploaded()
+        old.wait_state_stored()
+        old.kill()
+        new.proxy.refuse(403, "AccessDenied", lambda each: each.verb == "GET" and each.key.startswith("logs/"))
+        self.assertIn("AccessDenied", new.restore("--yes").errors)
+        with self.assertRaisesRegex(harness.StartFailed, "--from-bucket"):
+            new.start()
+        new.proxy.heal()
+        self.restore(new)
+        topic.at(new.start()).verify()
 
 
 if __name__ == "__main__":

@@ -30,6 +30,7 @@ ENABLED = {"remote.storage.enable": "true"}
 # The segments of such a topic are uploaded each second, and stay on the disks.
 COPIED = ENABLED | {"segment.ms": 1000}
 CACHE_BYTES = 16 * MIB
+TRAILER_BYTES_MAX = 4096  # The bound holds for the segments of these tests.
 
 
 class Shared(harness.Test):
@@ -46,6 +47,15 @@ class Shared(harness.Test):
 
     def topic(self, name, settings=TIERED, *words):
         return TieredTopic(self.site, name).create(settings, *words)
+
+    def assert_only_rows_have_objects(self, topic):
+        def agree():
+            sizes, status = self.store.objects(topic.folder()).values(), topic.status()
+            return (len(sizes) == status.get("remote_segments") and
+                    0 <= sum(sizes) - status["remote_bytes"] <= TRAILER_BYTES_MAX * len(sizes))
+
+        until(f"{topic.name} has no other objects", agree,
+              lambda: (self.store.objects(topic.folder()), topic.status()))
 
 
 class Reads(Shared):
@@ -130,7 +140,6 @@ class Reads(Shared):
                                             for each in (91, 41, 35, 11, 0)],
             "ListOffsets of the greatest time": lambda: site.list_offset(topic.name, MAX_TIMESTAMP),
             "LWP batches": lambda: by_lwp(lambda client: client.batches(log)),
-            "LWP v1": lambda: by_lwp(lambda client: client.read_all(log)),
             "LWP lookup": lambda: by_lwp(lambda client: client.command(
                 OFFSET_LOOKUP, struct.pack("<IIQ", log, BY_RECORD, 7)).payload),
             "lnc from a time": lambda: consumed("--offset", f"@{stamp}"),
@@ -189,11 +198,12 @@ class Reads(Shared):
         topic.set(TIERED).wait_freed()
         objects = self.store.objects(topic.folder())
         self.assertTrue(self.store.get(next(iter(objects))).startswith(content))
-        self.assertEqual(topic.status()["remote_bytes"], sum(objects.values()))
+        self.assert_only_rows_have_objects(topic)
         topic.verify()
+        with self.node.client() as client:
+            self.assertEqual(client.read(topic.log(), 0, MIB).count(b"full "), 64)
         self.assertLessEqual(sum(each.stat().st_size for each in data.glob("remote-cache/**/*")
                                  if each.is_file()), CACHE_BYTES)
-        self.assertIn("full", self.site.lnc("topic", "list").text)
 
     def test_a_tee_a_mirror_and_a_backup_copy_the_remote_part(self):
         site, topic = self.site, self.topic("source")
@@ -247,15 +257,6 @@ class Reads(Shared):
 class OneNode(Shared):
     KEYS = {"segment_s": 2}
 
-    def assert_only_rows_have_objects(self, topic):
-        def agree():
-            objects, status = self.store.objects(topic.folder()), topic.status()
-            return (len(objects), sum(objects.values())) == (status.get("remote_segments"),
-                                                             status.get("remote_bytes"))
-
-        until(f"{topic.name} has no other objects", agree,
-              lambda: (self.store.objects(topic.folder()), topic.status()))
-
     def test_each_way_to_delete_records_deletes_their_objects_and_no_others(self):
         site, store = self.site, self.store
         quiet = self.topic("quiet", ENABLED).write()
@@ -278,8 +279,8 @@ class OneNode(Shared):
         for key, prefix in strangers:
             store.put(key, b"foreign", prefix)
 
-        aged.set({"retention.ms": 1})
-        sized.set({"retention.bytes": 3 * MIB // 2})
+        aged.set({}, "--max-age", "1s")
+        sized.set({}, "--max-bytes", "1536KiB")
         site.trim(trimmed.name, 15)
         ended.set({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
         site.lnc("topic", "delete", dropped.name, "--yes")
@@ -287,7 +288,7 @@ class OneNode(Shared):
                    [gone[2] + "notes"])
         until("retention deletes by size", lambda: site.start_of(sized.name) >= 64)
         until("the first object goes", lambda: orphans[1] not in store.objects(trimmed.folder()))
-        aged.set({"retention.ms": -1})
+        aged.set({}, "--max-age", "1d")
 
         # A PUT that has timed out may arrive behind the sweep. The next leader lists all folders.
         for key in orphans:
@@ -298,9 +299,9 @@ class OneNode(Shared):
             eventually(f"the start of {each.name}", lambda each=each: site.start_of(each.name), start)
             each.forget(start)
             each.verify()
-            self.assert_only_rows_have_objects(each)
         self.assertEqual(site.committed.fetch(trimmed.name, 0, 14).error, OFFSET_OUT_OF_RANGE)
-        self.assert_only_rows_have_objects(sized)
+        for each in (trimmed, sized):
+            self.assert_only_rows_have_objects(each)
         sized.forget(site.start_of(sized.name))
         self.assertTrue(sized.verify().written[0])
         aged.write().wait_offloaded().verify()

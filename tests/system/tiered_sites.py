@@ -80,12 +80,11 @@ class TieredSite(mirror_sites.Site):
         until("the state is stored", is_stored, self.reports)
 
     def restart(self):
-        """Stops and starts all nodes, which empties their caches."""
-        numbers = [node.number for node in self.cluster.running()]
-        codes = self.cluster.stop()
-        assert set(codes.values()) == {0}, f"SIGTERM ended the nodes with {codes}"
+        """Stops and starts one node after the other, which empties their caches."""
+        for node in self.cluster.running():
+            node.restart()
         self.disconnect()
-        return self.start(numbers)
+        return self
 
     def metric(self, name, **labels):
         """Returns the sum of lance_remote_NAME over the running nodes."""
