@@ -110,6 +110,15 @@ std::optional<wire::failed_store_request> remote_board::worst_failure(std::uint6
         (failure.lasts_ms == worst->lasts_ms && failure.age_ms < worst->age_ms))
       worst = std::move(failure);
   }
+  // The refusal of a HEAD has no body, so another request that is refused now explains it better.
+  if (worst && worst->lasts_ms && worst->request == wire::to_text(remote_request::head))
+    for (const auto& [request, streak] : failures_)
+      if (request != remote_request::head && streak.outcome == remote_outcome::refused &&
+          streak.last_ns >= failures_.at(remote_request::head).first_ns) {
+        worst->request = wire::to_text(request);
+        worst->answer = streak.answer;
+        worst->remedy = streak.remedy;
+      }
   return worst;
 }
 
