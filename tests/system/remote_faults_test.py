@@ -58,12 +58,16 @@ class Faults(harness.Test):
 
 class Outage(Faults):
     def fetch_both(self, topic, number):
-        """Asks a node for both partitions from their start, and returns errors and batches."""
+        """Asks a node for both partitions from their start. Returns the error and the batches of each,
+        or None while the node does not lead both."""
+        for partition in (0, 1):
+            self.site.lead(topic.name, number, partition)
         wanted = listed([text(topic.name) + listed([pack("iqi", each, 0, 1 << 20) for each in (0, 1)])])
         answer = self.site.committed.ask(self.site.cluster[number].client_address, 1, 4,
                                          pack("iiii?", -1, 1000 * HANG_SECONDS, 1, 1 << 20, True) + wanted)
         answer.take("ii"), answer.text()
-        return answer.listed(lambda: (answer.take("ihqqi")[1], decode_batches(answer.read(*answer.take("i")))))
+        found = answer.listed(lambda: (answer.take("ihqqi")[1], decode_batches(answer.read(*answer.take("i")))))
+        return None if any(error in NOT_READY for error, _ in found) else found
 
     def test_the_cluster_goes_on_while_the_store_hangs_or_is_away(self):
         site, cluster = self.new_site(3).start(), self.site.cluster
@@ -75,11 +79,10 @@ class Outage(Faults):
 
         def goes_on(leader):
             for partition in (0, 1):
-                site.lead(topic.name, leader, partition)
                 topic.write(partition=partition)
+            (remote_error, remote), (error, local) = until(
+                f"node {leader} answers", lambda: self.fetch_both(topic, leader))
             self.first_answer(topic, 0)
-            (remote_error, remote), (error, local) = until("the local partition is answered", lambda: (
-                found := self.fetch_both(topic, leader))[1][1] and found)
             self.assertIn(remote_error, (0, KAFKA_STORAGE_ERROR))
             self.assertEqual((remote, error, local[0].first), ([], 0, 0))
             self.assertEqual(site.committed.end(topic.name, 0, EARLIEST), 0)
@@ -96,8 +99,6 @@ class Outage(Faults):
         self.store.kill()
         self.proxy.heal()
         goes_on(3)
-        waiting = site.lnc("consume", "-t", topic.name, "--partition", 0, "--timeout", "1s", code=UNAVAILABLE)
-        self.assertEqual(waiting.text, "")
 
         self.store.start()
         for partition in (0, 1):

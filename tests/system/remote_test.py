@@ -74,7 +74,7 @@ class Reads(Shared):
                 self.site.restart()
                 self.assertTrue(before[name])
                 self.assertEqual(read(), before[name])
-                self.assertGreater(self.site.metric("received_bytes_total"), 0)
+                self.assertGreater(self.site.metric("loaded_pieces_total"), 0)
 
     def console(self, topic, **query):
         """Returns the records of all pages."""
