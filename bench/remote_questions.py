@@ -217,6 +217,8 @@ class RemoteQuestions:
             until("the replicas have freed their disks", is_offloaded)
             time.sleep(10)  # Retention runs once more, for the bytes of the active segment.
             (before,), new = site.partitions("grown"), site.nodes[3]
+            if before["remote_bytes"] < before["local_bytes"]:
+                sys.exit(f"the remote part is too small to show anything: {before}")
             site.node.lnc("cluster", "add", "4", site.peers[3])
             new.wait_ready()
             site.node.lnc("cluster", "move", "grown-0/0", "2,3,4", "--wait")
