@@ -20,7 +20,10 @@ bool log_writer::enter_segment(segment_id id) {
   if (!active_.may_end())
     return false;
   if (!space_.has_spare()) {
-    keep_space();
+    // A failed allocation wakes the owner, which pumps the log. The next tick retries it, because
+    // a retry from here would spin for as long as the disk is full.
+    if (!space_.is_short())
+      keep_space();
     return false;
   }
   if (active_.exists())
