@@ -35,7 +35,10 @@ bool metadata_actor::replica_part::restores(const cluster::topic& topic,
   if (!remote || (remote->deletes_remote_part && !remote->uploads))
     return false;
   cluster::lost_log lost{cluster::wanted_log_of(topic, row.partition, log, row.start, table),
-                         actor_.directory_.path(), directory, options.node,
+                         actor_.directory_.path(),
+                         directory,
+                         options.node,
+                         table.ownership().store,
                          std::make_shared<cluster::restore_claim>()};
   lost.wanted.needs_disk = lost.wanted.needs_disk || remote->deletes_remote_part;
   restoring_[log] = {topic.name, directory, lost.claim};

@@ -126,8 +126,14 @@ void bucket_table::follow(const topology_entry& entry, const topology& places) {
     return;
   if (may_lose_batches(entry, places))
     ++ownership_.history;
-  for (const auto log : logs_without_replica(entry, places))
-    lost_.insert(log);
+  const auto emptied = logs_without_replica(entry, places);
+  lost_.insert(emptied.begin(), emptied.end());
+  // The remaining replicas may lack a DeleteRecords, and give its numbers to new records, which a
+  // restore must not hide. Their leader reports the deletion that they do have.
+  const auto* placed = std::get_if<log_placed>(&entry);
+  if (placed != nullptr && emptied.empty() && !placed->row.lost.empty() &&
+      may_lose_batches(entry, places))
+    first_records_.erase(placed->row.log);
 }
 
 void bucket_table::log_deleted(log_id log) {

@@ -88,11 +88,15 @@ task<> lost_logs::work() {
 }
 
 task<store_result<log_outcome>> lost_logs::restore(const lost_log& lost) {
-  // A wrong prefix has no objects either, and must not let the log begin empty.
+  // A wrong prefix must neither let the log begin empty, nor give it another cluster's records.
   const std::string key{owner_key};
   const auto owner = co_await tools_.bucket.get(key, owner_bytes_max);
   if (!owner)
     co_return tl::unexpected{owner.error()};
+  if (const auto named = parse_owner(as_text(owner->bytes)); !named || named->store != lost.store)
+    co_return tl::unexpected{store_failure{
+        store_fault::refused, "the bucket has another owner: check remote.url of this node, and "
+                              "see lnc remote status"}};
   const auto staging = staging_directory_of(lost, ++restores_);
   log_request request{lost.wanted, restore_target{staging, lost.self}, true, lost.piece_bytes};
   auto& files = tools_.files;

@@ -28,6 +28,7 @@ struct lost_log {
   std::string data_dir{};
   std::string directory{};
   node_id self{};
+  uuid store{}; ///< The object `owner` must have this id, which the tables know.
   std::shared_ptr<restore_claim> claim{};
   /// The loop's thread calls the function once. After a failure the caller adds the log again.
   std::function<void(bool restored)> done{};

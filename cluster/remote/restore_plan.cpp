@@ -118,7 +118,8 @@ log_plan plan_restored_log(const wanted_log& wanted, std::vector<stored_segment>
   // The objects below the start still tell which history is the newest, and where it has ended.
   auto chain = choose_chain(segments);
   const auto stored_end = chain.empty() ? log_place{} : chain.back().end();
-  std::erase_if(chain, [&](const stored_segment& each) { return each.begin().number < start; });
+  // After a lost majority the start may lie inside a segment, which the replicas then keep too.
+  std::erase_if(chain, [&](const stored_segment& each) { return each.end().number <= start; });
   for (auto each = lists.begin(); each != lists.end();)
     each = cut_stored_list(each->list, start) ? std::next(each) : lists.erase(each);
 

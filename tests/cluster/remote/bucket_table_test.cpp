@@ -45,12 +45,18 @@ TEST_CASE("bucket table: a loss raises the history, and an earlier plan cannot l
     tables.accept(encode(log_placed{row}));
     return tables.table.ownership().history;
   };
+  tables.accept(encode(first_record_kept{log, record_number{9}}));
   CHECK(history_after(with_replicas(row, {node_id{2}})) == 1);
+  CHECK(tables.table.first_record(log) == record_number{9});
   row.lost = row.leaving;
   CHECK(history_after(row) == 2);
+  // The remaining replica reports its own deletion, which a restore of the whole log then needs.
+  CHECK(tables.table.first_record(log) == record_number{});
+  tables.accept(encode(first_record_kept{log, record_number{4}}));
   CHECK(history_after(row) == 2);
   row.replicas = row.created = {node_id{3}};
   CHECK(history_after(row) == 3);
+  CHECK(tables.table.first_record(log) == record_number{4});
   tables.accept(encode(group_logs_recovered{1}));
   CHECK(tables.table.ownership().history == 4);
   CHECK(tables.apply(encode(claimed)).error().code == errc::fenced);

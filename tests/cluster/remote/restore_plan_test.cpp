@@ -94,6 +94,10 @@ TEST_CASE("restore plan: gaps are named, and nothing deleted returns") {
   CHECK(plan.gaps == std::vector{range_of_records(9, 12), range_of_records(15, 27)});
   CHECK(plan.end.record == record_number{27});
 
+  // A start from before a lost majority lies inside a segment, whose later records must stay.
+  ++wanted.least.number.value;
+  CHECK(checksums_of(plan_restored_log(wanted, found, {})) == checksums{2, 4});
+
   // The log is empty behind all that was deleted, also if that has never reached the bucket.
   plan = plan_restored_log({.least = {place_of_segment(5).number, {}, {}}}, found, {});
   CHECK((plan.is_empty() && plan.end == place_of_segment(5)));

@@ -293,6 +293,7 @@ TEST_CASE("lost logs: a log without a replica waits for the bucket, and then lea
               "data",
               policy.directory,
               heir,
+              here.store_id,
               claim,
               [&](bool restored) { outcome = restored; },
               here.piece_bytes});
@@ -302,7 +303,9 @@ TEST_CASE("lost logs: a log without a replica waits for the bucket, and then lea
   const bool needs_disk = GENERATE(false, true);
   auto owner = here.bucket.objects.extract(owner_key);
   CHECK_FALSE(restores(needs_disk));
-  here.bucket.objects.insert(std::move(owner));
+  here.bucket.objects[owner_key] = owner_text({{std::byte{8}}, {std::byte{9}}});
+  CHECK_FALSE(restores(needs_disk));
+  here.bucket.objects[owner_key] = owner.mapped();
   CHECK_FALSE(restores(needs_disk, true));
   CHECK(awaits_restore(files, policy.directory, here.orders));
   REQUIRE(restores(needs_disk));
