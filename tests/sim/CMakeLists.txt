@@ -67,6 +67,12 @@ file(GLOB mirror_sim_sources CONFIGURE_DEPENDS mirror/*.cpp)
 add_executable(lance_mirror_sim seed_runner.cpp ${mirror_sim_sources})
 target_link_libraries(lance_mirror_sim PRIVATE lance_planted)
 
+# Tiered storage borrows the passes and the payloads of the compaction simulator.
+file(GLOB remote_sim_sources CONFIGURE_DEPENDS remote/*.cpp)
+add_executable(lance_remote_sim seed_runner.cpp ${remote_sim_sources} compaction/ledger.cpp
+  compaction/pass_driver.cpp compaction/payloads.cpp compaction/replica_reads.cpp)
+target_link_libraries(lance_remote_sim PRIVATE lance_planted lance_sim_disk)
+
 # lance_sim_test(<words of the name> <cost> <program> <argument>...): tests that cost more start first.
 # The forms under a sanitizer are unit tests; the longer ones need an optimised build.
 add_custom_target(simulators)
@@ -94,6 +100,7 @@ elseif(LANCE_SANITIZE) # a hundred times slower
   lance_sim_test("a few failovers" 100 lance_failover_sim --seeds 20)
   lance_sim_test("a few gaps" 100 lance_gap_sim --seeds 50)
   lance_sim_test("a few mirrors" 100 lance_mirror_sim --seeds 10)
+  lance_sim_test("a few buckets" 100 lance_remote_sim --seeds 12)
   return()
 endif()
 lance_sim_test("a few seeds" 50 lance_sim --seeds 60)
@@ -109,6 +116,7 @@ lance_sim_test("compaction, and its planted bugs are found" 50 lance_compaction_
 lance_sim_test("failovers, and their planted bugs are found" 50 lance_failover_sim)
 lance_sim_test("gaps, and their planted bugs are found" 50 lance_gap_sim)
 lance_sim_test("mirrors, and their planted bugs are found" 50 lance_mirror_sim)
+lance_sim_test("tiered storage, and its planted bugs are found" 50 lance_remote_sim)
 lance_sim_test("planted bugs of replication are found" 100 lance_cluster_sim --plants)
 
 # That the switch switches: a build with plants has the bug it was told, a normal one has none.
