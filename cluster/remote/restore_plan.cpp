@@ -4,6 +4,7 @@
 #include <span>
 #include <tuple>
 
+#include "cluster/remote/bucket_ownership.hpp"
 #include "runtime/plant.hpp"
 #include "wire/compaction_settings.hpp"
 
@@ -16,6 +17,13 @@ using segment_run = std::span<const stored_segment>;
 
 log_place furthest_of(const log_place& a, const log_place& b) noexcept {
   return {std::max(a.number, b.number), std::max(a.offset, b.offset), std::max(a.record, b.record)};
+}
+
+// A restored cluster uploads only after an adoption. So the histories between the last restore's
+// and that of an adoption are those of the previous cluster, which has had a loss since.
+bool is_of_previous_cluster(const log_restored& last, std::uint64_t history, batch_number end) {
+  return last.excludes(history, end) || (last.history != 0 && history > last.history &&
+                                         history - last.history < adoption_history_step);
 }
 
 // Returns the segments that follow each other without a gap from this place on.
@@ -109,11 +117,11 @@ log_plan plan_restored_log(const wanted_log& wanted, std::vector<stored_segment>
 
   const auto start = wanted.least.number;
   std::erase_if(segments, [&](const stored_segment& each) {
-    return wanted.last_restore.excludes(each.history, each.end().number) &&
+    return is_of_previous_cluster(wanted.last_restore, each.history, each.end().number) &&
            !runtime::planted(runtime::plant::remote_restore_by_term);
   });
   std::erase_if(lists, [&](const stored_list& each) {
-    return wanted.last_restore.excludes(each.key.history, each.list.border.number);
+    return is_of_previous_cluster(wanted.last_restore, each.key.history, each.list.border.number);
   });
   // The objects below the start still tell which history is the newest, and where it has ended.
   auto chain = choose_chain(segments);

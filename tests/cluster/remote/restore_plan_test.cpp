@@ -63,6 +63,11 @@ TEST_CASE("restore plan: the highest history wins over a longer one with a highe
   // The previous cluster has uploaded more after the last restore, and this one nothing.
   wanted.last_restore = {log_id{1}, place_of_segment(2).number, 2};
   CHECK(checksums_of(plan_restored_log(wanted, found, {})) == checksums{0, 1});
+  // It has also lost a majority since. Only an adoption begins a history of the restored cluster.
+  found.push_back(planned_segment(1, 3, 1));
+  CHECK(checksums_of(plan_restored_log(wanted, found, {})) == checksums{0, 1});
+  found.push_back(planned_segment(2, 1002, 2));
+  CHECK(checksums_of(plan_restored_log(wanted, found, {})) == checksums{0, 1, 202});
 }
 
 TEST_CASE("restore plan: a repaired segment is no fork, and its intact twin is preferred") {

@@ -157,6 +157,9 @@ replica* hosted_replica::readable() const {
 bool hosted_replica::is_at_rest(const ledger& book) const {
   if (readable() == nullptr || passes_.running())
     return false;
+  // The leader of an empty log appends nothing, so a follower may keep an uncommitted batch.
+  if (book.end_number() == batch_number{1})
+    return true;
   const auto& log = *replica_->log();
   return log.durable_records().value == book.end_record() &&
          replica_->core().log().committed_end == replica_->core().log().terms.end() &&

@@ -94,6 +94,7 @@ void site::replace_topic() {
   first_nodes_ = placement()->replicas;
   std::ranges::sort(first_nodes_);
   deleted_logs.insert(log_);
+  books.at(log_).retain_from(books.at(log_).end_number());
   append({encode(tables.topics.plan_delete(topic_id{log_.value}).value())});
   create_topic();
 }
@@ -193,6 +194,7 @@ void site::lose_majority(machine& survivor) {
   for (const auto node : row.lost)
     retire(machines_[node.value - 1]);
   append({encode(cluster::log_placed{row})});
+  keep_up(); // A node that has just left the log must not commit for it any more.
   read_again();
 }
 
@@ -206,6 +208,7 @@ void site::lose_only_replica() {
   row.replicas = row.created = {heir.id};
   awaits_log_ = true;
   append({encode(cluster::log_placed{row})});
+  keep_up();
   first_record_at_loss_ = tables.table.first_record(log_);
   keys_at_loss_ = readable_keys();
   start(heir);
