@@ -9,6 +9,7 @@
 
 #include "actors/remote/s3_signer.hpp"
 #include "cluster/remote/object_store.hpp"
+#include "runtime/types.hpp"
 
 namespace lance::actors {
 

@@ -56,8 +56,7 @@ cluster::store_fault fault_of_status(const cluster::store_request& request, int 
 std::string remedy_of_refusal(int status, const s3_error& said,
                               const config::remote_section& remote) {
   const bool other_region = !said.region.empty() && said.region != remote.region;
-  const auto set_region =
-      "set remote.region = \"" + cluster::shown_store_text(said.region, 64) + '"';
+  auto set_region = "set remote.region = \"" + cluster::shown_store_text(said.region, 64) + '"';
   if (status < 400)
     return "the node follows no redirect: " + (other_region ? set_region + ", and " : "") +
            "set remote.endpoint to the server of the bucket" +

@@ -44,10 +44,12 @@ segment_run last_run_of(segment_run chain) {
 
 // Removes the files that the start has passed. Returns false if the list then has no meaning.
 bool cut_stored_list(storage::compacted_list& list, batch_number start) {
-  const auto kept = std::ranges::partition_point(
-      list.files, [start](const auto& each) { return each.covers.end_number() <= start; });
-  if (kept != list.files.begin())
-    list.drop_before(end_place(std::prev(kept)->covers));
+  auto place = list.start;
+  for (const auto& each : list.files)
+    if (each.covers.end_number() <= start)
+      place = end_place(each.covers);
+  if (place != list.start)
+    list.drop_before(place);
   return list.border.number > start;
 }
 

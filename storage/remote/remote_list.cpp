@@ -197,7 +197,7 @@ result<std::optional<listed_row>> remote_list::search(std::uint64_t from, std::u
   if (last && holds(match->last.row.times))
     return match->last;
   auto inner = search(match->begin, match->last.ordinal, holds, last);
-  return inner && !*inner ? match->last : std::move(inner);
+  return inner && !*inner ? match->last : inner;
 }
 
 result<list_summary> remote_list::summary() {

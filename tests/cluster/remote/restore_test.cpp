@@ -51,7 +51,7 @@ struct restore_scene {
     bucket.objects[text_of(key)] = as_text(encode(state_object{key, 1, std::move(entries)}));
     return text_of(key);
   }
-  std::string store_tables(encoded_entries more = {}) {
+  std::string store_tables(const encoded_entries& more = {}) {
     auto entries = tables.topics.snapshot();
     for (const auto& part : {tables.places.snapshot(), tables.table.snapshot(), more})
       entries.insert(entries.end(), part.begin(), part.end());
@@ -186,9 +186,9 @@ TEST_CASE("restore: tables, offsets and logs return, and the bucket is only read
 
 TEST_CASE("restore: a sweep that overtakes it leaves no gap, and a corrupted object does") {
   restore_scene here;
-  std::vector<std::string> keys;
-  for (int segments = 0; segments < 5; ++segments)
-    keys.push_back(here.upload({"a=1"}));
+  std::vector<std::string> keys(5);
+  for (auto& key : keys)
+    key = here.upload({"a=1"});
   here.store_tables();
   here.bucket.objects[keys[3]].back() ^= 1;
   here.bucket.fails = [&](const store_request& request) {

@@ -106,7 +106,8 @@ TEST_CASE("remote list: finds places and times among 200,000 rows, also behind d
     std::vector<remote_row> rows;
     for (auto at = from; at < from + 50'000; ++at)
       rows.push_back(made_up_row(at, time_of(at)));
-    REQUIRE(here.run(std::move(rows)));
+    const auto appended = here.run(std::move(rows));
+    REQUIRE(appended);
   }
   const auto find = [&](std::uint64_t seconds, bool last = false) {
     auto list = here.open();
