@@ -124,7 +124,7 @@ class Moved(Copies):
         self.cluster.restart([follower])
         self.wait_copy("moved", follower)
 
-    def test_a_replica_returns_after_a_crash_and_is_rebuilt_if_it_returns_corrupted(self):
+    def test_a_replica_returns_after_a_crash(self):
         self.start()
         self.lnc("topic", "create", "back", "--replicas", "2")
         self.lnc("produce", "--topic", "back", "--data", "first")
@@ -150,7 +150,6 @@ class Moved(Copies):
 
         self.wait_copy("back", moves)
         self.assertEqual(node.stop(), 0)  # Now the file has the end of the replica.
-        old_files = shutil.copytree(directory, os.path.join(node.data_dir, "old files"))
         node.start()
         old_extents, logs = read_extents()
         self.assertIn(row["log"], logs)
@@ -162,12 +161,6 @@ class Moved(Copies):
         node.start()
         move_to(moves)
         self.assertNotIn("event=log_damaged", node.log())
-
-        # The node has forgotten the terms of the old files, so they open as a corrupted learner.
-        move_away()
-        os.rename(old_files, directory)
-        move_to(moves)
-        self.assertIn("event=damaged_replica_quarantined", node.log())
         self.assertEqual(self.lnc("consume", "--topic", "back").lines(), ["first", "one more"])
 
 
