@@ -75,7 +75,7 @@ enum class lookup_kind : std::uint8_t {
   uploaded_end = 10,
   /// `value` is a byte offset: its batch, or in the remote part an earlier one of the same segment.
   near_offset = 11,
-  /// The same for a record number.
+  /// The lookup is that of `near_offset`, by a record number.
   near_record = 12,
 };
 

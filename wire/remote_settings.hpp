@@ -33,7 +33,7 @@ inline constexpr std::string_view remote_feature = "remote";
 /// No age and no size reaches this lag.
 inline constexpr std::uint64_t endless_remote_lag = std::numeric_limits<std::uint64_t>::max();
 
-/// These values of a node's section `[remote]` concern its topics.
+/// The struct has the values of a node's section `[remote]` that concern its topics.
 struct remote_node {
   bool has_bucket = false;
   bool copy_all = false;

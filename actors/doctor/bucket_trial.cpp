@@ -64,7 +64,8 @@ class bucket_trial {
 
   void try_with(remote_thread& thread) {
     thread_ = &thread;
-    const auto bucket = thread.client(cluster::request_class::load); // It has the least patience.
+    // Loads have the shortest deadline of all requests.
+    const auto bucket = thread.client(cluster::request_class::load);
     const auto began_ns = thread.loop().clock().steady_ns();
     if (!passes(reach_, ask(bucket.list({.folders = true, .entries_max = 1}))))
       return;

@@ -33,7 +33,7 @@ struct remote_node_report {
 
 /// The node that describes a topic knows only its own replicas, and only a leader knows what it has
 /// uploaded. The function replaces `remote` and `bytes` of each partition by those of its leader.
-/// It returns a sentence for each node that has not answered.
+/// The result has a sentence for each node that has not answered.
 std::vector<std::string> add_remote_parts(admin& servers, wire::topic_description& topic);
 
 /// Returns whether the topic is tiered, or the description shows that it has objects in the bucket.

@@ -10,7 +10,7 @@
 namespace lance::client {
 
 /// Returns a finding for each partition that has records whose objects are missing or corrupted.
-/// These findings degrade the cluster.
+/// Each such finding degrades the cluster.
 [[nodiscard]] std::vector<wire::finding> unreadable_objects(const cluster_symptoms& symptoms);
 
 /// Returns the problems of those findings, and the warnings and advice. The waiting uploads and the

@@ -129,7 +129,7 @@ class bucket_table {
   [[nodiscard]] bool has_bucket() const noexcept { return !is_nil(ownership_.store); }
   [[nodiscard]] const ownership_kept& ownership() const noexcept { return ownership_; }
   [[nodiscard]] const std::set<folders_kept>& kept_folders() const noexcept { return folders_; }
-  /// These two functions return 0 for a log without such a row.
+  /// The next two functions return 0 for a log without such a row.
   [[nodiscard]] batch_number kept_below(log_id log) const noexcept;
   [[nodiscard]] record_number first_record(log_id log) const noexcept;
   [[nodiscard]] bool was_lost(log_id log) const noexcept { return lost_.contains(log); }

@@ -14,7 +14,7 @@
 
 namespace lance::cluster {
 
-/// Of two lists, the later one has the greater key. A list names only files of its own history and
+/// A later list has a greater key. A list names only files of its own history and
 /// term, so one leader never relies on a file that the sweep takes for another one's leftover.
 struct compacted_key {
   log_id log{};

@@ -113,7 +113,7 @@ void course_group::spawn(task<> course) {
 task<> course_group::watch(task<> course, std::list<task<>>::iterator place) {
   co_await loop_.sleep(0);
   co_await course;
-  course = task<>{}; // What the course holds in its parameters is released now.
+  course = task<>{}; // The assignment releases the course's parameters.
   ended_ = std::move(*place);
   running_.erase(place);
   changed_.notify();

@@ -113,7 +113,7 @@ task<store_result<log_outcome>> lost_logs::restore(const lost_log& lost) {
   const auto finish = [&](const stop_flag& /*stop*/) {
     const auto done = outcome ? publish_lost_log(files, lost, staging) : result<>{};
     if (files.exists(staging))
-      (void)storage::remove_tree(files, staging); // Else the next start deletes it.
+      (void)storage::remove_tree(files, staging); // The next start deletes what remains.
     return done;
   };
   const auto published = co_await tools_.loop.offload(work_class::load, finish);

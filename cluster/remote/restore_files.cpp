@@ -59,9 +59,11 @@ class restored_directory {
   const restore_target& target_;
   log_id log_;
   record_number first_kept_; // A loaded segment may have a later deletion than the tables.
-  storage::log_start start_; // These two describe the segments of a log that goes to the disk.
+  // The start and the state describe the segments of a log that goes to the disk.
+  storage::log_start start_;
   replica_state state_;
-  std::optional<storage::batch_checker> checker_; // These two belong to the unfinished segment.
+  // The checker and the file belong to the unfinished segment.
+  std::optional<storage::batch_checker> checker_;
   std::unique_ptr<storage::file> segment_;
   std::uint32_t last_crc_ = 0;
 };
@@ -183,7 +185,7 @@ result<> restored_directory::finish() {
 }
 
 // The batch begins the next term and a segment of its own, so the last loaded segment stays closed.
-// It also repeats a DeleteRecords whose own batch may not have reached the bucket.
+// The batch also repeats a DeleteRecords, whose own batch may not have reached the bucket.
 result<> restored_directory::append_control_batch() {
   control_batch content;
   if (first_kept_ > plan_.begin.record)

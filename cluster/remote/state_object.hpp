@@ -18,7 +18,7 @@ inline constexpr log_id meta_state_log{0xffff'ffff};
 /// The bounds of all tables together stay below this size.
 inline constexpr std::uint64_t state_bytes_max = 2 * GiB;
 
-/// Of two states of one log, the later one has the greater key. Terms say nothing beyond that,
+/// A later state of a log has a greater key. Terms say nothing beyond that,
 /// because the committed entries of one history are one sequence.
 struct state_key {
   uuid cluster{};

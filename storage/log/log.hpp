@@ -370,8 +370,8 @@ class log {
   front_part* front_ = nullptr; // The core owns the part.
 };
 
-/// Of which other programs have deleted the files, as far as recovery noticed, or which lie in a
-/// gap of the remote part.
+/// Returns how many records lie in a gap of the remote part, or in files that other programs have
+/// deleted, as far as recovery noticed.
 [[nodiscard]] std::uint64_t missing_records(const log& of) noexcept;
 
 } // namespace lance::storage

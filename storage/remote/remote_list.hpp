@@ -92,7 +92,7 @@ class remote_list {
   [[nodiscard]] result<list_summary> summary();
 
   /// Appends the rows of objects, and makes the gap rows between them and up to `border` itself.
-  /// They count after commit(). A further error is invalid_request, for rows that overlap.
+  /// The rows count after commit(). A further error is invalid_request, for rows that overlap.
   [[nodiscard]] result<> append(std::span<const remote_row> added, const log_place& border);
   /// Drops the rows that end at or below `start`, and a gap that would then be the first row.
   [[nodiscard]] result<> drop_before(batch_number start);
