@@ -59,10 +59,12 @@ struct loaded_part {
 
   [[nodiscard]] auto rank() const {
     auto history = list != nullptr ? list->key.history : 0;
-    for (const auto& each : segments)
+    auto end = list != nullptr ? list->list.border.number : batch_number{};
+    for (const auto& each : segments) {
       history = std::max(history, each.history);
-    return std::tuple{history,
-                      segments.empty() ? list->list.border.number : segments.back().end().number};
+      end = each.end().number;
+    }
+    return std::tuple{history, end};
   }
 };
 
