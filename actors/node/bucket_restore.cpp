@@ -25,7 +25,7 @@ class bucket_restore {
  public:
   bucket_restore(const config::config& values, remote_thread& thread, std::ostream& errors)
       : self_{static_cast<std::uint16_t>(values.node.id)}, path_(values.node.data_dir),
-        thread_(thread), errors_(errors) {}
+        copies_all_(values.remote.copy_all), thread_(thread), errors_(errors) {}
 
   // Each function returns false after a failure, and problem() is a sentence then.
   [[nodiscard]] bool is_empty();
@@ -48,6 +48,7 @@ class bucket_restore {
 
   const node_id self_;
   const std::string path_;
+  const bool copies_all_;
   remote_thread& thread_;
   std::ostream& errors_;
   const std::unique_ptr<storage::disk> files_ = storage::make_posix_disk({});
@@ -87,8 +88,8 @@ bool bucket_restore::is_empty() {
 bool bucket_restore::run_course(bool writes) {
   constexpr std::uint64_t progress_interval_ns = 10 * s_in_ns;
   std::random_device source;
-  cluster::restore_request request{.self = self_,
-                                   .seed = std::uint64_t{source()} << 32U | source()};
+  cluster::restore_request request{
+      .self = self_, .seed = std::uint64_t{source()} << 32U | source(), .copies_all = copies_all_};
   if (writes) {
     request.data_dir = path_;
     request.prepare = [this]() -> cluster::store_result<> {

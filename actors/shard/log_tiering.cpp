@@ -43,9 +43,10 @@ std::string_view unreadable_text(cluster::piece_state state) noexcept {
 record_number first_record_to_keep(const shard_log& log) noexcept {
   const auto& files = *log.files;
   const auto deleted = log.replica.visible().first;
-  const bool is_emptied = files.first_number() <= log.retention.decided_start &&
-                          files.retained_count() <= (files.has_active() ? 1U : 0U);
-  return is_emptied ? std::max(deleted, files.first_record()) : deleted;
+  const bool may_lack_objects =
+      files.first_number() <= log.retention.decided_start &&
+      (files.remote() == nullptr || files.retained_count() <= (files.has_active() ? 1U : 0U));
+  return may_lack_objects ? std::max(deleted, files.first_record()) : deleted;
 }
 
 } // namespace

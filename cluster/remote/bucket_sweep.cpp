@@ -7,6 +7,7 @@
 #include "cluster/remote/state_uploads.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/remote/remote_row.hpp"
+#include "storage/remote/trailer.hpp"
 
 namespace lance::cluster {
 
@@ -57,8 +58,10 @@ task<store_result<std::vector<listed_object>>> range_listing::next() {
       !is_whole && !objects.empty() && objects.back().key > text_before_batch(log_, range_.end);
   const auto compacted = storage::folder_of_log(log_) + "compacted/";
   std::erase_if(objects, [&](const listed_object& each) {
-    if (const auto key = storage::parse_segment_key(each.key))
+    if (const auto key = storage::parse_segment_key(each.key)) {
+      has_later_segment_ = has_later_segment_ || key->end > range_.end;
       return key->first < range_.first || key->end > range_.end;
+    }
     return !is_whole || !each.key.starts_with(compacted);
   });
   co_return std::move(objects);
@@ -110,7 +113,9 @@ void bucket_sweep::follow(log_id log, bool is_due) {
   const auto range = range_to_sweep(*view_, log);
   if (range != known.range)
     known = {range, 0, full_due_ns_ != 0};
-  if (is_due)
+  const auto* living = view_->find(log);
+  if (is_due || (living != nullptr && known.awaited != record_number{} &&
+                 known.awaited <= living->first_record))
     known.due_ns = 0;
   if (range.is_empty())
     known.due_ns = forever_ns;
@@ -162,14 +167,41 @@ task<> bucket_sweep::sweep_logs(std::vector<log_id> logs) {
   co_await running.join();
 }
 
+// The result is 0 for an object that a restore cannot use.
+task<store_result<record_number>> bucket_sweep::read_end_record(listed_object object) {
+  const auto key = storage::parse_segment_key(object.key);
+  const auto range = key ? storage::trailer_range(*key, object.size) : std::nullopt;
+  if (!key || !range)
+    co_return record_number{};
+  const auto answer = co_await bucket_.get_range(object.key, range->position, range->bytes);
+  if (!answer)
+    co_return tl::unexpected{answer.error()};
+  const auto trailer = storage::decode_trailer(answer->bytes, *key);
+  co_return trailer ? trailer->row.facts.end_record : record_number{};
+}
+
+// The last object of an emptied log tells a restore which offsets were given out. So it stays until
+// the stored state has the log's first record, which its leader reports behind the start. The late
+// sweep deletes it in any case, because the log may never reach the end of a dead history.
 task<> bucket_sweep::sweep_log(log_id log) {
   auto& known = folders_.at(log);
+  const auto* living = view_->find(log);
+  const bool guards_end = living != nullptr && living->is_copied && known.due_ns == 0;
+  known.awaited = {};
   bool has_failed = false;
   for (range_listing pages{bucket_, log, known.range}; pages.has_more();) {
-    const auto objects = co_await pages.next();
-    if (!objects) {
+    auto objects = co_await pages.next();
+    store_result<record_number> end = record_number{};
+    if (objects && guards_end && pages.empties_folder() && !objects->empty())
+      end = co_await read_end_record(objects->back());
+    if (!objects || !end) {
       ++failures_;
       co_return;
+    }
+    if (guards_end && *end > living->first_record) {
+      known.awaited = *end;
+      known.expects_late_puts = true;
+      objects->pop_back();
     }
     for (const auto& each : *objects) {
       if (failures_ >= sweep_failures_max || !may_delete())
@@ -180,7 +212,7 @@ task<> bucket_sweep::sweep_log(log_id log) {
       has_failed = has_failed || !answer;
     }
   }
-  if (const auto* living = view_->find(log); living != nullptr && living->may_have_lists) {
+  if (living != nullptr && living->may_have_lists) {
     const auto now_ms = loop_.clock().wall_ns() / ms_in_ns;
     const bool is_swept = co_await sweep_compacted(bucket_, watch_, log, known.range.end, now_ms);
     failures_ += is_swept ? 0U : 1U;

@@ -38,12 +38,15 @@ class range_listing {
 
   [[nodiscard]] bool has_more() const noexcept { return !passed_ && pages_.has_more(); }
   task<store_result<std::vector<listed_object>>> next();
+  /// Returns whether the listing has ended, and has shown no segment that ends behind the range.
+  [[nodiscard]] bool empties_folder() const noexcept { return !has_more() && !has_later_segment_; }
 
  private:
   bucket_listing pages_;
   log_id log_;
   swept_range range_;
   bool passed_ = false;
+  bool has_later_segment_ = false;
 };
 
 /// One object serves one term of the leader of `__meta`, under one id of the store.
@@ -64,6 +67,7 @@ class bucket_sweep {
     swept_range range{};
     std::uint64_t due_ns = 0;
     bool expects_late_puts = false; ///< The range has grown since the last sweep of the folder.
+    record_number awaited{};        ///< The last object stays until the view has this first record.
   };
 
   [[nodiscard]] bool may_delete() const;
@@ -73,6 +77,7 @@ class bucket_sweep {
   task<> list_folders();
   task<> sweep_logs(std::vector<log_id> logs);
   task<> sweep_log(log_id log);
+  task<store_result<record_number>> read_end_record(listed_object object);
 
   course_loop& loop_;
   bucket_client bucket_;

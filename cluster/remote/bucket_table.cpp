@@ -8,6 +8,9 @@ namespace lance::cluster {
 
 namespace {
 
+/// The table forgets the oldest restore of a log beyond this number.
+constexpr std::size_t restores_of_log_max = 16;
+
 bool is_sound_bucket_entry(const ownership_kept& entry) {
   const auto& ids = entry.held_at;
   return !is_nil(entry.store) && ids.topic <= first_partition_log &&
@@ -113,7 +116,11 @@ result<> bucket_table::apply(const bucket_entry& entry, const metadata& topics,
   } else if (const auto* restored = std::get_if<log_restored>(&entry)) {
     if (!is_known(restored->log))
       return fail(errc::topic_not_found);
-    restores_[restored->log] = *restored;
+    auto& rows = restores_[restored->log];
+    std::erase_if(rows, [&](const auto& each) { return each.history >= restored->history; });
+    if (rows.size() == restores_of_log_max)
+      rows.erase(rows.begin());
+    rows.push_back(*restored);
   } else {
     folders_.clear();
     kept_below_.clear();
@@ -155,8 +162,9 @@ encoded_entries bucket_table::snapshot() const {
     entries.push_back(entry_bytes(first_record_kept{log, record}));
   for (const auto log : lost_)
     entries.push_back(entry_bytes(remote_log_lost{log}));
-  for (const auto& [log, restored] : restores_)
-    entries.push_back(entry_bytes(restored));
+  for (const auto& [log, rows] : restores_)
+    for (const auto& restored : rows)
+      entries.push_back(entry_bytes(restored));
   return entries;
 }
 
@@ -170,9 +178,9 @@ record_number bucket_table::first_record(log_id log) const noexcept {
   return found == first_records_.end() ? record_number{} : found->second;
 }
 
-log_restored bucket_table::last_restore(log_id log) const noexcept {
+std::vector<log_restored> bucket_table::restores(log_id log) const {
   const auto found = restores_.find(log);
-  return found == restores_.end() ? log_restored{} : found->second;
+  return found == restores_.end() ? std::vector<log_restored>{} : found->second;
 }
 
 ownership_kept with_hold(ownership_kept current, bucket_hold why, next_ids next) {

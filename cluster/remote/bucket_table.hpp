@@ -133,8 +133,8 @@ class bucket_table {
   [[nodiscard]] batch_number kept_below(log_id log) const noexcept;
   [[nodiscard]] record_number first_record(log_id log) const noexcept;
   [[nodiscard]] bool was_lost(log_id log) const noexcept { return lost_.contains(log); }
-  /// Returns a row that excludes nothing for a log that was never restored.
-  [[nodiscard]] log_restored last_restore(log_id log) const noexcept;
+  /// Returns the last restores of the log, the oldest first.
+  [[nodiscard]] std::vector<log_restored> restores(log_id log) const;
 
   friend bool operator==(const bucket_table&, const bucket_table&) = default;
 
@@ -144,7 +144,7 @@ class bucket_table {
   std::map<log_id, batch_number> kept_below_;
   std::map<log_id, record_number> first_records_;
   std::set<log_id> lost_;
-  std::map<log_id, log_restored> restores_;
+  std::map<log_id, std::vector<log_restored>> restores_;
 };
 
 /// Returns `current` with a hold. An earlier hold stays as it is. The cluster must have a bucket.

@@ -26,7 +26,8 @@ bucket_view view_of(const metadata& topics, const topology& places, const bucket
     if (runtime::planted(runtime::plant::remote_sweep_uncommitted) && reports != nullptr)
       if (const auto* report = reports->last(log))
         start = std::max(start, report->facts.drop_before);
-    view.logs.push_back({log, start, table.kept_below(log), is_copied, may_have_lists});
+    view.logs.push_back(
+        {log, start, table.kept_below(log), is_copied, may_have_lists, table.first_record(log)});
   };
   // The log of partition 0 exists with its topic, also before it is placed.
   const auto add_topic = [&](const topic& row) {

@@ -17,7 +17,8 @@ struct swept_log {
   batch_number kept_below{};
   /// The log may get a folder at any time. That of another log shows in the daily listing.
   bool is_copied = false;
-  bool may_have_lists = false; ///< The topic is compacted, or was.
+  bool may_have_lists = false;  ///< The topic is compacted, or was.
+  record_number first_record{}; ///< See first_record_kept.
 };
 
 struct bucket_view {

@@ -40,6 +40,7 @@ class cluster_restore {
   /// Gives `take` the states of the log from the newest on. Returns false if it has accepted none.
   task<store_result<bool>> read_state(log_id log, state_taker take);
   task<store_result<>> restore_partitions();
+  task<store_result<>> restore_emptied_partitions();
   task<> restore_partition(partition_in_restore* partition);
   restored_cluster finish();
 
@@ -65,6 +66,8 @@ task<store_result<restored_cluster>> cluster_restore::run() {
     done = request_.prepare();
   if (done)
     done = co_await restore_partitions();
+  if (done)
+    done = co_await restore_emptied_partitions();
   if (!done)
     co_return tl::unexpected{done.error()};
   co_return finish();
@@ -172,7 +175,9 @@ task<store_result<>> cluster_restore::restore_partitions() {
     co_return tl::unexpected{folders.error()};
   folders_ = std::move(*folders);
   report_.unknown_folders = folders_.size();
-  partitions_ = meta_->partitions();
+  partitions_ = meta_->partitions(request_.copies_all);
+  for (const auto& [at, each] : partitions_)
+    report_.unknown_folders -= std::ranges::binary_search(folders_, each.wanted.log) ? 1 : 0;
   for (const auto& each : groups_)
     if (each)
       each->note_positions(partitions_);
@@ -190,12 +195,40 @@ task<store_result<>> cluster_restore::restore_partitions() {
   co_return store_result<>{};
 }
 
+// A living cluster may have emptied a folder since the restore read its state. Only its newest
+// state then tells which offsets the log has given out.
+task<store_result<>> cluster_restore::restore_emptied_partitions() {
+  partitions_in_restore newest;
+  const state_taker take = [&](const state_object& state) {
+    return restored_meta::of(state.entries, request_.self).map([&](const restored_meta& tables) {
+      newest = tables.partitions(request_.copies_all);
+    });
+  };
+  auto warnings = report_.warnings;
+  const auto found = co_await read_state(meta_state_log, take);
+  if (!found)
+    co_return tl::unexpected{found.error()};
+  report_.warnings = std::move(warnings);
+  for (auto& each : partitions_) {
+    auto& partition = each.second;
+    const auto now = newest.find(each.first);
+    if (now == newest.end() || partition.restored.found.has_objects() ||
+        now->second.wanted.least.record <= partition.restored.found.end.record)
+      continue;
+    partition.wanted.least = now->second.wanted.least;
+    partition.wanted.first_kept = now->second.wanted.first_kept;
+    co_await restore_partition(&partition);
+    if (failure_)
+      co_return tl::unexpected{*failure_};
+  }
+  co_return store_result<>{};
+}
+
 task<> cluster_restore::restore_partition(partition_in_restore* partition) {
   auto& restored = partition->restored;
   log_request request{.wanted = partition->wanted,
                       .has_folder = std::ranges::binary_search(folders_, partition->wanted.log),
                       .piece_bytes = request_.piece_bytes};
-  report_.unknown_folders -= request.has_folder ? 1 : 0;
   if (request_.data_dir)
     request.target = restore_target{
         storage::layout::log_directory(*request_.data_dir, restored.topic, restored.partition)};
@@ -206,13 +239,23 @@ task<> cluster_restore::restore_partition(partition_in_restore* partition) {
   }
   history_ = std::max(history_, outcome->history);
   restored.found = std::move(*outcome);
-  if (request_.progress)
+  if (request_.progress && finished_ < partitions_.size())
     request_.progress(++finished_, partitions_.size());
 }
 
 restored_cluster cluster_restore::finish() {
   restored_cluster made;
   meta_->count(report_);
+  const auto outdated = std::ranges::count_if(partitions_, [](const auto& each) {
+    return each.second.wanted.is_outdated && each.second.restored.found.older_objects_below;
+  });
+  if (outdated > 0)
+    report_.warnings.push_back(
+        "Partitions of topics that are not tiered begin empty, although the bucket has objects "
+        "of " +
+        std::to_string(outdated) +
+        " of them: these may have records that were deleted later. If the lost cluster had "
+        "remote.copy_all, set it here too, and repeat the restore on an empty directory");
   for (auto& each : groups_) {
     if (each)
       each->count(report_);

@@ -20,6 +20,7 @@ struct restore_request {
   std::optional<std::string> data_dir{};
   std::uint64_t seed = 0; ///< The number is random.
   std::uint32_t piece_bytes = storage::usual_piece_bytes;
+  bool copies_all = false; ///< The lost cluster had `copy_all`, so it copied untiered topics too.
   /// The course calls the function when it has found the states, and before it writes. The data
   /// directory must exist then, without logs.
   std::function<store_result<>()> prepare{};

@@ -19,11 +19,13 @@ log_place furthest_of(const log_place& a, const log_place& b) noexcept {
   return {std::max(a.number, b.number), std::max(a.offset, b.offset), std::max(a.record, b.record)};
 }
 
-// A restored cluster uploads only after an adoption. So the histories between the last restore's
+// A restored cluster uploads only after an adoption. So the histories between that of a restore
 // and that of an adoption are those of the previous cluster, which has had a loss since.
-bool is_of_previous_cluster(const log_restored& last, std::uint64_t history, batch_number end) {
-  return last.excludes(history, end) || (last.history != 0 && history > last.history &&
-                                         history - last.history < adoption_history_step);
+bool is_of_previous_cluster(const wanted_log& wanted, std::uint64_t history, batch_number end) {
+  return std::ranges::any_of(wanted.restores, [&](const log_restored& each) {
+    return each.excludes(history, end) ||
+           (history > each.history && history - each.history < adoption_history_step);
+  });
 }
 
 // Returns the segments that follow each other without a gap from this place on.
@@ -81,12 +83,13 @@ loaded_part choose_loaded_part(segment_run chain, const std::vector<stored_list>
                           : *std::ranges::max_element(complete, {}, &loaded_part::rank);
 }
 
-void note_plan_gaps(log_plan& plan, const wanted_log& wanted, record_number stored_end) {
+void note_plan_gaps(log_plan& plan, const wanted_log& wanted, record_number stored_end,
+                    bool has_front) {
   const auto note = [&](std::optional<record_number> first, record_number end) {
     if (end > std::max(first.value_or(record_number{}), wanted.least.record))
       plan.gaps.push_back({first, end});
   };
-  if (plan.begin.number > wanted.least.number)
+  if (!has_front && plan.begin.number > wanted.least.number)
     note(std::nullopt, plan.begin.record);
   for (std::size_t at = 1; at < plan.rows.size(); ++at)
     note(plan.rows[at - 1].facts.end_record, plan.rows[at].facts.first_record);
@@ -105,7 +108,7 @@ wanted_log wanted_log_of(const topic& row, std::uint32_t partition, log_id log, 
           .least = {start, begin.offset, std::max(begin.record, first_kept)},
           .first_kept = first_kept,
           .needs_disk = wire::compaction_settings_of(row.policy.settings).has_value(),
-          .last_restore = bucket.last_restore(log)};
+          .restores = bucket.restores(log)};
 }
 
 log_plan plan_restored_log(const wanted_log& wanted, std::vector<stored_segment> segments,
@@ -121,11 +124,11 @@ log_plan plan_restored_log(const wanted_log& wanted, std::vector<stored_segment>
 
   const auto start = wanted.least.number;
   std::erase_if(segments, [&](const stored_segment& each) {
-    return is_of_previous_cluster(wanted.last_restore, each.history, each.end().number) &&
+    return is_of_previous_cluster(wanted, each.history, each.end().number) &&
            !runtime::planted(runtime::plant::remote_restore_by_term);
   });
   std::erase_if(lists, [&](const stored_list& each) {
-    return is_of_previous_cluster(wanted.last_restore, each.key.history, each.list.border.number);
+    return is_of_previous_cluster(wanted, each.key.history, each.list.border.number);
   });
   // The objects below the start still tell which history is the newest, and where it has ended.
   auto chain = choose_chain(segments);
@@ -154,15 +157,22 @@ log_plan plan_restored_log(const wanted_log& wanted, std::vector<stored_segment>
     plan.end = each.end();
   }
 
-  if (plan.is_empty() || plan.end.record < wanted.least.record) {
+  if (plan.is_empty() || wanted.is_outdated || plan.end.record < wanted.least.record) {
     auto end =
         furthest_of(furthest_of(plan.end, stored_end), furthest_of(wanted.least, wanted.reached));
     // Only a log that begins behind its first batch has a file that says where it begins.
     if (end != wanted.least || wanted.first_kept != record_number{})
       end.number = std::max(end.number, batch_number{2});
-    return {.begin = end, .end = end, .next_term = plan.next_term};
+    return {.begin = end,
+            .end = end,
+            .next_term = plan.next_term,
+            .leaves_older_objects = wanted.is_outdated && !plan.is_empty()};
   }
-  note_plan_gaps(plan, wanted, stored_end.record);
+  // A log that led alone has not told `__meta` what it deleted before it was copied. A list shows
+  // where the log began, and so does a segment without a link to a previous one.
+  const bool has_front =
+      part.list != nullptr || (!plan.loads && !part.segments.front().previous_crc);
+  note_plan_gaps(plan, wanted, stored_end.record, has_front);
   plan.leaves_older_objects = std::ranges::any_of(segments, [&](const stored_segment& each) {
     return each.end().number > start && each.begin().number < plan.begin.number;
   });

@@ -25,7 +25,9 @@ struct wanted_log {
   storage::log_place reached{};
   bool keeps_reached = false; ///< Any log continues at `reached`, behind a gap if necessary.
   bool needs_disk = false;    ///< The log is compacted, or would delete a remote part.
-  log_restored last_restore{};
+  /// The log is no longer copied, so its objects may have what was deleted since. None is used.
+  bool is_outdated = false;
+  std::vector<log_restored> restores{};
 };
 
 [[nodiscard]] wanted_log wanted_log_of(const topic& row, std::uint32_t partition, log_id log,

@@ -151,7 +151,7 @@ topic_partition restored_meta::partition_of(log_id log) const noexcept {
                            : topic_partition{topic_id{log.value}, 0};
 }
 
-partitions_in_restore restored_meta::partitions() const {
+partitions_in_restore restored_meta::partitions(bool copies_all) const {
   partitions_in_restore made;
   const auto add = [&](const topic& row) {
     for (std::uint32_t partition = 0; partition < row.policy.partitions; ++partition) {
@@ -160,8 +160,9 @@ partitions_in_restore restored_meta::partitions() const {
         continue;
       const auto log = placed != nullptr ? placed->log : log_of(row.id);
       const auto start = placed != nullptr ? placed->start : batch_number{1};
-      made[{row.id, partition}] = {wanted_log_of(row, partition, log, start, bucket_),
-                                   {row.name, partition}};
+      auto wanted = wanted_log_of(row, partition, log, start, bucket_);
+      wanted.is_outdated = !copies_all && !wire::is_tiered(row.policy.settings);
+      made[{row.id, partition}] = {std::move(wanted), {row.name, partition}};
     }
   };
   add(topics_.default_topic());
@@ -226,6 +227,8 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
     entries_.push_back(encode(bucket_entry{log_restored{log, found.end.number, history}}));
     if (found.older_objects_below)
       entries_.push_back(encode(bucket_entry{older_objects_kept{log, *found.older_objects_below}}));
+    if (found.older_objects_below && partition.wanted.is_outdated) // Later restores hide them too.
+      entries_.push_back(encode(bucket_entry{first_record_kept{log, found.end.record}}));
   }
   append_entries(entries_,
                  plan_restored_bucket(bucket_, next_ids_of(topics_, places_), folders, history));

@@ -33,7 +33,7 @@ class restored_meta {
 
   [[nodiscard]] std::uint32_t group_logs() const noexcept { return group_logs_; }
   /// The result has the positions of LWP's consumers and of the tees noted.
-  [[nodiscard]] partitions_in_restore partitions() const;
+  [[nodiscard]] partitions_in_restore partitions(bool copies_all) const;
   void count(restore_report& report) const;
   /// `seed` gives the tees new producer ids, and `history` is the highest one in the bucket.
   [[nodiscard]] encoded_entries finish(partitions_in_restore& partitions,

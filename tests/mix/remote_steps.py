@@ -115,9 +115,7 @@ def drill(stage: Stage) -> None:
         for topic in topics:
             site.require_settings(topic.name, topic)
         for log in (log for topic in copied for log in topic.logs):
-            # The living cluster may delete expired objects after the restore has read its state.
-            kept = log.kept_from(time.time())
-            verify_copy(site, log.topic, log, lambda record, kept=kept: record.offset >= kept)
+            verify_copy(site, log.topic, log, lambda _: True)
         verify_positions(stage, site)
         if writes := [each for each in proxy.requests if each.verb in ("PUT", "DELETE", "POST")]:
             raise AssertionError(f"the drill has changed the bucket: {writes}")

@@ -61,13 +61,18 @@ TEST_CASE("restore plan: the highest history wins over a longer one with a highe
   found = {planned_segment(0, 2), planned_segment(1), planned_segment(2)};
   CHECK(checksums_of(plan_restored_log(wanted, found, {})) == checksums{0, 1, 2});
   // The previous cluster has uploaded more after the last restore, and this one nothing.
-  wanted.last_restore = {log_id{1}, place_of_segment(2).number, 2};
+  wanted.restores = {{log_id{1}, place_of_segment(2).number, 2}};
   CHECK(checksums_of(plan_restored_log(wanted, found, {})) == checksums{0, 1});
   // It has also lost a majority since. Only an adoption begins a history of the restored cluster.
   found.push_back(planned_segment(1, 3, 1));
   CHECK(checksums_of(plan_restored_log(wanted, found, {})) == checksums{0, 1});
   found.push_back(planned_segment(2, 1002, 2));
   CHECK(checksums_of(plan_restored_log(wanted, found, {})) == checksums{0, 1, 202});
+
+  // A third restore takes no object of the first cluster in the place of one that was lost.
+  wanted.restores.push_back({log_id{1}, place_of_segment(4).number, 1002});
+  found.pop_back();
+  CHECK(checksums_of(plan_restored_log(wanted, found, {})) == checksums{0, 1});
 }
 
 TEST_CASE("restore plan: a repaired segment is no fork, and its intact twin is preferred") {
@@ -91,6 +96,11 @@ TEST_CASE("restore plan: gaps are named, and nothing deleted returns") {
   CHECK(checksums_of(plan) == checksums{1, 2, 4});
   CHECK(plan.gaps == std::vector{missing_range{{}, record_number{3}}, range_of_records(9, 12)});
   CHECK(plan.end == place_of_segment(5));
+
+  // The log had deleted its first segment before it was tiered.
+  auto of_lone_log = planned_segments({1, 2});
+  of_lone_log.front().previous_crc.reset();
+  CHECK(plan_restored_log({}, of_lone_log, {}).gaps.empty());
 
   wanted.least.number = place_of_segment(2).number;
   wanted.keeps_reached = true;

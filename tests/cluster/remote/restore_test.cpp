@@ -67,7 +67,7 @@ struct restore_scene {
   }
   store_result<restored_cluster> restore(std::optional<std::string> data_dir = "data") {
     return run(restore_cluster(bucket.loop, bucket, restored.files,
-                               {node_id{5}, std::move(data_dir), 1, piece_bytes}));
+                               {node_id{5}, std::move(data_dir), 1, piece_bytes, copies_all}));
   }
   [[nodiscard]] std::ptrdiff_t count_keys(std::string_view part) const {
     return std::ranges::count_if(bucket.objects, [part](const auto& each) {
@@ -87,6 +87,7 @@ struct restore_scene {
     return restored.records();
   }
 
+  bool copies_all = true;
   cluster::testing::kept_bucket bucket;
   cluster::testing::meta_tables tables;
   storage::testing::keyed_segments source;
@@ -181,7 +182,68 @@ TEST_CASE("restore: tables, offsets and logs return, and the bucket is only read
   // The previous cluster uploads once more, which the next restore does not take for its own.
   here.upload({"c=1"});
   here.store_state(meta_state_log, 1001, made.meta);
-  CHECK(here.restore(std::nullopt).value().report.partitions[0].found.end.record.value == 6);
+  const auto second = here.restore(std::nullopt).value();
+  CHECK(second.report.partitions[0].found.end.record.value == 6);
+  cluster::testing::meta_tables twice;
+  for (const auto& entry : second.meta)
+    if (!decode_offset(entry) && !decode_tee_entry(entry))
+      twice.accept(entry);
+  CHECK(twice.table.restores(here.orders).size() == 2);
+}
+
+TEST_CASE("restore: a topic that is no longer copied begins empty behind its leftover objects") {
+  restore_scene here;
+  here.upload({"a=1", "b=1"});
+  here.store_tables();
+  here.copies_all = false;
+  const auto made = here.restore().value();
+  CHECK(made.report.warnings.at(0).find("copy_all") != std::string::npos);
+  here.open();
+  const auto& log = here.bench.log();
+  CHECK((log.first_record().value == 2 && log.durable_records().value == 2));
+
+  // The records stay hidden when the restored cluster copies the topic again.
+  here.store_state(meta_state_log, 1001, made.meta);
+  here.copies_all = true;
+  CHECK(here.restore(std::nullopt).value().report.partitions.at(0).found.begin.record.value == 2);
+}
+
+TEST_CASE("restore: a log that retention has emptied gives out no offset again") {
+  restore_scene here;
+  auto& bucket = here.bucket;
+  here.upload({"a=1", "b=1"});
+  const auto last = here.upload({"c=1"});
+  const auto start = storage::parse_segment_key(last).value().end.value;
+  const auto emptied = encode(bucket_entry{first_record_kept{here.orders, record_number{3}}});
+
+  SECTION("the sweep keeps the last object until a stored state has the first record") {
+    cluster::testing::keeping_node node{bucket, 1, here.tables};
+    bucket.objects[owner_key] = owner_text({node.facts.cluster, here.store_id});
+    node.tables.move_start(here.orders.value, start);
+    bucket.pass(3 * cluster::testing::state_ns);
+    CHECK((bucket.count(here.orders.value) == 1 && bucket.objects.contains(last)));
+    const bool is_reported = GENERATE(true, false);
+    if (is_reported)
+      node.tables.accept(emptied);
+    bucket.pass((is_reported ? 1 : 11) * cluster::testing::state_ns);
+    CHECK(bucket.count(here.orders.value) == 0);
+  }
+  SECTION("a living cluster empties the folder behind the state that the restore has read") {
+    here.store_tables();
+    bucket.fails = [&](const store_request& request) {
+      if (request.query.prefix.starts_with("logs/") && bucket.objects.contains(last)) {
+        here.tables.move_start(here.orders.value, start);
+        here.tables.accept(emptied);
+        here.store_tables();
+        std::erase_if(bucket.objects,
+                      [](const auto& each) { return each.first.starts_with("logs/"); });
+      }
+      return false;
+    };
+    REQUIRE(here.restore());
+    here.open();
+    CHECK(here.bench.log().durable_records().value == 3);
+  }
 }
 
 TEST_CASE("restore: a sweep that overtakes it leaves no gap, and a corrupted object does") {

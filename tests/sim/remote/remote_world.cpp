@@ -175,7 +175,7 @@ site* history::restore(bool is_last) {
       tl::unexpected{cluster::store_failure{}};
   {
     auto course = restore_cluster(restorer_->loop(), *restorer_, target.disk,
-                                  {target.id, data_directory, 1, piece_bytes});
+                                  {target.id, data_directory, 1, piece_bytes, world_.compacts});
     course.begin();
     while (!course.ended() && !world_.broken.any())
       step();
