@@ -74,6 +74,8 @@ class left_node {
   result<topic_left> look_at(const cluster::topic& row);
   result<std::string> decide();
   result<> rewrite_tables(storage::data_dir& home);
+  result<> fit_to_tables(storage::data_dir& home, const cluster::log_placement& placed,
+                         cluster::encoded_entries& entries);
   result<> begin_empty(storage::data_dir& home, const cluster::log_placement& placed);
   result<> remove(std::string_view name);
   template <class T>
@@ -324,6 +326,36 @@ result<> left_node::begin_empty(storage::data_dir& home, const cluster::log_plac
   return done ? done : fails(done, directory + " cannot be written");
 }
 
+// The node may know of deletions that its replica has not reached. New batches below the start
+// would be deleted as if they were old, so a replica that ends there counts as missing.
+result<> left_node::fit_to_tables(storage::data_dir& home, const cluster::log_placement& placed,
+                                  cluster::encoded_entries& entries) {
+  const auto* topic = tables_.topics.find(placed.topic);
+  const auto first_kept = tables_.bucket.first_record(placed.log);
+  if (topic == nullptr ||
+      (placed.start == storage::first_batch_number && first_kept == record_number{}))
+    return {};
+  const auto directory = home.log_directory(topic->name, placed.partition);
+  const auto is_whole = storage::restore_deferred_offline(door_, directory);
+  const auto noted = storage::read_log_start(door_, directory, placed.log);
+  const auto stored = storage::look_at_log(door_, directory, placed.log);
+  if (!is_whole.value_or(false) || !noted || !stored)
+    return {}; // The node reports the damage when it opens the log.
+  const auto start = noted->value_or(storage::log_start{});
+  const auto end = std::max({batch_number{stored->first.value + stored->batches}, start.next_number,
+                             storage::first_batch_number});
+  const auto end_record = std::max(stored->end_record, start.next_record);
+  if (end >= placed.start) {
+    if (end_record < first_kept) // A restore must not hide the new records with these numbers.
+      entries.push_back(encode(cluster::bucket_entry{cluster::first_record_kept{placed.log, {}}}));
+    return {};
+  }
+  reached_[placed.log].add({}, std::max(end_record, first_kept));
+  if (tables_.bucket.has_bucket())
+    entries.push_back(encode(cluster::bucket_entry{cluster::remote_log_lost{placed.log}}));
+  return begin_empty(home, placed);
+}
+
 result<> left_node::rewrite_tables(storage::data_dir& home) {
   std::vector<std::vector<std::byte>> entries;
   const auto& bucket = tables_.bucket;
@@ -332,9 +364,10 @@ result<> left_node::rewrite_tables(storage::data_dir& home) {
         cluster::with_hold(bucket.ownership(), cluster::bucket_hold::new_cluster,
                            cluster::next_ids_of(tables_.topics, tables_.places))}));
   for (const auto& [log, placed] : tables_.places.logs())
-    if (!placed.open_on(identity_.id))
-      if (const auto done = begin_empty(home, placed); !done)
-        return done;
+    if (const auto done = placed.open_on(identity_.id) ? fit_to_tables(home, placed, entries)
+                                                       : begin_empty(home, placed);
+        !done)
+      return done;
   for (const auto& each : cluster::plan_reading_only(tables_.mirrors))
     entries.push_back(cluster::encode(each));
   for (const auto& each : cluster::without_others(tables_.places, identity_.id))

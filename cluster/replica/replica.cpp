@@ -199,7 +199,8 @@ void replica::set_may_idle(bool may_idle) {
     core_->set_may_idle(may_idle_);
 }
 
-void replica::set_losses(const group_losses& what) {
+void replica::set_losses(const group_losses& what, batch_number start) {
+  start_at_loss_ = what.lost.empty() ? batch_number{} : start;
   losses_ = what;
   if (core_)
     core_->set_losses(losses_);

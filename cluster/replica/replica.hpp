@@ -156,8 +156,9 @@ class replica final : private runtime::blocking_job {
     if (core_)
       core_->set_has_readers(has_readers);
   }
-  /// As raft::set_losses().
-  void set_losses(const group_losses& what);
+  /// As raft::set_losses(). `start` is the log's start in `__meta`. A replica that is elected after
+  /// the loss, and ends in front of that start, first begins an empty log there.
+  void set_losses(const group_losses& what, batch_number start = {});
   /// What ingestion appended since lead() for that term.
   void submit(moment at, term in_term, storage::sealed_run& run);
   /// That row is synced, or never will be. Ignored if it is not the one of the last persist().
@@ -300,6 +301,7 @@ class replica final : private runtime::blocking_job {
   void use_log(std::unique_ptr<storage::log> opened);
   void begin_appending(const storage::append_start& start);
   void start_over(std::string_view why);
+  [[nodiscard]] bool skips_to_start();
   void stop_leading();
   void send_resignations(std::vector<message>& messages);
   void announce_end();
@@ -336,6 +338,7 @@ class replica final : private runtime::blocking_job {
   void run() override;
   void finish() override;
   result<> run_reopen();
+  result<> run_skip();
 
   replica_places shared_;
   storage::log_policy policy_;
@@ -348,6 +351,7 @@ class replica final : private runtime::blocking_job {
   replica_feed feed_;
   storage::sealed_run run_;
   group_losses losses_;
+  batch_number start_at_loss_;
   bool may_idle_ = false;
   moment at_;
   std::uint64_t ticked_ns_ = 0;
@@ -393,6 +397,8 @@ class replica final : private runtime::blocking_job {
   batch_number ended_;   ///< and ended when it was closed
   bool broken_ = false;  ///< there is no core that may go on
   bool ending_ = false;
+  /// The log begins at `new_start_` with this state, before the next core opens it.
+  std::unique_ptr<replica_state> skipped_state_;
   std::optional<storage::disposal> abandoned_;
   std::uint64_t retry_at_ns_ = 0;
   replica_counts counts_;

@@ -140,6 +140,22 @@ void replica::start_over(std::string_view why) {
   retry_at_ns_ = at_.now_ns;
 }
 
+// The lost replicas may have moved the start beyond the end of all remaining ones. Retention and
+// the sweep would then delete new batches as if they were old. So the winner of the election drops
+// its batches, which are all deleted, before it appends one. Its empty log has the term of this
+// election, and therefore wins the next one too. The other replicas then begin where it does.
+bool replica::skips_to_start() {
+  if (!out_.changed || out_.changed->now != role::leader ||
+      core_->log().terms.end() >= start_at_loss_)
+    return false;
+  const auto won = core_->current_term();
+  new_start_ = {policy_.log, start_at_loss_, log_->durable_end(), log_->durable_records(), won, {}};
+  skipped_state_ = std::make_unique<replica_state>(
+      replica_state::at(policy_.log, start_at_loss_, won, core_->log().members.latest()));
+  start_over("the remaining replicas have only deleted records, so the log continues empty");
+  return true;
+}
+
 // -- beside the thread ---------------------------------------------------------------------------
 
 void replica::submit_job(deed what) {
@@ -173,11 +189,24 @@ void replica::run() {
   } else if (job_ == deed::remote) {
     job_result_ = compaction_->upkeep.remote->run(door);
   } else {
-    auto opened = open_replica(*shared_.environment, policy_, who_);
+    auto opened =
+        run_skip().and_then([this] { return open_replica(*shared_.environment, policy_, who_); });
     job_result_ = opened ? result<>{} : tl::unexpected(opened.error());
     if (opened)
       job_opened_ = std::move(*opened);
   }
+}
+
+result<> replica::run_skip() {
+  const auto& environment = *shared_.environment;
+  if (!skipped_state_)
+    return {};
+  if (const auto done = storage::restore_before_change(environment, policy_); !done)
+    return done;
+  if (environment.extents != nullptr)
+    environment.extents->forget(policy_.log);
+  return begin_replica_at(*environment.door, policy_.directory, *skipped_state_, new_start_, {},
+                          began_, ended_);
 }
 
 result<> replica::run_reopen() {
@@ -293,6 +322,7 @@ void replica::finish_job() {
         may_be_fit_ = told_fit_ = found.start.fit;
         first_producers_ = std::move(found.first_producers);
         broken_ = false;
+        skipped_state_.reset();
         use_log(std::move(found.log));
         out_.clear();
         out_.changed = role_change{core_->now(), core_->current_term(), std::nullopt};

@@ -22,7 +22,7 @@ bool replica::perform() {
     break;
   case step::persist:
     send_resignations(out_.resignations);
-    if (!do_persist())
+    if (!do_persist() || skips_to_start())
       return false;
     take_appender_back();
     at_step_ = step::reopen;

@@ -87,7 +87,7 @@ void hosted_replica::set_placement(const cluster::log_placement& row) {
   policy_.replicated = row.replicas.size() + row.leaving.size() > 1;
   call([&](replica& of, auto) {
     of.set_policy(policy_);
-    of.set_losses(row.losses());
+    of.set_losses(row.losses(), row.start);
   });
 }
 

@@ -98,6 +98,12 @@ void ledger::rewind(const cluster::log_terms& terms, batch_number fork) {
   cut(fork, fork < end_ ? first_records_.at(fork) : end_record_);
 }
 
+void ledger::skip_to(batch_number start, record_number record) {
+  placed_.clear();
+  begin_ = end_ = start;
+  end_record_ = record.value;
+}
+
 // A compacted log has no gap, so its rows are kept until the opening shows its ends.
 void ledger::restored(const std::function<bool(const storage::segment_key&)>& was_readable,
                       record_number hidden) {

@@ -31,6 +31,8 @@ class ledger {
 
   /// A majority is lost. The remaining replica has these terms, and commits from `fork` on again.
   void rewind(const cluster::log_terms& terms, batch_number fork);
+  /// The remaining replica has only deleted batches, and continues with these numbers.
+  void skip_to(batch_number start, record_number record);
   /// The log was restored. `was_readable` tells which objects the restore must have used, and the
   /// records below `hidden` must not return.
   void restored(const std::function<bool(const storage::segment_key&)>& was_readable,

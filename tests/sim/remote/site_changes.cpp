@@ -184,11 +184,15 @@ void site::lose_majority(machine& survivor) {
     return;
   const auto& known = replica->core().log();
   const auto fork = std::min(known.committed_end, known.durable_end);
-  if (fork < row.start || fork < books.at(log_).begin_number())
+  const bool skips = known.terms.end() < row.start && known.durable_end == known.terms.end() &&
+                     replica->core().now() != cluster::role::leader;
+  if ((fork < row.start && !skips) || fork < books.at(log_).begin_number())
     return;
   world.told.note("the majority is lost: survivor, fork", {survivor.id.value, fork.value});
   world.count(counted::lost_majority);
   books.at(log_).rewind(known.terms, fork);
+  if (skips)
+    books.at(log_).skip_to(row.start, hosted->readable()->log()->durable_records());
   row = with_replicas(row, {survivor.id});
   row.lost = row.leaving;
   for (const auto node : row.lost)
