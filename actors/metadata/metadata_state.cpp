@@ -55,6 +55,8 @@ void metadata_actor::state_part::judge_tables() {
   actor_.send(actor_.routes_.groups, lease);
   for (const auto& network : actor_.routes_.networks)
     actor_.send(network, lease);
+  for (const auto& shard : actor_.routes_.ingestion)
+    actor_.send(shard, lease);
 }
 
 tables_status metadata_actor::state_part::tables() const {

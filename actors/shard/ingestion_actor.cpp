@@ -5,6 +5,7 @@
 
 #include "actors/messages/control_messages.hpp"
 #include "actors/messages/group_logs.hpp"
+#include "actors/messages/state_messages.hpp"
 #include "actors/shard/acks.hpp"
 #include "actors/shard/record_count.hpp"
 #include "cluster/mirror/mirror_frames.hpp"
@@ -167,6 +168,8 @@ caf::behavior ingestion_actor::make_behavior() {
         mirrors_.logs.erase(gone.log);
         send(routes_.storage, std::move(gone));
       },
+      // The lease takes the way of the deletions, so that it overtakes none of them.
+      [this](const tables_lease& lease) { send(routes_.storage, lease); },
   };
 }
 

@@ -37,7 +37,13 @@ void log_replica::begin(const cluster::replica_identity& who, cluster::opened_re
   const auto& placed = log_.config.group.wanted;
   found.start.eager = !who.promised && found.start.end == batch_number{1} && !placed.empty() &&
                       placed.front() == who.self;
-  damaged_ = !found.past_known;
+  // Files that have outlived their row of votes.log never take part in the Raft group either.
+  damaged_ = !found.past_known || !found.start.past_known;
+  if (found.past_known && damaged_)
+    runtime::log(log_level::error, "replica_unusable",
+                 {{"log", log_.id.value},
+                  {"directory", log_.directory},
+                  {"reason", "votes.log lacks the term of the log's last batch"}});
   // The internal logs keep all heartbeats, because clients wait until each node knows a commit.
   auto places = shard_.replica_places;
   places.chosen.sparse_heartbeats = log_.id != meta_log && !is_group_log(log_.id);
@@ -197,6 +203,8 @@ void log_replica::receive(peer_message& heard) {
     return;
   if (const auto* report = std::get_if<cluster::read_report>(&heard.what.body)) [[unlikely]]
     return take_report(heard.what.from, *report);
+  if (log_.id.value < cluster::internal_logs && !admits(heard.what)) [[unlikely]]
+    return shard_.metrics.add(counter::group_messages_dropped);
   if (follower_readers_.is_used()) [[unlikely]]
     replica_->set_has_readers(has_follower_readers());
   const auto before = idle();
@@ -205,6 +213,21 @@ void log_replica::receive(peer_message& heard) {
   replica_->receive(shard_.recent(), std::move(heard.what), std::move(heard.beside));
   if (!before || before != idle() || log_.changed)
     shard_.changed(log_);
+}
+
+bool log_replica::admits(const cluster::message& what) {
+  const bool waited = removal_.waits();
+  if (removal_.admits(what, core().log(),
+                      {.now_ns = shard_.recent_ns(),
+                       .current_until_ns = shard_.tables_current_until_ns,
+                       .election_ns = shard_.options.groups.raft.election_ns}))
+    return true;
+  if (!waited)
+    runtime::log(log_level::info, "replica_return_delayed",
+                 {{"log", log_.id.value},
+                  {"meaning", "the Raft group once removed a replica on this node: copying resumes "
+                              "when __meta shows that this one is not to be deleted"}});
+  return false;
 }
 
 void log_replica::vote_is_saved(const vote_saved& what) {

@@ -19,6 +19,7 @@
 #include "actors/shard/fetcher.hpp"
 #include "actors/shard/follower_readers.hpp"
 #include "actors/shard/leader_handover.hpp"
+#include "cluster/replica/removal_guard.hpp"
 #include "cluster/replica/replica.hpp"
 #include "runtime/log.hpp"
 #include "storage/node/watermark.hpp"
@@ -218,6 +219,7 @@ class log_replica final : private cluster::replica_owner {
   [[nodiscard]] move_throttle* throttle_of(node_id node) const;
   void resume_paced_reads();
   [[nodiscard]] bool has_caught_up() const;
+  [[nodiscard]] bool admits(const cluster::message& what);
   void apply_losses();
   void find_begin(storage::log& files);
   void find_stable_end(storage::log& files);
@@ -260,6 +262,7 @@ class log_replica final : private cluster::replica_owner {
   };
   std::optional<confirmation> confirmation_; // asked for, and not answered yet
   blocked_leader blocked_;
+  cluster::removal_guard removal_;
   std::optional<term> left_in_;    // the node stops, and began to hand over in this term
   std::optional<term> settled_in_; // the reader of an internal log knows all earlier terms' end
   bool settling_ = false;          // The call of cluster::replica::settle() is under way.

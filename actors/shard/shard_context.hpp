@@ -118,6 +118,8 @@ struct shard_context final : private catch_up_host {
   bool disk_full = false;      ///< only internal logs allocate space
   bool groups_have_room = true; ///< else only `__meta` does
   bool committed = false;       ///< A log has written batches since the actor's last tick.
+  /// The node's tables are current until this time, and their deletions have reached this shard.
+  std::uint64_t tables_current_until_ns = 0;
 
   // In the order in which they need each other.
   std::unique_ptr<log_readers> readers;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/messages/impairment_messages.hpp"
+#include "actors/messages/state_messages.hpp"
 #include "actors/shard/damage_watch.hpp"
 #include "actors/shard/leader_reports.hpp"
 #include "actors/shard/log_compaction.hpp"
@@ -153,6 +154,10 @@ caf::behavior storage_actor::make_behavior() {
       },
       [this](replica_routes& routes) { shard_.cluster_routes = std::move(routes); },
       [this](const peer_link& link) { peer_linked(link); },
+      [this](const tables_lease& lease) {
+        shard_.tables_current_until_ns =
+            lease.granted == tables_status::current ? lease.until_ns : 0;
+      },
       [this](const peer_condition& heard) {
         if (!shard_.peers.accepts_from(heard.peer))
           return;

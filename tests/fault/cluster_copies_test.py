@@ -124,7 +124,7 @@ class Moved(Copies):
         self.cluster.restart([follower])
         self.wait_copy("moved", follower)
 
-    def test_a_replica_returns_after_a_crash(self):
+    def test_a_replica_returns_after_a_crash_and_is_rebuilt_if_it_returns_corrupted(self):
         self.start()
         self.lnc("topic", "create", "back", "--replicas", "2")
         self.lnc("produce", "--topic", "back", "--data", "first")
@@ -150,6 +150,7 @@ class Moved(Copies):
 
         self.wait_copy("back", moves)
         self.assertEqual(node.stop(), 0)  # Now the file has the end of the replica.
+        old_files = shutil.copytree(directory, os.path.join(node.data_dir, "old files"))
         node.start()
         old_extents, logs = read_extents()
         self.assertIn(row["log"], logs)
@@ -161,7 +162,42 @@ class Moved(Copies):
         node.start()
         move_to(moves)
         self.assertNotIn("event=log_damaged", node.log())
+
+        # The node has forgotten the terms of the old files, so they open as a corrupted learner.
+        move_away()
+        os.rename(old_files, directory)
+        move_to(moves)
+        self.assertIn("event=damaged_replica_quarantined", node.log())
         self.assertEqual(self.lnc("consume", "--topic", "back").lines(), ["first", "one more"])
+
+    def test_a_replica_that_its_node_has_yet_to_delete_gets_no_vote(self):
+        disk = dropfs.DropFs()
+        self.addCleanup(disk.close)
+        self.start(each=lambda number: {"data_dir": os.path.join(disk.path, "data"),
+                                        "env": harness.WITHOUT_WAL} if number == 3 else {})
+        self.lnc("topic", "create", "late", "--replicas", "2")
+        self.lnc("produce", "--topic", "late", "--data", "first")
+
+        def move_to(nodes):  # The command fails while node 3 gives up the leadership of __meta.
+            self.assertTrue(harness.wait_until(
+                lambda: self.cluster[1].lnc("cluster", "move", "late", nodes).code == 0, 60, 0.2))
+
+        move_to("1,3")
+        self.wait_row("late", lambda row: row.get("leader") == 1 and row["voters"] == [1, 3], 60)
+        self.wait_copy("late", 3)
+        # Node 3 reads no further entry of __meta, but its replica of the topic still answers.
+        disk.fail("write", "ENOSPC", "*segments/__meta/*")
+        move_to("1,2")
+        self.wait_row("late", lambda row: row["voters"] == [1, 2], 60)
+        move_to("1,3")
+        row = self.wait_row("late", lambda row: 3 in row["voters"] or (
+            row.get("learners") and "event=replica_return_delayed" in self.cluster[3].log()), 60)
+        self.assertEqual(row["voters"], [1, 2])
+        disk.clear()
+        self.wait_row("late", lambda row: row["voters"] == [1, 3], 60)
+        self.wait_copy("late", 3)
+        self.assertEqual(self.lnc("consume", "--topic", "late").lines(),
+                         ["first", "one more", "one more"])
 
 
 class Lost(Copies):

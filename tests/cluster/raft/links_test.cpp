@@ -2,6 +2,7 @@
 // has ended, or when the leader has resigned.
 #include <catch2/catch.hpp>
 
+#include "cluster/replica/removal_guard.hpp"
 #include "tests/cluster/raft/trio.hpp"
 
 namespace lance::cluster {
@@ -104,6 +105,98 @@ TEST_CASE("links: a voter that was demoted while away votes again only after it 
   group.cut_off.reset();
   group.pass(2 * group.chosen.election_ns);
   CHECK(group.leader().caught_up(wiped));
+}
+
+namespace {
+
+// The Raft group has removed node 3, and added it again as a learner. Its old replica is open.
+struct returning_trio : linked_trio {
+  explicit returning_trio(bool guarded = true) {
+    if (guarded)
+      loses = [this](const message& what) {
+        const auto until_ns = has_current_tables ? now_ns + s_in_ns : 0;
+        return what.to == returned &&
+               !guard.admits(what, member(3).log(), {now_ns, until_ns, chosen.election_ns});
+      };
+    REQUIRE(change(membership_step::remove));
+    REQUIRE(change(membership_step::add_learner));
+  }
+  bool change(membership_step step) {
+    const bool begun = leader().change_members(at(1), step, returned, out).has_value();
+    perform(1);
+    pass(2 * chosen.election_ns);
+    return begun;
+  }
+  /// Node 3 reads `__meta`, deletes its replica, and opens an empty one.
+  void replace_replica() {
+    raft_start start;
+    start.log = log_id{7};
+    start.self = returned;
+    start.first_members = {{}, {{node_id{1}, node_id{2}}, {}}};
+    members[2] = std::make_unique<raft>(chosen, start, at(3));
+    members[2]->set_may_idle(true);
+    guard = {};
+    has_current_tables = true;
+  }
+
+  static constexpr node_id returned{3};
+  removal_guard guard;
+  bool has_current_tables = false;
+};
+
+} // namespace
+
+TEST_CASE("removal guard: without it, a replica that is about to be deleted costs a commit") {
+  returning_trio group{false};
+  REQUIRE(group.change(membership_step::promote));
+  group.cut_off = node_id{2};
+  group.append();
+  const auto committed = group.leader().log().committed_end;
+  const auto old_term = group.leader().current_term();
+  REQUIRE(committed == group.leader().log().terms.end());
+  group.replace_replica();
+  group.kill(1);
+  group.pass(5 * group.chosen.election_ns);
+  REQUIRE(group.member(2).settled());
+  CHECK(group.member(2).log().terms.before(committed) != old_term);
+}
+
+TEST_CASE("removal guard: an old replica gets no vote while its node lags") {
+  returning_trio group;
+  group.pass(60 * s_in_ns);
+  REQUIRE_FALSE(group.change(membership_step::promote));
+  SECTION("its successor gets the vote without a wait") {
+    group.replace_replica();
+    group.pass(3 * group.chosen.election_ns);
+  }
+  SECTION("it gets the vote if current tables keep it") {
+    group.has_current_tables = true;
+    group.pass(3 * group.chosen.election_ns);
+  }
+  CHECK_FALSE(group.guard.waits());
+  CHECK(group.change(membership_step::promote));
+}
+
+TEST_CASE("removal guard: tables count only when they are newer than the removal") {
+  returning_trio group;
+  const auto& own = group.member(3).log();
+  const auto election_ns = group.chosen.election_ns;
+  const auto added = group.leader().log().members.latest();
+  message what{log_id{7}, node_id{1}, group.returned, term{1},
+               rebase{1, batch_number{100}, term{1}, added}};
+  auto& body = std::get<rebase>(what.body);
+  removal_guard guard;
+  const auto admits_at = [&](std::uint64_t seconds) {
+    return guard.admits(what, own, {seconds * s_in_ns, (seconds + 2) * s_in_ns, election_ns});
+  };
+  CHECK_FALSE(admits_at(10));
+  CHECK_FALSE(admits_at(13));
+  body.start = batch_number{200}; // Retention must not prolong the wait.
+  CHECK(admits_at(20));
+  body.members.at = batch_number{150}; // The node may have been removed once more.
+  CHECK_FALSE(admits_at(21));
+  body.members.members = *stepped(added.members, membership_step::promote, group.returned);
+  CHECK(admits_at(21));
 }
 
 TEST_CASE("links: a follower whose answers take two seconds gets no heartbeat for being late") {
