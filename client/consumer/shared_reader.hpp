@@ -51,6 +51,10 @@ class shared_reader {
     [[nodiscard]] log_id log() const noexcept { return log_; }
     /// The offset of the next record.
     [[nodiscard]] byte_offset position() const noexcept { return cursor_.position(); }
+    /// Returns the offset at which the next request begins.
+    [[nodiscard]] byte_offset wanted() const noexcept {
+      return coming_ ? coming_->batches.head().next : cursor_.fed();
+    }
     /// The last answer reached the end.
     [[nodiscard]] bool at_end() const noexcept { return !coming_ && cursor_.at_end(plain()); }
     /// There is more by now: only an answer to a later request tells the end.
@@ -83,9 +87,6 @@ class shared_reader {
 
     lane(const consumer_options& options, std::string topic, std::uint32_t partition, log_id log);
     void begin(const start& from);
-    [[nodiscard]] byte_offset wanted() const noexcept {
-      return coming_ ? coming_->batches.head().next : cursor_.fed();
-    }
     /// There is something to return, or to be looked through for it.
     [[nodiscard]] bool has_news() const noexcept { return walked_ || coming_ || problem_; }
 

@@ -294,6 +294,13 @@ outcome<std::span<const partition_record>> topic_reader::replay(std::size_t max_
   return records_;
 }
 
+std::uint64_t topic_reader::progress() const noexcept {
+  std::uint64_t sum = 0;
+  for (const auto& each : lanes_)
+    sum += each->reader->position().value + each->reader->wanted().value;
+  return sum;
+}
+
 void topic_reader::show(lane& which) {
   heads_.push_back(&which);
   std::push_heap(heads_.begin(), heads_.end(), &later);

@@ -60,6 +60,9 @@ class topic_reader {
   [[nodiscard]] outcome<std::span<const partition_record>> replay(std::size_t max_records,
                                                                   deadline until);
   [[nodiscard]] bool finished() const noexcept { return heads_.empty() && empty_.empty(); }
+  /// The number changes when a partition gets data, or passes records. So it tells a replay that is
+  /// stuck from one that skips aborted records, or waits for the last of many partitions.
+  [[nodiscard]] std::uint64_t progress() const noexcept;
 
  private:
   struct lane {

@@ -165,6 +165,8 @@ class consume_command {
         return shared_.give_up(records.error());
       if (records->empty() && reader_.at_end())
         break;
+      if (records->empty() && is_stuck_at(reader_.position().value))
+        return shared_.give_up(stuck());
       write(*records);
     }
     if (!printer_.through() && reader_.plain() && reader_.position() < *end)
@@ -191,6 +193,8 @@ class consume_command {
       write(records->first(static_cast<std::size_t>(last - records->begin())));
       if (last != records->end() || (records->empty() && reader_.at_end()))
         break;
+      if (records->empty() && is_stuck_at(reader_.position().value))
+        return shared_.give_up(stuck());
     }
     return exit_code::done;
   }
@@ -279,12 +283,31 @@ class consume_command {
   outcome<> replay(topic_reader& all) {
     if (auto bound = all.end_at(until_); !bound)
       return bound;
-    while (!printer_.through() && !all.finished())
-      if (const auto told =
-              write_all(all.replay(printer_.wanted(), deadline::after(shared_.patience())));
-          !told)
+    while (!printer_.through() && !all.finished()) {
+      const auto told =
+          write_all(all.replay(printer_.wanted(), deadline::after(shared_.patience())));
+      if (!told)
         return tl::unexpected{told.error()};
+      if (*told == 0 && !all.finished() && is_stuck_at(all.progress()))
+        return tl::unexpected{stuck()};
+    }
     return {};
+  }
+
+  // A read has had no record for --timeout. A node answers without records while it waits for its
+  // bucket, and so no request fails. Only the second such read in one place ends the command,
+  // because a request without any answer fails during that one, and names a better cause.
+  bool is_stuck_at(std::uint64_t progress) {
+    return std::exchange(empty_at_, progress) == progress && !was_stopped();
+  }
+
+  [[nodiscard]] failure stuck() const {
+    return {errc::timed_out,
+            true,
+            {},
+            options_.topic,
+            "no records within --timeout, and the end is not reached; for a tiered topic, see lnc "
+            "remote status"};
   }
 
   outcome<std::size_t> write_all(const outcome<std::span<const partition_record>>& records) {
@@ -330,6 +353,7 @@ class consume_command {
   start_position until_;
   std::uint32_t partition_ = 0; ///< of the record that is written
   record_printer printer_;
+  std::optional<std::uint64_t> empty_at_; ///< The last read without records had this progress.
 };
 
 void add_options(CLI::App& command, consume_options& options) {
