@@ -12,8 +12,9 @@ namespace {
 
 class fetch_loop {
  public:
-  fetch_loop(std::unique_ptr<channel> line, const bench_load& load, connector& server)
-      : line_(std::move(line)), server_(server), load_(load),
+  fetch_loop(std::unique_ptr<channel> line, const bench_load& load, connector& server,
+             std::chrono::milliseconds timeout)
+      : line_(std::move(line)), server_(server), load_(load), timeout_(timeout),
         formats_(server.offers(record_batches_feature)),
         gaps_(server.offers(wire::compaction_feature)) {
     result_.first_ns = result_.last_ns = deadline::now_ns();
@@ -25,7 +26,7 @@ class fetch_loop {
   std::optional<byte_offset> fetch(byte_offset at, std::uint32_t max_bytes, std::uint32_t wait_ms,
                                    Each each) {
     if (line_->next_login().passed()) {
-      auto fresh = server_.connect(deadline::after(std::chrono::seconds{30}), load_.log);
+      auto fresh = server_.connect(deadline::after(timeout_), load_.log);
       if (!fresh)
         return fail_with(fresh.error());
       line_ = std::move(*fresh);
@@ -33,7 +34,7 @@ class fetch_loop {
     const auto payload = wire::encode(
         wire::fetch_batches_request{load_.log, at, max_bytes, wait_ms, 1, formats_, false, gaps_});
     const auto reply = line_->call(wire::control_header(wire::command::fetch_batches), payload,
-                                   deadline::after(std::chrono::seconds{30}));
+                                   deadline::after(timeout_ + std::chrono::milliseconds{wait_ms}));
     if (!reply)
       return fail_with(reply.error());
     if (reply->is(wire::command::error_response))
@@ -69,6 +70,7 @@ class fetch_loop {
   std::unique_ptr<channel> line_;
   connector& server_;
   const bench_load& load_;
+  const std::chrono::milliseconds timeout_;
   const bool formats_; ///< the server tells which batches are Kafka's
   const bool gaps_;
   bench_result result_;
@@ -83,7 +85,7 @@ bench_result with_line(const connection_options& servers, const bench_load& load
     failed.problem = line.error();
     return failed;
   }
-  fetch_loop fetcher{std::move(*line), load, way};
+  fetch_loop fetcher{std::move(*line), load, way, servers.request_timeout};
   loop(fetcher);
   return std::move(fetcher.result());
 }
