@@ -11,8 +11,10 @@ namespace lance::client {
 namespace {
 
 // The records above a size are estimated. The leader of a log knows when records were appended.
-wire::pending_deletion deletion_of(admin& server, log_id log, const admin::extent& all,
-                                   const wire::topic_policy& policy, std::uint64_t in_secs) {
+std::optional<wire::pending_deletion> deletion_of(admin& server, log_id log,
+                                                  const admin::extent& all,
+                                                  const wire::topic_policy& policy,
+                                                  std::uint64_t in_secs) {
   const auto& [first, last] = all;
   const auto bytes = last.offset.value - std::min(first.offset, last.offset).value;
   const auto records =
@@ -27,10 +29,13 @@ wire::pending_deletion deletion_of(admin& server, log_id log, const admin::exten
   if (age_s == 0 || age_s >= then_s)
     return gone;
   const auto kept = server.lookup(log, wire::lookup_kind::time_ns, (then_s - age_s) * s_in_ns);
+  if (!kept && kept.error().retriable) // A lookup in a remote part needs the bucket.
+    return std::nullopt;
   if (!kept || kept->offset < first.offset)
     return gone;
-  return {std::max(gone.records, kept->first_record.value - first.first_record.value),
-          std::max(gone.bytes, kept->offset.value - first.offset.value)};
+  return wire::pending_deletion{
+      std::max(gone.records, kept->first_record.value - first.first_record.value),
+      std::max(gone.bytes, kept->offset.value - first.offset.value)};
 }
 
 std::string kept_groups_text(const wire::topic_policy& policy) {
@@ -118,8 +123,10 @@ std::optional<wire::pending_deletion> estimate_deletion(admin& server,
     if (!extent || until.passed())
       return std::nullopt;
     const auto part = deletion_of(server, (*logs)[at], *extent, topic.policy, in_secs);
-    all.records += part.records;
-    all.bytes += part.bytes;
+    if (!part)
+      return std::nullopt;
+    all.records += part->records;
+    all.bytes += part->bytes;
   }
   return all;
 }
