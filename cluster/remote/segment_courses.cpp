@@ -228,7 +228,7 @@ task<job_end> segment_courses::upload(const segment_job& job, segment_outcome& o
       const bool is_kept = co_await loop_.offload(work_class::upload, look);
       outcome.absent = job.segments;
       outcome.problem = error{errc::closed};
-      co_return is_kept ? job_end::failed : job_end::local;
+      co_return is_kept ? job_end::put_failed : job_end::local;
     }
     outcome.uploaded = true;
   }

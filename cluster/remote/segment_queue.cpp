@@ -64,14 +64,20 @@ bool segment_queue::end(const segment_job& job, job_end how, std::uint64_t now_n
   auto& ended = at->second;
   ended.running = false;
   --running_;
+  const bool failed = how == job_end::failed || how == job_end::put_failed;
+  const auto pause_after = [how](std::uint64_t previous_ns) {
+    constexpr std::uint64_t cheap_pause_max_ns = 5 * s_in_ns;
+    const auto longer_ns = longer_pause_ns(previous_ns);
+    return how == job_end::put_failed ? longer_ns : std::min(longer_ns, cheap_pause_max_ns);
+  };
   if (how == job_end::answered)
     pause_ns_ = paused_until_ns_ = 0;
-  if (how == job_end::failed && now_ns >= paused_until_ns_) { // Parallel failures count once.
-    pause_ns_ = longer_pause_ns(pause_ns_);
+  if (failed && now_ns >= paused_until_ns_) { // Parallel failures count once.
+    pause_ns_ = pause_after(pause_ns_);
     paused_until_ns_ = now_ns + pause_ns_;
   }
-  if (how == job_end::failed && !ended.cancelled) {
-    ended.pause_ns = longer_pause_ns(ended.pause_ns);
+  if (failed && !ended.cancelled) {
+    ended.pause_ns = pause_after(ended.pause_ns);
     ended.place = now_ns + ended.pause_ns;
     resting_.emplace(ended.place, at->first);
     return false;

@@ -1,6 +1,7 @@
 // The queue decides which segment_job runs next: that of the oldest segment. While the store fails,
-// one job at a time tries it, 1 s to 60 s apart, so the number of logs does not matter. The jobs
-// take turns at that, and one that always fails does not stop the others.
+// one job at a time tries it, so the number of logs does not matter. The jobs take turns at that,
+// and one that always fails does not stop the others. Attempts are 1 s to 5 s apart, because disks
+// fill until one succeeds. A PUT reads and sends a whole segment, so its pause grows to 60 s.
 //
 // The class is plain, for one thread. Times are steady ones. Each plan bounds its own jobs.
 #pragma once
@@ -20,9 +21,10 @@ namespace lance::cluster {
                                             std::uint64_t first_ns = s_in_ns) noexcept;
 
 enum class job_end : std::uint8_t {
-  answered, ///< The store has answered all requests of the job.
-  local,    ///< The job has ended for a cause on this node, and says nothing of the store.
-  failed,   ///< The job is retried.
+  answered,   ///< The store has answered all requests of the job.
+  local,      ///< The job has ended for a cause on this node, and says nothing of the store.
+  failed,     ///< The job is retried.
+  put_failed, ///< The job is retried. The store has answered its HEAD, but has not taken its PUT.
 };
 
 class segment_queue {

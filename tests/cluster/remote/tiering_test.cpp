@@ -197,7 +197,8 @@ TEST_CASE("tiering: uploads continue behind deleted and corrupted segments after
   scene.facts.upload_limit = scene.end_of(2);
   scene.store.is_away = true;
   scene.pass(600 * s_in_ns);
-  CHECK(scene.store.requests.size() < 20);
+  CHECK(scene.store.count(store_verb::put) == 0);
+  CHECK(scene.store.requests.size() < 600 / 5 + 5);
 
   const auto third = scene.log().segment_at(2);
   const auto path = storage::layout::join(scene.log().directory(),
@@ -206,8 +207,9 @@ TEST_CASE("tiering: uploads continue behind deleted and corrupted segments after
   REQUIRE(scene.log().drop_segments_before(scene.end_of(1)));
   scene.facts.upload_limit = scene.end_of(5);
   scene.store.is_away = false;
-  scene.pass(120 * s_in_ns);
+  scene.pass(12 * s_in_ns);
   CHECK(scene.store.objects.size() == 3);
+  scene.pass(120 * s_in_ns);
   CHECK(scene.plan.uploaded_end(scene.log()).number == scene.end_of(2));
   CHECK(scene.plan.backlog().segments == 1);
   CHECK(scene.plan.backlog().problem == error{errc::corrupt});
@@ -255,12 +257,13 @@ TEST_CASE("tiering: one job at a time tries a failing store, and a bad job stops
     queue.add(upload_of_log(log));
   std::uint64_t now_ns = 0;
   std::uint32_t tries = 0;
+  const auto failure = GENERATE(job_end::failed, job_end::put_failed);
   for (; now_ns < 3600 * s_in_ns; now_ns = queue.due_ns(now_ns))
     while (const auto* job = queue.take(4, now_ns)) {
       CHECK(job->source.log == log_id{++tries});
-      CHECK_FALSE(queue.end(*job, job_end::failed, now_ns));
+      CHECK_FALSE(queue.end(*job, failure, now_ns));
     }
-  CHECK(tries == 65);
+  CHECK(tries == (failure == job_end::failed ? 722U : 65U));
 
   queue.cancel(log_id{2});
   int reported = 0;
@@ -276,7 +279,10 @@ TEST_CASE("tiering: uploads yield to producers unless the backlog grows or the d
   pace.set({2, true}, 0);
   CHECK(pace.yields(0));
   pace.set({1000, true}, 10 * s_in_ns);
-  CHECK_FALSE(pace.yields(60 * s_in_ns));
+  CHECK(pace.yields(10 * s_in_ns)); // A full topic was switched on.
+  pace.set({1010, true}, 35 * s_in_ns);
+  CHECK(pace.yields(35 * s_in_ns));
+  CHECK_FALSE(pace.yields(40 * s_in_ns));
   pace.set({900, true}, 65 * s_in_ns);
   CHECK(pace.yields(70 * s_in_ns));
   pace.set({900, true, true}, 70 * s_in_ns);
