@@ -37,6 +37,11 @@ std::size_t committed_segments(const storage::log& files, std::size_t count,
   });
 }
 
+// A deletion up to `end` frees no disk space if all those records are only in the bucket.
+bool deletion_frees_disk(const storage::log& files, byte_offset end) {
+  return files.remote() == nullptr || end > files.front()->border().offset;
+}
+
 } // namespace
 
 // -- checks ----------------------------------------------------------------------------------
@@ -119,8 +124,7 @@ std::size_t log_upkeep::wait_for_groups(shard_log& log, std::size_t expired) {
     disk = storage::disk_level::stop_writes;
   else if (shard_.disk_low || holds.has_low_disk(log.config.group.wanted, now_ns))
     disk = storage::disk_level::warn;
-  // Deleting segments that are only in the bucket would free no disk space.
-  const bool frees_disk = files.remote() == nullptr || expired > files.front()->count();
+  const bool frees_disk = deletion_frees_disk(files, files.retained_at(expired - 1).end_offset);
   const auto drop = committed + (frees_disk ? segments_given_up(expired - committed, disk) : 0);
   holds.note_held(hold, files.retained_bytes(drop, expired), now_ns);
   if (drop == committed)
@@ -206,14 +210,19 @@ std::optional<wire::pending_deletion> log_upkeep::pending_deletion(const shard_l
   then.wall_ns += wait_ns;
   then.elapsed_ns += wait_ns;
   auto deleted = log.files->deleted_by(then, policy.wanted());
-  if (const auto& hold = log.retention.hold; hold != nullptr && !shard_.disk_low) {
-    const auto& files = *log.files;
+  if (deleted.bytes == 0)
+    return std::nullopt;
+  const auto& files = *log.files;
+  const auto first = files.retained_at(0);
+  const bool gives_way =
+      shard_.disk_low &&
+      deletion_frees_disk(files, byte_offset{first.first_offset.value + deleted.bytes});
+  if (const auto& hold = log.retention.hold; hold != nullptr && !gives_way) {
     const auto committed = committed_segments(
         files, files.retained_count(),
         shard_.options.holds->position_in(*hold->kept, runtime::real_clock{}.steady_ns()));
     if (committed == 0)
       return std::nullopt;
-    const auto first = files.retained_at(0);
     const auto last = files.retained_at(committed - 1);
     deleted = {std::min(deleted.records, last.end_record.value - first.first_record.value),
                std::min(deleted.bytes, last.end_offset.value - first.first_offset.value)};
