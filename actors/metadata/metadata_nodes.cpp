@@ -164,11 +164,11 @@ void metadata_actor::node_part::tick() {
   tell_age();
   if (!notes_ || !journal_.complete())
     return;
-  const bool any_tiered =
-      std::ranges::any_of(actor_.contents_.topics.topics(), [](const auto& each) {
-        return wire::is_tiered(each.second.policy.settings);
-      });
-  actor_.options_.tell_tables(actor_.cluster_->replica_count(), is_new_cluster(), any_tiered);
+  if (std::exchange(topics_searched_at_, journal_.position()) != journal_.position())
+    any_tiered_ = std::ranges::any_of(actor_.contents_.topics.topics(), [](const auto& each) {
+      return wire::is_tiered(each.second.policy.settings);
+    });
+  actor_.options_.tell_tables(actor_.cluster_->replica_count(), is_new_cluster(), any_tiered_);
 }
 
 // -- the table of nodes ----------------------------------------------------------------------

@@ -115,9 +115,11 @@ class metadata_actor::node_part {
   cluster::election_watch elections_;
   std::map<std::uint16_t, wire::impairment> verdicts_; ///< The key is the shard.
   cluster::journal_members journal_members_;
-  std::vector<node_id> told_removed_;   ///< to the directory of peers
-  bool reported_unnamed_peers_ = false; ///< the log has it
-  bool reported_upgrade_ = false;       ///< the same
+  std::vector<node_id> told_removed_;             ///< to the directory of peers
+  bool reported_unnamed_peers_ = false;           ///< the log has it
+  bool reported_upgrade_ = false;                 ///< the same
+  std::optional<byte_offset> topics_searched_at_; ///< `any_tiered_` holds at this position.
+  bool any_tiered_ = false;
   const std::uint64_t began_ns_;
   std::map<log_id, wire::compaction_state> blocked_compactions_; ///< The replicas are this node's.
 };
