@@ -47,18 +47,16 @@ void remote_board::note_request(remote_request request, remote_outcome outcome,
   ++totals_.requests[static_cast<std::size_t>(request)][static_cast<std::size_t>(outcome)];
   if (outcome == remote_outcome::ok) {
     answered_ns_ = now_ns;
-    // Any success shows that the store is back. It does not show that the node has the permission
-    // for another kind of request.
-    for (auto& [kind, streak] : failures_)
-      if (kind == request || streak.outcome == remote_outcome::failed)
-        streak.outcome = remote_outcome::ok;
+    if (const auto own = failures_.find(request); own != failures_.end())
+      own->second.outcome = remote_outcome::ok;
     return;
   }
   auto& streak = failures_[request];
   if (streak.outcome == remote_outcome::ok || now_ns > streak.last_ns + failure_streak_pause_ns)
     streak.first_ns = now_ns;
   streak.last_ns = now_ns;
-  streak.outcome = outcome;
+  // A store that is full answers each HEAD and fails each PUT, as if it refused them.
+  streak.outcome = answered_ns_ > streak.first_ns ? remote_outcome::refused : outcome;
   streak.answer = answer;
   streak.remedy = remedy;
 }
@@ -104,7 +102,12 @@ std::optional<wire::failed_store_request> remote_board::worst_failure(std::uint6
                                        .answer = streak.answer,
                                        .remedy = streak.remedy,
                                        .age_ms = board_age_ms(streak.last_ns, now_ns)};
-    if (streak.outcome != remote_outcome::ok && now_ns <= streak.last_ns + failure_streak_pause_ns)
+    // Any success shows that the store is back. It does not show that the node has the permission
+    // for another kind of request.
+    const bool has_ended =
+        streak.outcome == remote_outcome::ok ||
+        (streak.outcome == remote_outcome::failed && answered_ns_ >= streak.last_ns);
+    if (!has_ended && now_ns <= streak.last_ns + failure_streak_pause_ns)
       failure.lasts_ms = board_age_ms(streak.first_ns, streak.last_ns);
     if (!worst || failure.lasts_ms > worst->lasts_ms ||
         (failure.lasts_ms == worst->lasts_ms && failure.age_ms < worst->age_ms))

@@ -22,6 +22,13 @@ TEST_CASE("remote_board: failures last from the first to the last, and a success
   CHECK_FALSE(lasts_ms(1'000)); // No course has retried the request.
   note(remote_request::put, remote_outcome::ok, 141);
   CHECK_FALSE(lasts_ms(142));
+
+  note(remote_request::put, remote_outcome::failed, 200);
+  note(remote_request::head, remote_outcome::ok, 201);
+  CHECK_FALSE(lasts_ms(202));                             // The outage seems to be over.
+  note(remote_request::put, remote_outcome::failed, 230); // The store is full.
+  note(remote_request::head, remote_outcome::ok, 231);
+  CHECK(lasts_ms(232) == 30'000U);
 }
 
 TEST_CASE("remote_metrics: only a node with a bucket has samples, and they cover all shards") {
