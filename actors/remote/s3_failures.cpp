@@ -60,7 +60,9 @@ std::string remedy_of_refusal(int status, const s3_error& said,
   if (status < 400)
     return "the node follows no redirect: " + (other_region ? set_region + ", and " : "") +
            "set remote.endpoint to the server of the bucket" +
-           (said.endpoint.empty() ? "" : ", which the store calls " + said.endpoint);
+           (said.endpoint.empty()
+                ? ""
+                : ", which the store calls " + cluster::shown_store_text(said.endpoint));
   if (other_region && status == 400)
     return set_region;
   for (const auto& [code, remedy] : remedies_by_code)
