@@ -3,13 +3,16 @@
 #include <array>
 
 #include "actors/remote/remote_thread.hpp"
+#include "cluster/remote/bucket_note.hpp"
 #include "cluster/remote/owner_object.hpp"
+#include "cluster/remote/state_object.hpp"
 #include "runtime/saved_text.hpp"
 #include "runtime/secret.hpp"
 #include "storage/disk/paths.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/node/data_dir.hpp"
+#include "storage/remote/remote_row.hpp"
 
 namespace lance::actors::doctor {
 
@@ -88,12 +91,35 @@ class bucket_trial {
       try_removal(bucket, key);
   }
 
+  // A cluster claims only its first bucket, and only one without logs and states.
+  bool may_claim(const cluster::bucket_client& bucket) {
+    const auto& data_dir = wanted_.values.node.data_dir;
+    if (files_->exists(storage::layout::join(data_dir, "bucket"))) {
+      tell(owner_, status::warn,
+           "the cluster of " + data_dir + " has owned a bucket, but this one has no object 'owner'",
+           "correct remote.url; if it is right, run lnc remote adopt");
+      return false;
+    }
+    for (const auto folder : std::array{storage::logs_folder, cluster::states_folder}) {
+      const auto page = ask(bucket.list({.prefix = std::string{folder}, .entries_max = 1}));
+      if (!passes(owner_, page))
+        return false;
+      if (!page->objects.empty()) {
+        tell(owner_, status::warn,
+             "the bucket has no owner, but has objects below " + std::string{folder} +
+                 ", so this node only reads it",
+             adopt);
+        return false;
+      }
+    }
+    tell(owner_, status::ok, "the bucket has no owner yet");
+    return true;
+  }
+
   bool may_write(const cluster::bucket_client& bucket) {
     const auto stored = ask(bucket.get(cluster::owner_key, cluster::owner_bytes_max));
-    if (fails_with(stored, cluster::store_fault::missing)) {
-      tell(owner_, status::ok, "the bucket has no owner yet");
-      return true;
-    }
+    if (fails_with(stored, cluster::store_fault::missing))
+      return may_claim(bucket);
     if (!passes(owner_, stored))
       return false;
     const auto& data_dir = wanted_.values.node.data_dir;
@@ -102,13 +128,12 @@ class bucket_trial {
     const auto belongs =
         owner ? "the bucket belongs to the cluster " + to_text(owner->cluster)
               : std::string{"the object 'owner' was not written by this version of LANCE"};
-    constexpr auto adopt = "give this cluster a prefix of its own in remote.url; if it replaces "
-                           "that cluster, run lnc remote adopt";
     if (owner && own.empty())
       tell(owner_, status::skip, belongs + ", and " + data_dir + " names no cluster yet");
     else if (!owner || to_text(owner->cluster) != own)
       tell(owner_, status::warn, belongs + ", so this node only reads it", adopt);
-    else if (storage::is_copied_directory(*storage::make_posix_disk({}), data_dir))
+    else if (storage::is_copied_directory(*files_, data_dir) ||
+             cluster::bucket_note{*files_, data_dir}.is_copy())
       tell(owner_, status::warn, belongs + ", of which " + data_dir + " is a copy", adopt);
     else
       tell(owner_, status::ok, belongs + ", which is that of this node");
@@ -176,9 +201,12 @@ class bucket_trial {
   static constexpr std::string_view text = "lance doctor wrote this object. It may be deleted.\n";
   static constexpr const char* consistent_store =
       "use a store whose reads and listings are consistent, without a cache before it";
+  static constexpr const char* adopt = "give this cluster a prefix of its own in remote.url; if it "
+                                       "replaces that cluster, run lnc remote adopt";
   static constexpr const char* not_tried = "not tried: an earlier request has failed";
 
   const config::loaded& wanted_;
+  const std::unique_ptr<storage::disk> files_ = storage::make_posix_disk({});
   remote_thread* thread_ = nullptr;
   bool unanswered_ = false;
   finding reach_{"bucket", status::skip, not_tried,

@@ -120,11 +120,16 @@ class Doctor(harness.Test):
         self.assertEqual(self.server.objects(), {})
         proxy.refuse(403, "AccessDenied", only="DELETE")
         self.assert_warns("bucket_objects", "doctor/.* stays", "s3:DeleteObject", via=proxy)
+        redirect = f"<Error><Endpoint>a\n\u009b{'b' * 9000}</Endpoint></Error>".encode()
+        proxy.disturb(lambda _: (301, {}, redirect))
+        self.assert_warns("bucket", "301", r"calls a \?+b{1,500}\.\.\.$", via=proxy)
         proxy.hang()
         self.assert_warns("bucket", "no answer for 10 s", "the store runs", via=proxy)
 
     def test_nothing_is_written_to_the_bucket_of_another_cluster(self):
         settings = self.server.settings(via=self.proxy)
+        self.server.put("logs/1/a", b"a")
+        self.assert_warns("bucket_owner", "objects below logs/", "prefix of its own", via=self.proxy)
         self.server.put("owner", owner_text(OTHER).encode())
         self.assertIn(OTHER, self.doctor(settings)["bucket_owner"]["what"])
         self.file("data/node.json", f'{{"format_version": 1, "node_id": 1, "incarnation": 1, '
@@ -135,6 +140,10 @@ class Doctor(harness.Test):
         self.assertEqual({each.verb for each in self.proxy.requests}, {"LIST", "GET"})
         self.server.put("owner", owner_text(CLUSTER).encode())
         self.assert_works(settings)
+        self.file("data/bucket", "A file that does not verify counts as that of a copy.")
+        self.assert_warns("bucket_owner", "is a copy", "lnc remote adopt", via=self.proxy)
+        self.server.delete("owner")
+        self.assert_warns("bucket_owner", "has owned a bucket", "correct remote.url", via=self.proxy)
         self.assertEqual(self.proxy.count("PUT", "owner") + self.proxy.count("DELETE", "owner"), 0)
 
 
