@@ -4,6 +4,7 @@ consumer loses its position, health names the cause, and its remedies work.
     remote_faults_test.py <bindir> [TestClass[.test_name] ...]"""
 
 import os
+import sys
 
 import harness
 import s3_proxy
@@ -16,6 +17,9 @@ from mirror_sites import HANG_SECONDS, NOT_READY, until  # The module tiered_sit
 from raw import listed, text
 from raw_line import pack
 from raw_transactions import Reader, decode_batches
+
+sys.path.append(os.path.join(harness.source_dir(), "tests", "console"))
+from api import Api  # noqa: E402  (the path first)
 
 DEGRADED, UNAVAILABLE = 1, 5
 
@@ -69,6 +73,11 @@ class Outage(Faults):
         found = answer.listed(lambda: (answer.take("ihqqi")[1], decode_batches(answer.read(*answer.take("i")))))
         return None if any(error in NOT_READY for error, _ in found) else found
 
+    def consume_gives_up(self, topic, *words):
+        """The command must end by its own timeout, and not by the node's error after 30 s."""
+        stopped = self.site.lnc("consume", "-t", topic.name, "--timeout", "1s", *words, code=UNAVAILABLE)
+        self.assertRegex(stopped.errors, "no records within --timeout|in time")
+
     def test_the_cluster_goes_on_while_the_store_hangs_or_is_away(self):
         site, cluster = self.new_site(3).start(), self.site.cluster
         topic = TieredTopic(site, "orders").create(TIERED, "--partitions", 2).write().wait_freed()
@@ -76,6 +85,8 @@ class Outage(Faults):
         self.proxy.hang()
         topic.write(partition=1)
         until("an upload hangs", lambda: site.metric("backlog_bytes") > 0)
+        for words in ((), ("--partition", 0), ("--partition", 0, "--until", 100)):
+            self.consume_gives_up(topic, *words)
 
         def goes_on(leader):
             for partition in (0, 1):
@@ -192,6 +203,31 @@ class Objects(Faults):
         topic.forget(20)
         topic.verify()
         site.lnc("cluster", "health")
+
+    def test_a_low_disk_takes_no_records_from_a_group_if_only_the_bucket_has_them(self):
+        site, node = self.site, self.site.cluster[1]
+        topic = self.topic.set({}, "--keep-for", "billing").write().wait_freed()
+        TieredTopic(site, "local").create({}, "--keep-for", "billing").write()
+        node.env.update(LANCE_DISK_WARN="0.000001", LANCE_RETENTION_GRACE_S="3600")
+        site.restart().problem("disk_low")
+
+        def announces(name):
+            return "will be lost" in site.lnc("topic", "set", name, "--max-age", "1s").errors
+
+        self.assertEqual((announces("orders"), announces("local")), (False, True))
+        node.env["LANCE_RETENTION_GRACE_S"] = "0"
+        site.restart()
+        eventually("the start of local", lambda: site.committed.end("local", 0, EARLIEST), 10)
+
+        self.proxy.hang("GET")
+        preview = Api(node).post("topic/set", name="orders", max_age="1d", dry_run=True)
+        self.assertIn("could not be counted", " ".join(preview["warnings"]))
+        self.proxy.heal()
+        topic.verify()
+
+        self.assertTrue(site.reports()[1]["has_tiered_topics"])
+        site.lnc("topic", "delete", "orders", "--yes")
+        eventually("has_tiered_topics", lambda: site.reports()[1]["has_tiered_topics"], False)
 
     def test_a_missing_owner_stops_all_changes_until_an_adoption(self):
         site, topic = self.site, self.topic.write().wait_freed()
