@@ -121,6 +121,9 @@ class Moved(Copies):
             self.assertTrue(self.row("moved").get("leader"))  # it goes on leading meanwhile
             self.wait_row("moved", lambda row, second=second: row.get("leader") == leader and
                           sorted(row["voters"]) == sorted((leader, second)))
+            # A replica that returns before its deletion would wait for three election timeouts.
+            left = os.path.join(self.cluster[6 - leader - second].data_dir, "segments", "moved")
+            self.assertTrue(harness.wait_until(lambda left=left: not os.path.exists(left), 30))
         self.cluster.restart([follower])
         self.wait_copy("moved", follower)
 
