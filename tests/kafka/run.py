@@ -41,7 +41,7 @@ import remote_reads
 import speed
 import suites
 import tools
-from differ import certificate_scene, compare, login_scenes, side
+from differ import certificate_scene, compare, login_scenes, side, tiering_scenes
 
 SKIP = 77
 
@@ -236,6 +236,10 @@ def run_differences(given):
                 brokers.Reference(jars, more_settings="min.insync.replicas=2\n") as theirs:
             first = ours.servers.split(",")[0]
             agree.append(compare.compare(first, theirs.servers, scenes, side.CLUSTER_SCENES))
+    if compare.chosen(side.TIERING_SCENES, scenes):
+        print("with tiered storage:")
+        with tiering_scenes.both_brokers(jars) as addresses:
+            agree.append(compare.compare(*addresses, scenes, side.TIERING_SCENES))
     if not agree:
         print(f"no scene matches {scenes}")
     return 0 if agree and all(agree) else 1

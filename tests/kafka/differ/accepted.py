@@ -12,6 +12,8 @@ ACCEPTED = [
     ("ScramCredentials access", r"(SECURITY_DISABLED|RESOURCE_NOT_FOUND) \| ", "users need a node with authentication; the client is told"),
     ("EndTxn transaction_fencing: commit after the timeout", r"PRODUCER_FENCED \| INVALID_TXN_STATE", "both refuse, LANCE as Kafka before version 5; Streams recovers from this code"),
     ("ListTransactions transaction_tools: longer than a moment", r"/(done|idle) - \|", "the filter asks for running transactions; Kafka adds ids that have none"),
+    ("tiering_offsets", r"/0/(timestamp T0\+2|offset 2|leader_epoch the leaders) \| -1$", "LANCE finds the newest time in the bucket too; Kafka looks only on its disk"),
+    ("tiering_offsets", r"NONE \| REPLICA_NOT_AVAILABLE", "Kafka loads its list of remote segments first, and the client retries"),
     # the same to every client
     ("OffsetFetch transaction_offsets: the first one is pending, all stable", r"topics .* \| \[\]$", "the client retries until the group's first offset is stable, as for later ones"),
     ("least_replicas_in_sync", r"config_source 4 \| 3$", "both say that the topic inherits the value; Kafka makes it a default of the cluster"),

@@ -15,7 +15,7 @@ from . import (  # noqa: F401  (They fill the tables of scenes.)
 )
 from .accepted import ACCEPTED
 from .codec import Connection, definition, within
-from .side import APIS, CLUSTER_SCENES, SCENES, Side
+from .side import APIS, CLUSTER_SCENES, SCENES, TIERING_SCENES, Side
 
 
 def chosen(table, scenes):
@@ -138,7 +138,7 @@ def compare(lance, kafka, scenes="", table=SCENES, passwords=None):
             sep="\n    ",
         )
     if table is SCENES and not scenes:
-        expected = (why for of, _, why in ACCEPTED if of not in CLUSTER_SCENES)
+        expected = (why for of, _, why in ACCEPTED if of not in CLUSTER_SCENES | TIERING_SCENES)
         for why in dict.fromkeys(why for why in expected if why not in used):
             print(f"no answer has needed this reason: {why}")
     print(f"{total - differing} of {total} answers agree")

@@ -520,6 +520,7 @@ class Member:
 SCENES = {}
 LOGIN_SCENES = {}  # These scenes need brokers with authentication.
 CLUSTER_SCENES = {}  # These scenes need three nodes of LANCE.
+TIERING_SCENES = {}  # These scenes need brokers with a store.
 
 
 def scene(play):
@@ -532,3 +533,7 @@ def login_scene(play):
 
 def cluster_scene(play):
     CLUSTER_SCENES[play.__name__] = play
+
+
+def tiering_scene(play):
+    TIERING_SCENES[play.__name__] = play
