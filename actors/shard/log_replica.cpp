@@ -148,7 +148,7 @@ void log_replica::apply_losses() {
         return core().members().votes(node);
       });
   has_losses_ = count && !losses.lost.empty();
-  replica_->set_losses(count ? losses : cluster::group_losses{});
+  replica_->set_losses(count ? losses : cluster::group_losses{}, log_.config.group.start);
 }
 
 // Where the index cannot be read, readers of records still see none that are deleted. In a remote
