@@ -223,6 +223,40 @@ class Losses(Clusters):
         site.lead("orders", node.number % 3 + 1)
         topic.verify()
 
+    def test_a_survivor_that_ends_in_front_of_the_start_keeps_its_new_records(self):
+        site = self.new_site(5, env={"LANCE_CLUSTER_ELECTION_MS": "1000"}).start()
+        cluster = site.cluster
+        moved, renewed = topics = [TieredTopic(site, name).create(TIERED, "--replicas", 3)
+                                   for name in ("moved", "renewed")]
+        for topic in topics:
+            site.lnc("cluster", "move", f"{topic.name}/0", "2,3,4", "--wait")
+            topic.write()
+        cluster[3].stop()
+        site.disconnect()
+        for topic in topics:
+            for _ in range(20):
+                topic.write(1)
+            topic.wait_uploaded().forget(30)
+            site.lnc("topic", "delete-records", topic.name, "--partition", 0, "--before", 30, "--yes")
+        for folder in [topic.folder() for topic in topics]:
+            until("the sweep has emptied the folder", lambda folder=folder: not self.store.objects(folder))
+        renewed.write().wait_uploaded()
+        cluster.kill([2, 4])
+        cluster[3].launch()
+        site.disconnect()
+
+        until("the loss is declared", lambda: site.lnc(
+            "cluster", "move", "moved/0", "3", "--lost", "2,4", code=None).code == 0)
+        moved.at(site).write().wait_freed(3).verify()
+
+        cluster.kill()
+        outcome = harness.run(cluster[3].binary, "new-cluster", "--data-dir", cluster[3].data_dir, "--yes")
+        self.assertEqual(outcome.code, 0, outcome)
+        cluster[3].start()
+        site.disconnect()
+        renewed.at(site).verify().write().verify()
+        self.assertEqual(site.end("renewed"), 50)
+
     def test_an_interrupted_restore_starts_no_node_and_is_repeated(self):
         old, new = self.new_site(), self.new_site()
         topic = TieredTopic(old.start(), "orders").create().write().wait_uploaded()
