@@ -18,6 +18,8 @@ from remote_site import TIERED, RemoteSite, until
 
 PARTS = ("beside", "hanging", "replay", "many", "upload", "join", "idle")
 PRODUCER = Load(rate=12_000_000 // 1024, warm_up=1, seconds=5, existing=True, each_second=True)
+# A period beside a backlog spans whole uploads: the hashing of a segment, and its request.
+LONG_PRODUCER = dataclasses.replace(PRODUCER, seconds=12)
 # The producer fills more than one such segment in each second.
 OWN_SEGMENTS = TIERED | {"segment.bytes": str(8 << 20)}
 BACKLOG_MIB = REPLAY_MIB = UPLOAD_MIB = JOIN_MIB = 1024
@@ -45,14 +47,14 @@ class Figure:
 
 
 def p99_of_seconds(site: RemoteSite, name: str, begin: Callable[[], object] = lambda: None,
-                   backlog: int = 0) -> list[float]:
+                   backlog: int = 0, load: Load = PRODUCER) -> list[float]:
     """Runs the producer for one period. Returns the p99 in ms of each second at whose end at least
     `backlog` bytes wait for their upload."""
     found = []
-    with site.loader.started(PRODUCER, site.target, name) as next_line:
+    with site.loader.started(load, site.target, name) as next_line:
         next_line()
         begin()
-        for _ in range(int(PRODUCER.seconds)):
+        for _ in range(int(load.seconds)):
             second = next_line().get("ack_p99_ms", 1000.0)  # A stalled second has no samples.
             if site.metric("backlog_bytes") >= backlog:
                 found.append(second)
@@ -93,7 +95,7 @@ class RemoteQuestions:
         """A second counts only if the backlog has outlasted it."""
         site.fill(name, BACKLOG_MIB)
         before = site.metric("uploaded_segments_total")
-        found = p99_of_seconds(site, "plain", lambda: site.set(name, TIERED), backlog=1)
+        found = p99_of_seconds(site, "plain", lambda: site.set(name, TIERED), 1, LONG_PRODUCER)
         if site.metric("uploaded_segments_total") == before:
             sys.exit("the node has uploaded nothing of the backlog:\n" + site.node.log_tail())
         site.delete(name)

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdlib>
 #include <list>
 #include <mutex>
+#include <thread>
 
 #include "actors/remote/s3_answers.hpp"
 #include "actors/remote/s3_credentials.hpp"
@@ -58,7 +60,13 @@ class s3_store final : public blocking_store {
       return tl::unexpected{keys.error()};
     auto exchange = exchange_for(request, *keys);
     result<> read;
+    auto due = std::chrono::steady_clock::now();
     exchange.read_body = [&](std::uint64_t position, byte_span into) {
+      if (const auto rate = request.content.bytes_per_s_max; rate > 0) {
+        std::this_thread::sleep_until(due);
+        due = std::chrono::steady_clock::now() +
+              std::chrono::nanoseconds{into.size() * s_in_ns / rate};
+      }
       read = request.content.read(position, into);
       return read.has_value();
     };

@@ -16,6 +16,8 @@ constexpr std::size_t checks_at_once = requests_at_once(request_class::control) 
 constexpr std::size_t yielding_uploads_at_once = 2;
 /// A commit may wait at the disk for one step, so the steps beside producers are short.
 constexpr std::size_t yielding_step_bytes = 256 * KiB;
+/// A request reads the file a second time, and a near store would take it at the disk's speed.
+constexpr std::uint64_t yielding_bytes_per_s = 64 * MiB;
 constexpr std::size_t upload_step_bytes = 2 * MiB;
 constexpr std::uint64_t step_pause_max_ns = 10 * ms_in_ns;
 constexpr std::uint64_t permit_interval_ns = 500 * ms_in_ns;
@@ -220,6 +222,8 @@ task<job_end> segment_courses::upload(const segment_job& job, segment_outcome& o
     }
     if (permit_() != history)
       co_return job_end::failed;
+    if (pace_.yields(loop_.clock().steady_ns()))
+      content->bytes_per_s_max = yielding_bytes_per_s;
     // The file may be recycled during the request. The store then refuses it by its MD5.
     auto key = storage::text_of(object.trailer().key());
     const auto stored = co_await uploads_.bucket.put(std::move(key), std::move(*content));

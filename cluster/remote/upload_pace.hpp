@@ -1,6 +1,6 @@
-// The pace decides whether uploads yield to producers. They do while the backlog is small, or no
-// larger than a minute ago. So a topic that is switched on is uploaded gently, and a node whose
-// producers are faster than that catches up.
+// The pace decides whether uploads yield to producers. They do unless a backlog has lasted for half
+// a minute and has grown in that time. So a topic that is switched on is uploaded gently, and a
+// node whose producers are faster than that catches up.
 //
 // The class is plain, for one thread. Times are steady ones.
 #pragma once
@@ -31,14 +31,14 @@ class upload_pace {
 
   [[nodiscard]] bool yields(std::uint64_t now_ns) {
     age(now_ns);
-    return demand_.has_producers && !demand_.disk_low &&
-           (demand_.backlog_segments <= small_backlog || demand_.backlog_segments <= earlier_);
+    const bool falls_behind = earlier_ > small_backlog && demand_.backlog_segments > earlier_;
+    return demand_.has_producers && !demand_.disk_low && !falls_behind;
   }
 
  private:
   static constexpr std::uint64_t small_backlog = 2;
   static constexpr std::uint64_t sample_ns = 5 * s_in_ns;
-  static constexpr std::uint64_t compared_ns = 60 * s_in_ns;
+  static constexpr std::uint64_t compared_ns = 30 * s_in_ns;
 
   struct sample {
     std::uint64_t since_ns = 0;
@@ -52,7 +52,7 @@ class upload_pace {
 
   upload_demand demand_;
   std::deque<sample> samples_;
-  std::uint64_t earlier_ = 0; // The backlog had so many segments a minute ago.
+  std::uint64_t earlier_ = 0; // The backlog had so many segments half a minute ago.
 };
 
 } // namespace lance::cluster
