@@ -251,11 +251,20 @@ restored_cluster cluster_restore::finish() {
   });
   if (outdated > 0)
     report_.warnings.push_back(
-        "Partitions of topics that are not tiered begin empty, although the bucket has objects "
+        "Partitions of topics whose tiering was ended begin empty, although the bucket has objects "
         "of " +
         std::to_string(outdated) +
         " of them: these may have records that were deleted later. If the lost cluster had "
-        "remote.copy_all, set it here too, and repeat the restore on an empty directory");
+        "remote.copy_all, set it here too, and repeat the restore on an empty directory before you "
+        "adopt the bucket");
+  if (std::ranges::any_of(partitions_, [](const auto& each) {
+        return !each.second.is_copied && each.second.restored.found.has_objects();
+      }))
+    report_.warnings.emplace_back(
+        "Topics that are not tiered get records from the bucket, although this configuration lacks "
+        "remote.copy_all. If the lost cluster had it to the end, set it here too. If it was "
+        "switched off earlier, these topics have their state of that time, with records that were "
+        "deleted since");
   for (auto& each : groups_) {
     if (each)
       each->count(report_);

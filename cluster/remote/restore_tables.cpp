@@ -21,6 +21,11 @@ void append_entries(encoded_entries& to, encoded_entries more) {
   std::ranges::move(more, std::back_inserter(to));
 }
 
+bool has_ended_tiering(const topic& row) {
+  return std::ranges::count(row.policy.settings, wire::remote_ended_setting,
+                            &wire::topic_setting::name) > 0;
+}
+
 partition_in_restore* find_in_restore(auto& partitions, topic_partition at) {
   const auto found = partitions.find(at);
   return found == partitions.end() ? nullptr : &found->second;
@@ -161,8 +166,11 @@ partitions_in_restore restored_meta::partitions(bool copies_all) const {
       const auto log = placed != nullptr ? placed->log : log_of(row.id);
       const auto start = placed != nullptr ? placed->start : batch_number{1};
       auto wanted = wanted_log_of(row, partition, log, start, bucket_);
-      wanted.is_outdated = !copies_all && !wire::is_tiered(row.policy.settings);
-      made[{row.id, partition}] = {std::move(wanted), {row.name, partition}};
+      const bool is_copied = copies_all || wire::is_tiered(row.policy.settings);
+      // Only `copy_all` uploads a topic that was never tiered. The operator may have forgotten that
+      // key here, so such a topic gets its records, of which the bucket has the only copy.
+      wanted.is_outdated = !is_copied && has_ended_tiering(row);
+      made[{row.id, partition}] = {std::move(wanted), {row.name, partition}, is_copied};
     }
   };
   add(topics_.default_topic());
@@ -195,10 +203,11 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
   });
   const auto places = places_.snapshot();
   entries_.insert(behind_topics, places.begin(), places.end());
-  // With this setting a topic that was once tiered would delete the restored remote parts.
+  // With this setting a topic that was once tiered would delete the restored remote parts. A topic
+  // that begins empty keeps the setting, so that a later restore leaves its objects out too.
   for (const auto& [id, row] : topics_.topics())
-    if (std::ranges::count(row.policy.settings, wire::remote_ended_setting,
-                           &wire::topic_setting::name) > 0) {
+    if (const auto* first = find_in_restore(partitions, {id, 0});
+        has_ended_tiering(row) && (first == nullptr || !first->wanted.is_outdated)) {
       policy_changed change{id, {}};
       change.members.settings = {{std::string{wire::remote_ended_setting}, {}}};
       entries_.push_back(encode(metadata_entry{std::move(change)}));
@@ -227,7 +236,8 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
     entries_.push_back(encode(bucket_entry{log_restored{log, found.end.number, history}}));
     if (found.older_objects_below)
       entries_.push_back(encode(bucket_entry{older_objects_kept{log, *found.older_objects_below}}));
-    if (found.older_objects_below && partition.wanted.is_outdated) // Later restores hide them too.
+    // The outdated records stay hidden from later restores, also if the topic is copied again.
+    if (found.older_objects_below && partition.wanted.is_outdated)
       entries_.push_back(encode(bucket_entry{first_record_kept{log, found.end.record}}));
   }
   append_entries(entries_,

@@ -18,6 +18,7 @@ namespace lance::cluster {
 struct partition_in_restore {
   wanted_log wanted{};
   restored_partition restored{};
+  bool is_copied = false; ///< The restoring node's configuration has the log uploaded.
 
   /// A reader has come so far.
   void note_position(byte_offset offset, record_number record = {}) noexcept;

@@ -27,9 +27,9 @@ class Clusters(harness.Test):
     def setUp(self):
         self.store = self.enterContext(s3_server.Server())
 
-    def new_site(self, nodes=1, **options):
+    def new_site(self, nodes=1, copy_all=True, **options):
         proxy = self.enterContext(s3_proxy.Proxy(self.store))
-        site = TieredSite(self.store.section(via=proxy, copy_all=True, segment_s=2), nodes, **options)
+        site = TieredSite(self.store.section(via=proxy, copy_all=copy_all, segment_s=2), nodes, **options)
         self.addCleanup(site.kill)
         site.proxy = proxy
         return site
@@ -258,8 +258,11 @@ class Losses(Clusters):
         self.assertEqual(site.end("renewed"), 50)
 
     def test_an_interrupted_restore_starts_no_node_and_is_repeated(self):
-        old, new = self.new_site(), self.new_site()
-        topic = TieredTopic(old.start(), "orders").create().write().wait_uploaded()
+        """The operator has also forgotten `copy_all`, which must not cost the records of `plain`."""
+        old, new = self.new_site(), self.new_site(copy_all=False)
+        topic = TieredTopic(old.start(), "orders").create().write()
+        plain = TieredTopic(old, "plain").create({}).write().wait_uploaded()
+        topic.wait_uploaded()
         old.wait_state_stored()
         old.kill()
         new.proxy.refuse(403, "AccessDenied", lambda each: each.verb == "GET" and each.key.startswith("logs/"))
@@ -267,8 +270,12 @@ class Losses(Clusters):
         with self.assertRaisesRegex(harness.StartFailed, "--from-bucket"):
             new.start()
         new.proxy.heal()
-        self.restore(new)
+        report = self.restore(new)
+        self.assertIn("lacks remote.copy_all", report["warnings"][0])
         topic.at(new.start()).verify()
+        new.paste(report["adopt_command"] + " --yes")
+        new.wait_standing("owner")
+        plain.at(new).write().verify()
 
 
 if __name__ == "__main__":

@@ -191,19 +191,28 @@ TEST_CASE("restore: tables, offsets and logs return, and the bucket is only read
   CHECK(twice.table.restores(here.orders).size() == 2);
 }
 
-TEST_CASE("restore: a topic that is no longer copied begins empty behind its leftover objects") {
+TEST_CASE("restore: without copy_all, only a topic whose tiering has ended begins empty") {
   restore_scene here;
   here.upload({"a=1", "b=1"});
   here.store_tables();
   here.copies_all = false;
+  const auto forgotten = here.restore(std::nullopt).value().report;
+  CHECK(forgotten.warnings.at(0).find("lacks remote.copy_all") != std::string::npos);
+  CHECK(forgotten.partitions.at(0).found.has_objects());
+
+  policy_changed ended{topic_id{1}, {}};
+  ended.members.settings = {{std::string{wire::remote_ended_setting}, "true"}};
+  here.tables.accept(encode(metadata_entry{ended}));
+  here.store_tables();
   const auto made = here.restore().value();
-  CHECK(made.report.warnings.at(0).find("copy_all") != std::string::npos);
+  CHECK(made.report.warnings.at(0).find("begin empty") != std::string::npos);
   here.open();
   const auto& log = here.bench.log();
   CHECK((log.first_record().value == 2 && log.durable_records().value == 2));
 
-  // The records stay hidden when the restored cluster copies the topic again.
+  // The records stay hidden, also when the restored cluster copies the topic again.
   here.store_state(meta_state_log, 1001, made.meta);
+  CHECK_FALSE(here.restore(std::nullopt).value().report.partitions.at(0).found.has_objects());
   here.copies_all = true;
   CHECK(here.restore(std::nullopt).value().report.partitions.at(0).found.begin.record.value == 2);
 }
