@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 
 #include "runtime/types.hpp"
 
@@ -23,6 +24,11 @@ class upload_pace {
  public:
   void set(const upload_demand& demand, std::uint64_t now_ns) {
     demand_ = demand;
+    if (demand.backlog_segments <= small_backlog) { // The next backlog is another one.
+      samples_.clear();
+      earlier_.reset();
+      return;
+    }
     if (samples_.empty() || now_ns >= samples_.back().since_ns + sample_ns)
       samples_.push_back({now_ns, 0});
     samples_.back().segments = demand.backlog_segments;
@@ -31,7 +37,7 @@ class upload_pace {
 
   [[nodiscard]] bool yields(std::uint64_t now_ns) {
     age(now_ns);
-    const bool falls_behind = earlier_ > small_backlog && demand_.backlog_segments > earlier_;
+    const bool falls_behind = earlier_ && demand_.backlog_segments > *earlier_;
     return demand_.has_producers && !demand_.disk_low && !falls_behind;
   }
 
@@ -52,7 +58,7 @@ class upload_pace {
 
   upload_demand demand_;
   std::deque<sample> samples_;
-  std::uint64_t earlier_ = 0; // The backlog had so many segments half a minute ago.
+  std::optional<std::uint64_t> earlier_; // The backlog had so many segments half a minute ago.
 };
 
 } // namespace lance::cluster

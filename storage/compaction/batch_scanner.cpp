@@ -20,10 +20,12 @@ result<> batch_scanner::open_path(const std::string& path, const segment_facts& 
   facts_ = facts;
   checker_.emplace(log_, facts.id, facts.file_bytes);
   position_ = batches_ = buffer_begin_ = buffer_end_ = 0;
-  auto opened = disk_.open(path, {.direct = true, .read_only = true});
+  auto opened = disk_.open(path, {.direct = !buffered_, .read_only = true});
   if (!opened)
     return tl::unexpected(opened.error());
   data_ = std::move(*opened);
+  if (buffered_)
+    data_->set_read_ahead(false);
   return {};
 }
 

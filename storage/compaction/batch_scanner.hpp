@@ -1,6 +1,6 @@
 // The scanner reads all batches of a closed segment or a compacted file in their order, and
-// verifies each one. It needs no index. Its reads are direct, so they take no page cache, and the
-// caller decides how much the device does at a time.
+// verifies each one. It needs no index. It reads nothing ahead, so the caller decides how much the
+// device does at a time.
 //
 // The scanner blocks, and has one owner on any thread. Its memory holds one read and one batch.
 #pragma once
@@ -18,9 +18,9 @@ namespace lance::storage {
 
 class batch_scanner {
  public:
-  /// `directory` is that of the log.
-  batch_scanner(disk& files, std::string directory, log_id log)
-      : disk_(files), directory_(std::move(directory)), log_(log) {}
+  /// `directory` is that of the log. Reads are direct and take no page cache, unless `buffered`.
+  batch_scanner(disk& files, std::string directory, log_id log, bool buffered = false)
+      : disk_(files), directory_(std::move(directory)), log_(log), buffered_(buffered) {}
 
   /// Both functions begin with another file. The error is io_failed.
   result<> open(const segment_facts& closed);
@@ -43,6 +43,7 @@ class batch_scanner {
   disk& disk_;
   std::string directory_;
   log_id log_;
+  bool buffered_;
 
   std::unique_ptr<file> data_;
   segment_facts facts_;

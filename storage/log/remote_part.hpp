@@ -22,7 +22,7 @@ namespace lance::storage {
 class remote_part final : public front_part {
  public:
   /// A consumer that continues gets so many pieces loaded ahead.
-  static constexpr std::uint64_t pieces_ahead = 4;
+  static constexpr std::uint64_t pieces_ahead = 8;
 
   /// The arguments in front of `summary` outlive the part.
   remote_part(const log_environment& environment, const log_policy& policy, damage_list& damage,

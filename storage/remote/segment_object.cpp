@@ -41,10 +41,12 @@ result<> segment_object::step(const std::function<void(byte_view)>& consume, std
 }
 
 result<> segment_object::scan(const std::function<void(byte_view)>& consume, std::size_t bytes) {
-  if (!scanner_)
-    if (const auto opened = scanner_.emplace(disk_, source_.directory, source_.log).open(facts());
-        !opened)
+  if (!scanner_) {
+    const bool buffered = true; // The request then finds the bytes in the page cache.
+    scanner_.emplace(disk_, source_.directory, source_.log, buffered);
+    if (const auto opened = scanner_->open(facts()); !opened)
       return opened;
+  }
   if (const auto got = scanner_->read(bytes); !got)
     return tl::unexpected(got.error());
   byte_view verified; // The scanner has the batches of one read end to end, with their headers.

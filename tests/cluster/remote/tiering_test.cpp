@@ -289,6 +289,8 @@ TEST_CASE("tiering: uploads yield to producers unless the backlog grows or the d
   CHECK_FALSE(pace.yields(70 * s_in_ns));
   pace.set({1, false}, 70 * s_in_ns);
   CHECK_FALSE(pace.yields(70 * s_in_ns));
+  pace.set({2000, true}, 75 * s_in_ns); // The earlier backlog has ended, so this one has not grown.
+  CHECK(pace.yields(100 * s_in_ns));
 }
 
 TEST_CASE("tiering: a copied log that leads alone deletes before its report only on a full disk") {
