@@ -13,6 +13,13 @@ namespace {
 /// An order for a piece ahead has this bit in its number, and so waits behind all others.
 constexpr std::uint64_t behind_other_orders = std::uint64_t{1} << 63U;
 
+/// A cache with so few pieces drops none before it is full.
+constexpr std::uint64_t few_pieces = 32;
+
+bool is_piece_finished(const piece_load& load, byte_offset read_to) noexcept {
+  return read_to >= load.trailer->pieces[load.piece].facts.end_offset;
+}
+
 std::uint64_t cached_bytes_of(const piece_load& load) noexcept {
   const auto& facts = load.trailer->pieces[load.piece].facts;
   return align_up(facts.file_bytes, block_bytes) +
@@ -137,6 +144,7 @@ void piece_cache::enter(slot_map::iterator at) {
   ++counts_.pieces;
   counts_.bytes += cached_bytes_of(held.which);
   ahead_bytes_ += held.use == piece_use::ahead ? cached_bytes_of(held.which) : 0;
+  finished_bytes_ += is_piece_finished(held.which, held.read_to) ? cached_bytes_of(held.which) : 0;
   if (held.now == stage::cached && held.pins == 0)
     unpinned_.emplace(held.until_ns, id);
 }
@@ -151,6 +159,7 @@ void piece_cache::leave(slot_map::iterator at) {
   --counts_.pieces;
   counts_.bytes -= cached_bytes_of(held.which);
   ahead_bytes_ -= held.use == piece_use::ahead ? cached_bytes_of(held.which) : 0;
+  finished_bytes_ -= is_piece_finished(held.which, held.read_to) ? cached_bytes_of(held.which) : 0;
   unpinned_.erase({held.until_ns, id});
 }
 
@@ -165,6 +174,14 @@ void piece_cache::keep_until(slot_map::iterator at, std::uint64_t until_ns) {
   leave(at);
   at->second.until_ns = std::max(at->second.until_ns, until_ns);
   enter(at);
+}
+
+// Finished pieces serve consumers that follow closely. More of them would only take the page cache
+// from local readers, and grow so old that the kernel writes them to the disk.
+void piece_cache::drop_finished(std::uint64_t now_ns) {
+  while (counts_.pieces > few_pieces && !unpinned_.empty() && unpinned_.begin()->first <= now_ns &&
+         finished_bytes_ > std::max(bound_bytes_ / 8, 4 * (counts_.bytes - finished_bytes_)))
+    drop(slots_.find(unpinned_.begin()->second));
 }
 
 bool piece_cache::make_room(std::uint64_t bytes, std::uint64_t now_ns) {
@@ -258,6 +275,7 @@ std::optional<piece_load> piece_cache::next_load() {
     leave(at);
     held.now = stage::loading;
     enter(at);
+    drop_finished(now_ns);
     return held.which;
   }
   return std::nullopt;

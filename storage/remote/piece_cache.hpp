@@ -202,6 +202,7 @@ class piece_cache {
   void leave(slot_map::iterator at);
   void drop(slot_map::iterator at);
   void keep_until(slot_map::iterator at, std::uint64_t until_ns);
+  void drop_finished(std::uint64_t now_ns);
   [[nodiscard]] bool make_room(std::uint64_t bytes, std::uint64_t now_ns);
 
   disk& disk_;
@@ -219,8 +220,9 @@ class piece_cache {
   std::map<std::uint64_t, segment_key> trailers_by_use_;
   std::uint64_t next_number_ = 0;
   std::uint64_t trailer_bytes_ = 0;
-  std::uint64_t waiting_bytes_ = 0; // The waiting orders hold so much memory.
-  std::uint64_t ahead_bytes_ = 0;   // No reader has come to these pieces yet.
+  std::uint64_t waiting_bytes_ = 0;  // The waiting orders hold so much memory.
+  std::uint64_t ahead_bytes_ = 0;    // No reader has come to these pieces yet.
+  std::uint64_t finished_bytes_ = 0; // The last read of these pieces has reached their end.
   piece_cache_counts counts_;
 };
 

@@ -106,6 +106,20 @@ TEST_CASE("segment object: has the outcomes from later segments, and pieces that
   CHECK(bucket.upload(log.files, source_at(log, 0)).error().code == errc::closed);
 }
 
+TEST_CASE("piece cache: one consumer leaves only its last pieces, and no unread one goes") {
+  cache_scene here{60, 320};
+  here.want(0);
+  for (std::size_t at = 1; at < 60; ++at) {
+    here.want(at);
+    REQUIRE(here.read(at, 4));
+    here.pass(ms_in_ns);
+  }
+  CHECK(here.cache.counts().pieces == 42);
+  CHECK(here.pin(0) != nullptr);
+  CHECK(here.pin(18) == nullptr);
+  CHECK(here.pin(19) != nullptr);
+}
+
 TEST_CASE("piece cache: a replay of four times its size loads each piece once") {
   cache_scene here{40, 10};
   std::vector<std::uint64_t> positions(40);
