@@ -80,8 +80,9 @@ def produce_with_lnc(stage: Stage) -> None:
               "--idempotent", "--key-separator", ":", "--linger-ms", 60_000,
               stdin=b"".join(b"%s:%s\n" % pair for pair in pairs))
     reader = kafka.Reader(stage.servers, committed=False, seconds=HANG_SECONDS)
+    first = max(log.end, stage.start_of(log.topic, log.partition))  # Markers may have been deleted.
     ends = until(f"{log} has the records of lnc", lambda: [
-        offset + 1 for offset, *pair in reader.keyed_records(log.topic, log.partition, log.end, 4)
+        offset + 1 for offset, *pair in reader.keyed_records(log.topic, log.partition, first, 4)
         if tuple(pair) == pairs[-1]])
     reader.close()
     note_batch(stage, log, ends[0] - len(pairs), pairs,

@@ -237,9 +237,11 @@ class Losses(Clusters):
             for _ in range(20):
                 topic.write(1)
             topic.wait_uploaded().forget(30)
+        # A later object may stay, which has only the control batch of the deletion.
+        with_records = set(self.store.objects("logs/"))
+        for topic in topics:
             site.lnc("topic", "delete-records", topic.name, "--partition", 0, "--before", 30, "--yes")
-        for folder in [topic.folder() for topic in topics]:
-            until("the sweep has emptied the folder", lambda folder=folder: not self.store.objects(folder))
+        eventually("the objects of deleted records", lambda: with_records & set(self.store.objects("logs/")), set())
         renewed.write().wait_uploaded()
         cluster.kill([2, 4])
         cluster[3].launch()
