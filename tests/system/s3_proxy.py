@@ -161,7 +161,8 @@ class CredentialService(_Service):
     def settings(self, kind, token_file=None):
         """Returns the keys of [remote] for a kind of credentials."""
         return {"credentials": kind, "credentials_file": None, **{
-            "web_identity": {"sts_endpoint": self.endpoint, "token_file": token_file},
+            "web_identity": {"sts_endpoint": self.endpoint, "token_file": token_file,
+                             "allow_plaintext": True},
             "container": {"credentials_url": self.endpoint + "/keys", "token_file": token_file},
             "instance": {"credentials_url": self.endpoint}}[kind]}
 

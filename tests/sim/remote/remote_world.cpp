@@ -17,6 +17,43 @@ constexpr std::uint64_t recovery_ns_max = 200 * s_in_ns;
 /// The sweep has had its look for late PUTs after this time, and a new term stands in for a day.
 constexpr std::uint64_t day_ns = 10 * s_in_ns;
 
+// A restore leaves out a run of segments between two gaps, if a segment in front has a higher
+// history: the run may be one of a dead history. Returns the keys of the other objects.
+std::set<std::string> without_doubted_runs(std::set<std::string> keys, sim_store& store) {
+  struct stored_run {
+    storage::segment_key last{};
+    std::uint64_t history = 0;
+    std::vector<std::string> keys{};
+  };
+  std::vector<stored_run> runs;
+  for (const auto& [text, stored] : store.objects()) {
+    const auto key = storage::parse_segment_key(text);
+    if (!key)
+      continue;
+    const auto bytes = as_bytes(stored);
+    const auto range =
+        storage::trailer_range(*key, bytes.size(), piece_bytes).value_or(storage::object_range{});
+    const auto trailer = storage::decode_trailer(bytes.subspan(range.position, range.bytes), *key);
+    if (!trailer)
+      continue;
+    if (runs.empty() || runs.back().last.log != key->log || runs.back().last.end < key->first)
+      runs.emplace_back();
+    auto& run = runs.back();
+    run.last = run.last.end < key->end ? *key : run.last;
+    run.history = std::max(run.history, trailer->history);
+    run.keys.push_back(text);
+  }
+  std::map<log_id, std::uint64_t> highest;
+  for (std::size_t at = 0; at + 1 < runs.size(); ++at) {
+    auto& in_front = highest[runs[at].last.log];
+    if (runs[at].history < in_front && runs[at + 1].last.log == runs[at].last.log)
+      for (const auto& text : runs[at].keys)
+        keys.erase(text);
+    in_front = std::max(in_front, runs[at].history);
+  }
+  return keys;
+}
+
 class history {
  public:
   history(std::uint64_t seed, bool print);
@@ -198,7 +235,7 @@ site* history::restore(bool is_last) {
                             found.end.record.value < book.end_record()))
       return nullptr;
   }
-  const auto keys = source.readable_keys();
+  const auto keys = without_doubted_runs(source.readable_keys(), store_);
   for (auto [id, book] : source.books) {
     book.restored(
         [&](const auto& key) {
