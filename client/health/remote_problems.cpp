@@ -41,8 +41,9 @@ std::string remote_age(std::uint64_t ms) {
 // DeleteRecords deletes all that is older, so one command covers all segments of a partition.
 problem unreadable_problem(std::vector<wire::remote_segment> segments, std::uint64_t now_ms) {
   std::ranges::sort(segments, {}, &wire::remote_segment::end);
-  const auto repeated = std::ranges::unique(segments, {}, &wire::remote_segment::end);
-  segments.erase(repeated.begin(), repeated.end());
+  // Clang 14 cannot compile the subrange that std::ranges::unique returns.
+  const auto same_end = [](const auto& a, const auto& b) { return a.end == b.end; };
+  segments.erase(std::unique(segments.begin(), segments.end(), same_end), segments.end());
   const auto& last = segments.back();
   const bool named = !last.topic.empty();
   auto made =
