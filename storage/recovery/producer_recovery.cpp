@@ -13,6 +13,7 @@
 #include "storage/format/index_file.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/recovery/open_log.hpp"
+#include "storage/remote/remote_list.hpp"
 
 namespace lance::storage {
 
@@ -165,7 +166,9 @@ result<producer_table> recovering::keep(std::span<const std::shared_ptr<segment>
         if (const auto taken = take_closed(each->facts()); !taken)
           return tl::unexpected(taken.error());
   }
-  if (table_.empty() && !door_.exists(path))
+  // Without the file the next trim may wait for a commit. A log with a remote part must not: it
+  // takes no copy from its leader before that trim, and without the copy it hears of no commit.
+  if (table_.empty() && !door_.exists(path) && !door_.exists(remote_list_path(directory_)))
     return std::move(table_);
   const auto written =
       write_file_atomically(door_, path, encode_producers(log_, known_, table_, *formats_));
