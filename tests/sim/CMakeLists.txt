@@ -103,7 +103,8 @@ elseif(LANCE_SANITIZE) # a hundred times slower
   lance_sim_test("a few buckets" 100 lance_remote_sim --seeds 12)
   return()
 endif()
-lance_sim_test("a few seeds" 50 lance_sim --seeds 60)
+# The first 60 seeds never keep a deferred batch, which the run demands at least once.
+lance_sim_test("a few seeds" 50 lance_sim --seeds 60 --seed 61)
 lance_sim_test("brief histories" 50 lance_sim --brief --seeds 500)
 lance_sim_test("planted bugs are found" 400 lance_sim --plants)
 # The rare bugs take a thousand seeds together, and any change of the product's I/O draws them anew.
