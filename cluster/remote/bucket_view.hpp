@@ -18,7 +18,7 @@ struct swept_log {
   /// The log may get a folder at any time. That of another log shows in the daily listing.
   bool is_copied = false;
   bool may_have_lists = false;  ///< The topic is compacted, or was.
-  record_number first_record{}; ///< See first_record_kept.
+  record_number first_record{}; ///< The records below this one are deleted.
 };
 
 struct bucket_view {

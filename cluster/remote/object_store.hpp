@@ -38,7 +38,7 @@ struct object_content {
   std::vector<std::byte> bytes{};
   /// The store refuses content with another sum. Content without a file may leave the sum out.
   std::optional<runtime::md5_digest> md5{};
-  /// Unless this is 0, a store behind a network reads and sends no faster, and without bursts.
+  /// The S3 client sends the content evenly, and at most at this rate. 0 means no limit.
   std::uint64_t bytes_per_s_max = 0;
 
   [[nodiscard]] std::uint64_t size() const noexcept { return file_bytes + bytes.size(); }

@@ -203,7 +203,7 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
   });
   const auto places = places_.snapshot();
   entries_.insert(behind_topics, places.begin(), places.end());
-  // With this setting a topic that was once tiered would delete the restored remote parts. A topic
+  // The setting `lance.remote.ended` would make a topic delete its restored remote parts. A topic
   // that begins empty keeps the setting, so that a later restore leaves its objects out too.
   for (const auto& [id, row] : topics_.topics())
     if (const auto* first = find_in_restore(partitions, {id, 0});

@@ -16,7 +16,7 @@ constexpr std::size_t checks_at_once = requests_at_once(request_class::control) 
 constexpr std::size_t yielding_uploads_at_once = 2;
 /// A commit may wait at the disk for one step, so the steps beside producers are short.
 constexpr std::size_t yielding_step_bytes = 256 * KiB;
-/// Without a bound, a request to a near store would take a CPU or the whole link for a while.
+/// An unlimited PUT to a near store would take a CPU or the whole link for a while.
 constexpr std::uint64_t yielding_bytes_per_s = 64 * MiB;
 constexpr std::size_t upload_step_bytes = 2 * MiB;
 constexpr std::uint64_t step_pause_max_ns = 10 * ms_in_ns;

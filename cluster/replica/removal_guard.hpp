@@ -1,4 +1,4 @@
-// Keeps a replica that its node is about to delete from joining its Raft group again.
+// The guard keeps a replica that its node is about to delete from joining its Raft group again.
 //
 // A node deletes a replica when it reads in `__meta` that the Raft group has removed it. The log
 // may get its place on that node back at once, as in a rebuild. If the node lags on `__meta`, the

@@ -156,8 +156,8 @@ class replica final : private runtime::blocking_job {
     if (core_)
       core_->set_has_readers(has_readers);
   }
-  /// As raft::set_losses(). `start` is the log's start in `__meta`. A replica that is elected after
-  /// the loss, and ends in front of that start, first begins an empty log there.
+  /// The Raft group continues without the lost nodes. `start` is the log's start in `__meta`: a new
+  /// leader whose log ends in front of it first begins an empty log there.
   void set_losses(const group_losses& what, batch_number start = {});
   /// What ingestion appended since lead() for that term.
   void submit(moment at, term in_term, storage::sealed_run& run);

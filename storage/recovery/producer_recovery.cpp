@@ -166,8 +166,8 @@ result<producer_table> recovering::keep(std::span<const std::shared_ptr<segment>
         if (const auto taken = take_closed(each->facts()); !taken)
           return tl::unexpected(taken.error());
   }
-  // Without the file the next trim may wait for a commit. A log with a remote part must not: it
-  // takes no copy from its leader before that trim, and without the copy it hears of no commit.
+  // A log with a remote part stores an empty table too. Its next trim could otherwise wait for a
+  // commit, which needs a copy from the leader, which in turn waits for that trim.
   if (table_.empty() && !door_.exists(path) && !door_.exists(remote_list_path(directory_)))
     return std::move(table_);
   const auto written =
