@@ -3,6 +3,7 @@ behind; what a shell was told to keep, with `&` or nohup, runs on."""
 
 import json
 import os
+import pathlib
 import pty
 import signal
 import time
@@ -115,18 +116,19 @@ class Closed(harness.Test):
         broker = harness.Broker(root=root)
         node = " ".join(broker.command_line())
         dev = f"{harness.program('lance')} dev"
-        for command, ready in ((f"{node} >{root}/said 2>&1 &", broker.ready_path),
-                               (f"{dev} >{root}/dev 2>&1 &", f"{root}/dev"),
-                               (f"nohup {dev} >{root}/kept 2>&1", f"{root}/kept")):
+        for command, ready, words in ((f"{node} >{root}/said 2>&1 &", broker.ready_path, b"pid"),
+                                      (f"{dev} >{root}/dev 2>&1 &", f"{root}/dev", GREETING),
+                                      (f"nohup {dev} >{root}/kept 2>&1", f"{root}/kept", GREETING)):
             with self.subTest(command):
-                self.check_kept(command, ready)
+                self.check_kept(command, ready, words)
 
-    def check_kept(self, command, ready):
-        """`ready`: a file in which it says that it serves."""
+    def check_kept(self, command, ready, words):
+        """The program serves once the file `ready` has `words`. Other output proves nothing: nohup writes
+        its notice before it ignores SIGHUP."""
         window = self.window("bash", "--norc", "--noprofile", "-i")
         window.type(command)
         self.assertTrue(harness.wait_until(
-            lambda: os.path.exists(ready) and os.path.getsize(ready) > 0))
+            lambda: os.path.exists(ready) and words in pathlib.Path(ready).read_bytes()))
         (kept,) = children(window.process)
         window.close()
         self.assertTrue(harness.wait_until(window.ended, ENDS_SECONDS))
