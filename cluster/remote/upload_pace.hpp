@@ -1,6 +1,7 @@
-// The pace decides whether uploads yield to producers. They do unless a backlog has lasted for half
-// a minute and has grown in that time. So a topic that is switched on is uploaded gently, and a
-// node whose producers are faster than that catches up.
+// The pace decides whether uploads yield to producers. They do until a backlog has lasted for half
+// a minute and has grown in that time. Uploads then run at full speed until the backlog is a tenth
+// below its earlier size. So a topic that is switched on is uploaded gently, and a node whose
+// producers are faster than that catches up.
 //
 // The class is plain, for one thread. Times are steady ones.
 #pragma once
@@ -27,7 +28,13 @@ class upload_pace {
     if (demand.backlog_segments <= small_backlog) { // The next backlog is another one.
       samples_.clear();
       earlier_.reset();
+      goal_.reset();
       return;
+    }
+    if (goal_ && demand.backlog_segments <= *goal_) { // The backlog must not grow back.
+      samples_.clear();
+      earlier_ = demand.backlog_segments;
+      goal_.reset();
     }
     if (samples_.empty() || now_ns >= samples_.back().since_ns + sample_ns)
       samples_.push_back({now_ns, 0});
@@ -37,8 +44,7 @@ class upload_pace {
 
   [[nodiscard]] bool yields(std::uint64_t now_ns) {
     age(now_ns);
-    const bool falls_behind = earlier_ && demand_.backlog_segments > *earlier_;
-    return demand_.has_producers && !demand_.disk_low && !falls_behind;
+    return demand_.has_producers && !demand_.disk_low && !goal_;
   }
 
  private:
@@ -54,11 +60,14 @@ class upload_pace {
     for (; !samples_.empty() && samples_.front().since_ns + compared_ns <= now_ns;
          samples_.pop_front())
       earlier_ = samples_.front().segments;
+    if (!goal_ && earlier_ && demand_.backlog_segments > *earlier_)
+      goal_ = *earlier_ * 9 / 10;
   }
 
   upload_demand demand_;
   std::deque<sample> samples_;
   std::optional<std::uint64_t> earlier_; // The backlog had so many segments half a minute ago.
+  std::optional<std::uint64_t> goal_;    // Uploads run at full speed down to this backlog.
 };
 
 } // namespace lance::cluster

@@ -39,6 +39,7 @@ struct memory_store final : course_workers, object_store {
   std::map<std::string, std::vector<std::byte>> objects;
   std::vector<store_verb> requests;
   std::vector<std::pair<store_request, std::function<void(store_outcome)>>> held;
+  std::vector<std::uint64_t> put_limits; ///< Each PUT adds its limit in bytes per second.
   bool hangs = false;
   bool is_away = false;
 
@@ -54,6 +55,7 @@ struct memory_store final : course_workers, object_store {
       return answer;
     }
     if (request.verb == store_verb::put) {
+      put_limits.push_back(request.content.bytes_per_s_max);
       std::vector<std::byte> bytes(request.content.size());
       if (!request.content.read(0, bytes) || runtime::md5::of(bytes) != request.content.md5)
         return failure(store_fault::refused);

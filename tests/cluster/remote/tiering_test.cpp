@@ -8,10 +8,21 @@
 #include "storage/log/remote_part.hpp"
 #include "tests/cluster/remote/memory_store.hpp"
 #include "tests/storage/bench_of_log.hpp"
+#include "tests/storage/disk_in_front.hpp"
 #include "tests/storage/sim_disk.hpp"
 
 namespace lance::cluster {
 namespace {
+
+struct direct_counting_disk final : storage::testing::disk_in_front {
+  using disk_in_front::disk_in_front;
+  result<std::unique_ptr<storage::file>> open(const std::string& path,
+                                              const storage::open_options& how) override {
+    direct_opens += how.direct ? 1 : 0;
+    return disk_in_front::open(path, how);
+  }
+  int direct_opens = 0;
+};
 
 // Each segment has eight batches of one record, in two pieces.
 struct tiering_scene {
@@ -98,7 +109,8 @@ struct tiering_scene {
   std::optional<std::uint64_t> history = 3;
   std::vector<segment_outcome> outcomes;
   std::vector<piece_news> news;
-  segment_courses courses{loop, store, files, [this] { return history; },
+  direct_counting_disk upload_disk{files};
+  segment_courses courses{loop, store, upload_disk, [this] { return history; },
                           [this](segment_outcome made) { outcomes.push_back(std::move(made)); }};
   piece_loads loads{loop, store, cache, [this](const piece_news& what) { news.push_back(what); }};
   tiering_plan plan{chosen};
@@ -149,6 +161,19 @@ TEST_CASE("tiering: a leader uploads final segments once, and its successor fill
   CHECK(scene.store.count(store_verb::list) == 1);
   CHECK(scene.store.requests.size() == 5);
   CHECK(scene.turn() == forever_ns);
+}
+
+TEST_CASE("tiering: an upload reads through the page cache, and limits its PUT beside producers") {
+  tiering_scene scene{3};
+  const std::array<upload_demand, 3> demands{{{1, true}, {1, false}, {1, true, true}}};
+  for (std::size_t at = 0; at < demands.size(); ++at) {
+    scene.courses.set_demand(demands[at]);
+    scene.facts.upload_limit = scene.end_of(at + 1);
+    scene.pass(s_in_ns);
+  }
+  CHECK(scene.store.objects.size() == 3);
+  CHECK(scene.store.put_limits == std::vector<std::uint64_t>{64 * MiB, 0, 0});
+  CHECK(scene.upload_disk.direct_opens == 0);
 }
 
 TEST_CASE("tiering: a replica offloads only what its own HEAD has shown") {
@@ -251,6 +276,29 @@ TEST_CASE("tiering: readers share a load, and hear of a missing, corrupted or ab
   CHECK(scene.read(32, 2) == piece_state::loaded);
 }
 
+TEST_CASE("tiering: a consumer that continues has eight pieces ahead, across segments") {
+  tiering_scene scene{7};
+  scene.free_disk();
+  scene.pass(0);
+  REQUIRE(scene.read(0) == piece_state::loaded);
+  auto& part = *scene.log().remote();
+  byte_offset position{};
+  // The second round knows the trailers that the first one has loaded.
+  const auto pieces_after_reading_to = [&](std::uint64_t record) {
+    const auto end = scene.log().find_record(record_number{record}).value().entry.offset;
+    for (int round = 0; round < 2; ++round) {
+      for (const auto& each : part.wishes_ahead(std::exchange(position, end), end))
+        scene.loads.wish(each);
+      scene.pass(ms_in_ns);
+    }
+    return scene.cache.counts().loaded_pieces;
+  };
+  (void)part.wishes_ahead(position, position);
+  CHECK(pieces_after_reading_to(1) == 1 + 8);
+  CHECK(pieces_after_reading_to(7) == 2 + 8);
+  CHECK(pieces_after_reading_to(8) == 3 + 8);
+}
+
 TEST_CASE("tiering: one job at a time tries a failing store, and a bad job stops no other") {
   segment_queue queue;
   for (std::uint32_t log = 10'000; log > 0; --log)
@@ -291,6 +339,23 @@ TEST_CASE("tiering: uploads yield to producers unless the backlog grows or the d
   CHECK_FALSE(pace.yields(70 * s_in_ns));
   pace.set({2000, true}, 75 * s_in_ns); // The earlier backlog has ended, so this one has not grown.
   CHECK(pace.yields(100 * s_in_ns));
+}
+
+// Uploads take one segment a second while they yield, and otherwise six. Producers close four,
+// evenly or in bursts, as many partitions with the same load do.
+TEST_CASE("tiering: uploads catch up after an outage with producers that outrun the gentle pace") {
+  const std::uint64_t burst_s = GENERATE(1U, 250U);
+  upload_pace pace;
+  std::uint64_t backlog = 5000;
+  std::uint64_t largest_in_third_hour = 0;
+  for (std::uint64_t second = 0; second < 3 * 3600; ++second) {
+    backlog += second % burst_s == 0 ? 4 * burst_s : 0;
+    if (second >= 2 * 3600)
+      largest_in_third_hour = std::max(largest_in_third_hour, backlog);
+    pace.set({backlog, true}, second * s_in_ns);
+    backlog -= std::min<std::uint64_t>(backlog, pace.yields(second * s_in_ns) ? 1 : 6);
+  }
+  CHECK(largest_in_third_hour <= 200 + 8 * burst_s);
 }
 
 TEST_CASE("tiering: a copied log that leads alone deletes before its report only on a full disk") {
