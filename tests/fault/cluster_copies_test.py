@@ -27,7 +27,7 @@ class Copies(clusters.Test):
 
     def wait_copy(self, topic, node, seconds=20):
         """Until the node has all of the topic, a record more than before."""
-        told = self.lnc("--json", "produce", "--topic", topic, "--data", "one more")
+        told = self.lnc("--json", "produce", "--topic", topic, "--idempotent", "--data", "one more")
         end = told.json_lines()[0]["end_offset"]
         self.wait_row(topic, lambda row: row["end"] >= end and (row.get("leader") == node or any(
             lag["node"] == node and lag["batches"] == 0 for lag in row["lag"])), seconds)
@@ -109,6 +109,11 @@ class Gone(Copies):
 
 
 class Moved(Copies):
+    def move(self, topic, nodes):
+        """The command fails while the leader of __meta changes, as after a restart or a stall."""
+        self.assertTrue(harness.wait_until(
+            lambda: self.cluster[1].lnc("cluster", "move", topic, nodes).code == 0, 60, 0.2))
+
     def test_a_copy_that_went_and_came_back_is_one_after_a_restart(self):
         self.start(more=clusters.PATIENT)  # An election would interrupt the leadership, too.
         self.lnc("topic", "create", "moved", "--replicas", "2")
@@ -130,7 +135,7 @@ class Moved(Copies):
     def test_a_replica_returns_after_a_crash_and_is_rebuilt_if_it_returns_corrupted(self):
         self.start()
         self.lnc("topic", "create", "back", "--replicas", "2")
-        self.lnc("produce", "--topic", "back", "--data", "first")
+        self.lnc("produce", "--topic", "back", "--idempotent", "--data", "first")
         row = self.wait_row("back", lambda row: len(row["voters"]) == 2)
         stays, moves = row["replicas"]
         node = self.cluster[moves]
@@ -138,7 +143,7 @@ class Moved(Copies):
         extents = os.path.join(node.data_dir, "extents")
 
         def move_to(second):
-            self.lnc("cluster", "move", "back", f"{stays},{second}")
+            self.move("back", f"{stays},{second}")
             self.wait_row("back", lambda row: row.get("replicas") == [stays, second] and
                           sorted(row["voters"]) == sorted((stays, second)), 60)
 
@@ -170,7 +175,7 @@ class Moved(Copies):
         move_away()
         os.rename(old_files, directory)
         move_to(moves)
-        self.assertIn("event=damaged_replica_quarantined", node.log())
+        self.assert_logged("event=damaged_replica_quarantined", node)
         self.assertEqual(self.lnc("consume", "--topic", "back").lines(), ["first", "one more"])
 
     def test_a_replica_that_its_node_has_yet_to_delete_gets_no_vote(self):
@@ -179,20 +184,15 @@ class Moved(Copies):
         self.start(each=lambda number: {"data_dir": os.path.join(disk.path, "data"),
                                         "env": harness.WITHOUT_WAL} if number == 3 else {})
         self.lnc("topic", "create", "late", "--replicas", "2")
-        self.lnc("produce", "--topic", "late", "--data", "first")
-
-        def move_to(nodes):  # The command fails while node 3 gives up the leadership of __meta.
-            self.assertTrue(harness.wait_until(
-                lambda: self.cluster[1].lnc("cluster", "move", "late", nodes).code == 0, 60, 0.2))
-
-        move_to("1,3")
+        self.lnc("produce", "--topic", "late", "--idempotent", "--data", "first")
+        self.move("late", "1,3")
         self.wait_row("late", lambda row: row.get("leader") == 1 and row["voters"] == [1, 3], 60)
         self.wait_copy("late", 3)
         # Node 3 reads no further entry of __meta, but its replica of the topic still answers.
         disk.fail("write", "ENOSPC", "*segments/__meta/*")
-        move_to("1,2")
+        self.move("late", "1,2")
         self.wait_row("late", lambda row: row["voters"] == [1, 2], 60)
-        move_to("1,3")
+        self.move("late", "1,3")
         row = self.wait_row("late", lambda row: 3 in row["voters"] or (
             row.get("learners") and "event=replica_return_delayed" in self.cluster[3].log()), 60)
         self.assertEqual(row["voters"], [1, 2])

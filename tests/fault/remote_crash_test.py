@@ -92,7 +92,8 @@ class PowerCuts(harness.Test):
         numbers = list(self.cluster.nodes) if turn == 1 else [node.number]
         self.interrupt(node, numbers, OFFLOAD_STEPS)
         if self.NODES > 1 and turn == 0:
-            self.topic.wait_offloaded(end=self.site.end(TOPIC) + 1)
+            for _ in range(2):  # The node may have a batch that was not committed at the first look.
+                self.topic.wait_offloaded(end=self.site.end(TOPIC) + 1)
             self.interrupt(node, numbers, COPY_STEPS)
         self.cluster.start(numbers)
 

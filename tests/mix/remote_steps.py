@@ -2,6 +2,7 @@
 
 import contextlib
 import glob
+import json
 import os
 import time
 
@@ -87,11 +88,43 @@ def wait_state_stored(stage: Stage) -> None:
         asked = time.monotonic()
         reports = stage.reports()
         ages = [each["state_age_ms"] for each in reports if "state_age_ms" in each]
-        if not ages or asked - max(ages) / 1000 < since:
+        # A node that stalls gives no report, and its states are late.
+        if len(reports) < len(stage.cluster.nodes) or not ages or asked - max(ages) / 1000 < since:
             raise NotYet(reports)
         return True
 
     until("the bucket has the state", attempt)
+
+
+def restore(site: Site, *flags: str) -> harness.Outcome:
+    """Without --yes the command only reports what the bucket has."""
+    node = site.cluster[1]
+    outcome = harness.run(node.binary, "new-cluster", "--from-bucket", "--config", node.config_path,
+                          "--data-dir", node.data_dir, *flags, env=node.env, timeout=HANG_SECONDS)
+    if outcome.code != 0:
+        raise AssertionError(f"the restore from the bucket has failed: {outcome}")
+    return outcome
+
+
+def wait_restorable(stage: Stage, site: Site, topics: list[Topic]) -> None:
+    """Waits for two things that no status shows. A leader reports its first record to `__meta` some
+    time after a deletion. And the uploaded end of a compacted partition includes its compacted part,
+    whose upload may be pending, after an outage of the store for many seconds."""
+    ends = {(topic.name, each["partition"]): each.get("end_record", 0)
+            for topic in topics if topic.compacted for each in rows(stage, topic)}
+
+    def attempt() -> bool:
+        found = {(each["topic"], each["partition"]): each
+                 for each in json.loads(restore(site, "--json").text)["partitions"]}
+        for log in (log for topic in topics for log in topic.logs):
+            row = found[name := (log.topic, log.partition)]
+            lacks_records = (log.compacted and log.kept_from(time.time()) < log.end and
+                             row["end_record"] < max(ends[name], log.end))
+            if lacks_records or row["first_record"] < log.start:
+                raise NotYet(row)
+        return True
+
+    until("the bucket has each start and each compacted part", attempt)
 
 
 @step(1)
@@ -104,13 +137,8 @@ def drill(stage: Stage) -> None:
         wait_for_all_records(stage, topic, "uploaded_end_record")
     wait_state_stored(stage)
     with s3_proxy.Proxy(stage.store) as proxy, contextlib.closing(Site(1, stage.remote(proxy))) as site:
-        node = site.cluster[1]
-        restored = harness.run(node.binary, "new-cluster", "--from-bucket", "--yes", "--config",
-                               node.config_path, "--data-dir", node.data_dir, env=node.env,
-                               timeout=HANG_SECONDS)
-        stage.note(restored.text)
-        if restored.code != 0:
-            raise AssertionError(f"the restore from the bucket has failed: {restored}")
+        wait_restorable(stage, site, copied)
+        stage.note(restore(site, "--yes").text)
         site.lance.start()
         for topic in topics:
             site.require_settings(topic.name, topic)

@@ -21,7 +21,7 @@ from raw_transactions import Reader, decode_batches
 sys.path.append(os.path.join(harness.source_dir(), "tests", "console"))
 from api import Api  # noqa: E402  (the path first)
 
-DEGRADED, UNAVAILABLE = 1, 5
+HEALTHY, DEGRADED, UNAVAILABLE = 0, 1, 5
 
 
 def is_segment(request):
@@ -59,11 +59,15 @@ class Faults(harness.Test):
         self.site.paste(problem["commands"][0]["command"] + " --yes")
         self.site.wait_problem(problem["kind"], present=False)
 
+    def wait_health(self, code):
+        """Health leaves out the report of a node that stalls, so one answer proves nothing."""
+        eventually("the exit code of health", lambda: self.site.lnc("cluster", "health", code=None).code, code)
+
 
 class Outage(Faults):
     def fetch_both(self, topic, number):
         """Asks a node for both partitions from their start. Returns the error and the batches of each,
-        or None while the node does not lead both."""
+        or None while the node does not lead both, or has not yet read the second one."""
         for partition in (0, 1):
             self.site.lead(topic.name, number, partition)
         wanted = listed([text(topic.name) + listed([pack("iqi", each, 0, 1 << 20) for each in (0, 1)])])
@@ -71,7 +75,7 @@ class Outage(Faults):
                                          pack("iiii?", -1, 1000 * HANG_SECONDS, 1, 1 << 20, True) + wanted)
         answer.take("ii"), answer.text()
         found = answer.listed(lambda: (answer.take("ihqqi")[1], decode_batches(answer.read(*answer.take("i")))))
-        return None if any(error in NOT_READY for error, _ in found) else found
+        return None if any(error in NOT_READY for error, _ in found) or found[1] == (0, []) else found
 
     def consume_gives_up(self, topic, *words):
         """The command must end by its own timeout, and not by the node's error after 30 s."""
@@ -137,7 +141,7 @@ class Refusal(Faults):
         self.assertTrue(problem, site.json("cluster", "health"))
         self.assertRegex(problem["cause"], r"AccessDenied.*records 10 to \d+ of orders/0.*"
                                            r"node 1 is full on 20\d\d-\d\d-\d\d")
-        self.assertIn("AccessDenied", site.lnc("remote", "status").text)
+        until("the status has the store's answer", lambda: "AccessDenied" in site.lnc("remote", "status").text)
         doctor = harness.run(node.binary, "doctor", "--config", node.config_path, "--data-dir",
                              harness.temp_dir(), timeout=HANG_SECONDS)
         self.assertIn("AccessDenied", doctor.text)
@@ -167,7 +171,7 @@ class Objects(Faults):
             end, puts = self.site.end("orders"), self.proxy.count("PUT", "logs/")
             self.topic.write()
             until("the upload is repeated", lambda puts=puts: self.proxy.count("PUT", "logs/") >= puts + 2)
-            self.assertEqual(self.topic.status()["local_first_record"], end)
+            self.assertEqual(self.topic.told("local_first_record"), end)
             self.proxy.heal()
             self.topic.wait_freed()
         self.proxy.lose_answers(only)
@@ -182,9 +186,10 @@ class Objects(Faults):
 
         def assert_unreadable(cause):
             eventually("the answer", lambda: self.first_answer(topic, 15), KAFKA_STORAGE_ERROR)
-            problem = site.problem("remote_unreadable", lambda each: cause in each["cause"])
-            self.assertIn("records 10 to 19 of orders/0", problem["cause"])
-            site.lnc("cluster", "health", code=DEGRADED)
+            # The first report lacks the name of the topic if the shard's answer is late.
+            problem = site.problem("remote_unreadable", lambda each: (
+                cause in each["cause"] and "records 10 to 19 of orders/0" in each["cause"]))
+            self.wait_health(DEGRADED)
             self.assertEqual(site.committed.fetch("orders", 0, 0, 20_000).batches[0].first, 0)
             self.assertEqual(len(site.committed.records("orders", 0, 20)), 10)
             stopped = site.lnc("consume", "-t", "orders", "--timeout", "2s", code=UNAVAILABLE)
@@ -202,7 +207,7 @@ class Objects(Faults):
         self.follow(assert_unreadable("corrupted"))
         topic.forget(20)
         topic.verify()
-        site.lnc("cluster", "health")
+        self.wait_health(HEALTHY)
 
     def test_a_low_disk_takes_no_records_from_a_group_if_only_the_bucket_has_them(self):
         site, node = self.site, self.site.cluster[1]
@@ -225,9 +230,12 @@ class Objects(Faults):
         self.proxy.heal()
         topic.verify()
 
-        self.assertTrue(site.reports()[1]["has_tiered_topics"])
+        def has_tiered_topics():
+            return until("the node reports", site.reports)[1]["has_tiered_topics"]
+
+        self.assertTrue(has_tiered_topics())
         site.lnc("topic", "delete", "orders", "--yes")
-        eventually("has_tiered_topics", lambda: site.reports()[1]["has_tiered_topics"], False)
+        eventually("has_tiered_topics", has_tiered_topics, False)
 
     def test_a_missing_owner_stops_all_changes_until_an_adoption(self):
         site, topic = self.site, self.topic.write().wait_freed()

@@ -2,6 +2,7 @@
 
     remote_test.py <bindir> [TestClass[.test_name] ...]"""
 
+import contextlib
 import os
 import pathlib
 import struct
@@ -74,7 +75,7 @@ class Reads(Shared):
                 self.site.restart()
                 self.assertTrue(before[name])
                 self.assertEqual(read(), before[name])
-                self.assertGreater(self.site.metric("loaded_pieces_total"), 0)
+                self.assertTrue(self.node.wait_metric("lance_remote_loaded_pieces_total", 1))
 
     def console(self, topic, **query):
         """Returns the records of all pages."""
@@ -161,7 +162,7 @@ class Reads(Shared):
             until("the segment ends", lambda closed=closed: topic.local_bytes(1) > closed)
         self.assertEqual(aborted.abort(), 0)
         add_objects(1, clock)
-        self.assertEqual(topic.status()["uploaded_end_record"], stable)
+        self.assertEqual(topic.told("uploaded_end_record"), stable)
         self.assertEqual(long.commit(), 0)
         site.wait_stable(topic.name)
         topic.wait_uploaded()
@@ -202,8 +203,13 @@ class Reads(Shared):
         topic.verify()
         with self.node.client() as client:
             self.assertEqual(client.read(topic.log(), 0, MIB).count(b"full "), 64)
-        self.assertLessEqual(sum(each.stat().st_size for each in data.glob("remote-cache/**/*")
-                                 if each.is_file()), CACHE_BYTES)
+
+        def cached_bytes():  # The node may still replace pieces with those that it loads ahead.
+            with contextlib.suppress(FileNotFoundError):
+                return sum(each.stat().st_size for each in data.glob("remote-cache/**/*") if each.is_file())
+            return 0
+
+        until("the cache is within its bound", lambda: 0 < cached_bytes() <= CACHE_BYTES, cached_bytes)
 
     def test_a_tee_a_mirror_and_a_backup_copy_the_remote_part(self):
         site, topic = self.site, self.topic("source")
@@ -366,7 +372,7 @@ class Dev(harness.Test):
         lnc("topic", "create", "t", *(f"--setting={name}={value}" for name, value in TIERED.items()))
         lnc("produce", "-t", "t", "--data", "in a folder")
         until("the record is offloaded", lambda: lnc("--json", "remote", "status", "t").json_lines()[0][
-            "partitions"][0]["local_first_record"])
+            "partitions"][0].get("local_first_record"))
         self.assertTrue(any(b"in a folder" in each.read_bytes() for each in folder.glob("logs/*/*")))
         self.assertEqual(lnc("consume", "-t", "t").text, "in a folder\n")
 

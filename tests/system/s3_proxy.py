@@ -73,29 +73,31 @@ class Proxy(_Service):
         self.store = server
         self.requests = []
         self.delay_seconds = 0.0
-        self._healed = threading.Event()
+        self._changed = threading.Condition()
         self._fault = None
         super().__init__()
 
     def count(self, verb, below=""):
         return sum(each.verb == verb and each.key.startswith(below) for each in self.requests[:])
 
+    def _replace_fault(self, fault):
+        """No request passes undisturbed between two faults."""
+        with self._changed:
+            self._fault = fault
+            self._changed.notify_all()
+
     def heal(self):
-        self._fault = None
-        healed, self._healed = self._healed, threading.Event()
-        healed.set()
+        self._replace_fault(None)
 
     def disturb(self, fault, only=None):
         """`fault` gets the handler, and returns an answer. It may call forward()."""
-        self.heal()
-        self._fault = fault, only if callable(only) else lambda each: only in (None, each.verb)
+        self._replace_fault((fault, only if callable(only) else lambda each: only in (None, each.verb)))
 
     def hang(self, only=None):
         """The requests reach the server after heal(), also those whose client has given up."""
         def late(handler):
-            healed = self._healed
-            if self._fault is not None and self._fault[0] is late:
-                healed.wait()
+            with self._changed:
+                self._changed.wait_for(lambda: self._fault is None or self._fault[0] is not late)
             return self.forward(handler)
         self.disturb(late, only)
 

@@ -74,8 +74,9 @@ class TieredSite(mirror_sites.Site):
 
         def is_stored():
             passed_ms = 1000 * (time.monotonic() - began)
-            ages = [each["state_age_ms"] for each in self.reports().values() if "state_age_ms" in each]
-            return ages and max(ages) + 1 < passed_ms
+            reports = self.reports()  # A node that stalls gives no report, and its states are late.
+            ages = [each["state_age_ms"] for each in reports.values() if "state_age_ms" in each]
+            return len(reports) == len(self.cluster.running()) and ages and max(ages) + 1 < passed_ms
 
         until("the state is stored", is_stored, self.reports)
 
@@ -190,6 +191,11 @@ class TieredTopic:
         """Returns the partition's row of `lnc remote status TOPIC`, or {} while no leader answers."""
         rows = self.site.json("remote", "status", self.name).get("partitions", [])
         return next((each for each in rows if each["partition"] == partition), {})
+
+    def told(self, member, partition=0):
+        """Returns a member of the status, which lacks it while the leader's answer is late."""
+        return until(f"the status of {self.name}/{partition} has {member}",
+                     lambda: member in (row := self.status(partition)) and row)[member]
 
     def _wait_for(self, member, partition, end):
         end = self.site.end(self.name, partition) if end is None else end
