@@ -1,6 +1,7 @@
 #include "storage/recovery/remote_repair.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include "storage/format/log_files.hpp"
 #include "storage/integrity/compacted_check.hpp"
@@ -24,23 +25,46 @@ bool ends_before(const segment_facts& row, const log_place& start) noexcept {
          row.end_record <= start.record;
 }
 
+// Rows behind the border are left out. Uploads overtake each other, so a gap among those rows may
+// stand for a segment that only this disk has, and a later border would delete it.
+result<> add_restored_rows(disk& files, const std::string& restored, remote_repair& plan) {
+  auto found = remote_list::salvage(files, restored, plan.log);
+  if (!found || !found->complete)
+    return found ? fail(errc::invalid_request) : tl::unexpected(found.error());
+  const auto first_of = [](const remote_row& each) { return each.facts.id.first; };
+  std::erase_if(found->rows, [&](const remote_row& each) {
+    return each.is_gap() || first_of(each) >= plan.border.number;
+  });
+  std::vector<remote_row> all;
+  std::ranges::set_union(plan.rows, found->rows, std::back_inserter(all), {}, first_of, first_of);
+  for (std::size_t at = 0; at < all.size(); ++at) {
+    const auto next = at + 1 < all.size() ? begin_place(all[at + 1].facts) : plan.border;
+    if (end_place(all[at].facts) != next && !ends_before(all[at].facts, next))
+      return fail(errc::invalid_request);
+  }
+  if (plan.problem.empty() && all.size() > plan.rows.size())
+    plan.problem = "the list lacks segments of the bucket";
+  plan.rows = std::move(all);
+  return {};
+}
+
 } // namespace
 
-result<remote_repair> plan_remote_repair(disk& files, const std::string& directory) {
+result<remote_repair> plan_remote_repair(disk& files, const std::string& directory,
+                                         const std::string& restored) {
   const auto noted = find_stored_start(files, directory);
   const auto names = noted ? list_log_files(files, directory) : tl::unexpected(noted.error());
   if (!names)
     return tl::unexpected(names.error());
   const bool has_list = files.exists(remote_list_path(directory));
   if (!*noted)
-    return has_list ? fail(errc::corrupt) : result<remote_repair>{};
+    return has_list || !restored.empty() ? fail(errc::corrupt) : result<remote_repair>{};
   const log_place start{(*noted)->next_number, (*noted)->next_offset, (*noted)->next_record};
   remote_repair plan{.log = (*noted)->log, .border = start};
-  if (!has_list) {
-    plan.problem = (*noted)->remote ? "the list is missing" : "";
-    return plan;
-  }
-  auto found = remote_list::salvage(files, directory, plan.log);
+  if (!has_list && (*noted)->remote)
+    plan.problem = "the list is missing";
+  auto found =
+      has_list ? remote_list::salvage(files, directory, plan.log) : remote_list::salvaged_rows{};
   if (!found)
     return tl::unexpected(found.error());
   auto& rows = plan.rows = std::move(found->rows);
@@ -55,6 +79,11 @@ result<remote_repair> plan_remote_repair(disk& files, const std::string& directo
     plan.border = end_place(rows.back().facts);
 
   std::erase_if(rows, [](const remote_row& each) { return each.is_gap(); });
+  if (!restored.empty() && (*noted)->compacted) // A log has only one kind of front part.
+    return fail(errc::invalid_request);
+  if (!restored.empty())
+    if (const auto added = add_restored_rows(files, restored, plan); !added)
+      return tl::unexpected(added.error());
   auto next = plan.border;
   auto kept = rows.end();
   for (; kept != rows.begin(); next = begin_place((--kept)->facts)) {

@@ -1,6 +1,7 @@
 // The repair makes the remote list of a log that is not open fit its segments, so that the log
 // takes writes again. It keeps the intact rows, and makes gaps of the others. Their objects stay in
-// the bucket until the log's start passes them, but readers pass over them.
+// the bucket until the log's start passes them, but readers pass over them. A restore from the
+// bucket has those rows again, and the repair can take them from there.
 //
 // The function blocks, and changes nothing.
 #pragma once
@@ -23,6 +24,10 @@ struct remote_repair {
 
 /// Verifies each row of the log in `directory`. The errors are io_failed, and corrupt if the log
 /// has a list, and neither a segment nor `log.start` says where its segments begin.
-[[nodiscard]] result<remote_repair> plan_remote_repair(disk& files, const std::string& directory);
+///
+/// `restored` may name the directory of the same log in a restored cluster, whose rows then fill
+/// the gaps. A further error is invalid_request, if that list is corrupted or does not fit the log.
+[[nodiscard]] result<remote_repair> plan_remote_repair(disk& files, const std::string& directory,
+                                                       const std::string& restored = {});
 
 } // namespace lance::storage

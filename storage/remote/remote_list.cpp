@@ -254,7 +254,7 @@ result<> remote_list::append(std::span<const remote_row> added, const log_place&
   return filled ? write(unwritten) : filled;
 }
 
-// A gap has the times of the batch in front, so retention drops it together with that one.
+// A gap has the times of the batch in front, so that the times of the rows ascend.
 result<> remote_list::fill_up_to(const log_place& place, std::vector<listed_row>& unwritten) {
   if (!back_ || end_place(back_->row.facts) == place)
     return {};

@@ -259,6 +259,32 @@ class Losses(Clusters):
         renewed.at(site).verify().write().verify()
         self.assertEqual(site.end("renewed"), 50)
 
+    def test_a_repair_takes_the_rows_of_a_lost_list_from_a_restore(self):
+        site, scratch = self.new_site(), self.new_site()
+        topic = TieredTopic(site.start(), "orders").create()
+        add_objects(2, topic)
+        topic.wait_freed()
+        site.wait_state_stored()
+        node = site.cluster[1]
+        own, restored = (os.path.join(each.cluster[1].data_dir, "segments", "orders", "0", "remote")
+                         for each in (site, scratch))
+
+        def repair(*flags):
+            node.stop()
+            outcome = site.lnc("segment", "repair", own, *flags)
+            node.start()
+            site.disconnect()
+            return outcome
+
+        os.remove(os.path.join(own, "list"))
+        self.assertIn("--from", repair().errors)
+        add_objects(1, topic)
+        self.assertEqual(site.records("orders")[0][0], 20)
+        site.wait_state_stored()
+        self.restore(scratch)
+        self.assertIn("begins with record 0", repair("--from", restored).text)
+        topic.verify()
+
     def test_an_interrupted_restore_starts_no_node_and_is_repeated(self):
         """The operator has also forgotten `copy_all`, which must not cost the records of `plain`."""
         old, new = self.new_site(), self.new_site(copy_all=False)

@@ -77,9 +77,16 @@ std::string log_of_remote_list(const std::string& path) {
 }
 
 exit_code repair_remote_list(context& shared, storage::disk& files, const std::string& directory,
-                             bool dry_run) {
+                             const std::string& from, bool dry_run) {
   const auto path = storage::remote_list_path(directory);
-  const auto plan = storage::plan_remote_repair(files, directory);
+  const auto restored = from.empty() ? from : log_of_remote_list(from);
+  if (!from.empty() && (restored.empty() || !files.exists(storage::remote_list_path(restored))))
+    return shared.wrong_usage("segment repair: --from " + from +
+                              " is not a partition's directory 'remote' with a list");
+  const auto plan = storage::plan_remote_repair(files, directory, restored);
+  if (!plan && plan.error().code == errc::invalid_request)
+    return shared.wrong_usage("segment repair: the list in " + from +
+                              " is corrupted, or does not belong to this partition");
   if (!plan && plan.error().code == errc::corrupt) {
     shared.complain(path + ": cannot be repaired without a segment or log.start; put one back");
     return exit_code::damaged;
@@ -98,6 +105,11 @@ exit_code repair_remote_list(context& shared, storage::disk& files, const std::s
         !written)
       return disk_trouble(shared, path, written.error());
   print_remote_repair(shared, path, *plan, !dry_run);
+  if (from.empty())
+    shared.notice("the bucket may still have the lost records, also earlier ones, until retention "
+                  "deletes a later segment; to get them back, restore the bucket into an empty "
+                  "directory with lance new-cluster --from-bucket, and repeat this repair with "
+                  "--from and the partition's directory 'remote' there");
   return dry_run ? exit_code::damaged : exit_code::done;
 }
 

@@ -15,7 +15,9 @@ namespace lance::client::cli {
 /// Returns the directory of the log if `path` is its `remote` or its list, or an empty text.
 [[nodiscard]] std::string log_of_remote_list(const std::string& path);
 /// Repairs the list of the log in `directory`. The caller holds the lock of the data directory.
+/// `from` is empty, or the same log's `remote` in a restored cluster, whose rows fill the gaps.
 [[nodiscard]] exit_code repair_remote_list(context& shared, storage::disk& files,
-                                           const std::string& directory, bool dry_run);
+                                           const std::string& directory, const std::string& from,
+                                           bool dry_run);
 
 } // namespace lance::client::cli

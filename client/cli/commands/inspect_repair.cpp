@@ -128,17 +128,21 @@ exit_code repair_file(context& shared, storage::disk& door, const std::string& p
   return damaged && !done ? exit_code::damaged : exit_code::done;
 }
 
-exit_code repair_remote_part(context& shared, const std::string& log, bool dry_run) {
+exit_code repair_remote_part(context& shared, const std::string& log, const std::string& from,
+                             bool dry_run) {
   const auto door = storage::make_posix_disk({.owner_of_directory = true});
   std::unique_ptr<storage::file_lock> held;
   return lock_data_dir(*door, storage::remote_directory(log), held)
-             ? repair_remote_list(shared, *door, log, dry_run)
+             ? repair_remote_list(shared, *door, log, from, dry_run)
              : broker_runs(shared, log);
 }
 
-exit_code repair(context& shared, const std::string& path, bool dry_run) {
+exit_code repair(context& shared, const std::string& path, const std::string& from, bool dry_run) {
   if (const auto log = log_of_remote_list(path); !log.empty())
-    return repair_remote_part(shared, log, dry_run);
+    return repair_remote_part(shared, log, from, dry_run);
+  if (!from.empty())
+    return shared.wrong_usage(
+        "segment repair: --from is only for a partition's directory 'remote'");
   const auto log = log_of_compacted_list(path);
   if (log.empty() && !exists(path))
     return not_found(shared, path);
@@ -170,6 +174,7 @@ void add_repair(CLI::App& segment, context& shared) {
       "repair", "keep the intact batches of a damaged segment or write-ahead log");
   struct repair_options {
     std::string path;
+    std::string from;
     bool dry_run = false;
   };
   auto options = std::make_shared<repair_options>();
@@ -178,9 +183,14 @@ void add_repair(CLI::App& segment, context& shared) {
                    "a segment or compacted file; a log's directory 'compacted' or 'remote'; "
                    "or a data directory, its write-ahead log or a file 'deferred'")
       ->required();
+  command->add_option("--from", options->from,
+                      "take the lost rows of 'remote' from this directory of the same partition, "
+                      "which lance new-cluster --from-bucket has restored");
   command->add_flag("--dry-run", options->dry_run, "show what would be done, but change nothing");
   command->callback([&shared, options] {
-    shared.action = [&shared, options] { return repair(shared, options->path, options->dry_run); };
+    shared.action = [&shared, options] {
+      return repair(shared, options->path, options->from, options->dry_run);
+    };
   });
 }
 

@@ -66,9 +66,9 @@ struct remote_scene {
     bench.stop();
     REQUIRE(bench.open());
   }
-  void repair() {
+  void repair(const std::string& restored = {}) {
     bench.stop();
-    const auto plan = plan_remote_repair(files, directory).value();
+    const auto plan = plan_remote_repair(files, directory, restored).value();
     REQUIRE_FALSE(plan.problem.empty());
     REQUIRE(write_remote_list(files, directory, plan.log, plan.rows, plan.border));
     REQUIRE(plan_remote_repair(files, directory).value().problem.empty());
@@ -281,6 +281,39 @@ TEST_CASE("remote part: a list that is lost or does not fit never passes for ret
   }
   CHECK(missing_records(here.log()) == (left == 48 ? 12 : 0));
   CHECK(here.read_all() == left);
+
+  // A restore has the lost rows again. Its last row must not move the border.
+  here.bench.stop();
+  const auto restore = [&](log_id log, const std::vector<remote_row>& rows) {
+    REQUIRE(write_remote_list(here.files, "restored", log, rows, end_place(rows.back().facts)));
+    return plan_remote_repair(here.files, directory, "restored");
+  };
+  REQUIRE(here.files.make_directories(remote_directory("restored")));
+  CHECK(restore(log_id{8}, here.rows).error().code == errc::invalid_request);
+  auto overlapping = here.rows[3];
+  ++overlapping.facts.id.first.value;
+  CHECK(restore(log_id{7}, {overlapping}).error().code == errc::invalid_request);
+  REQUIRE(restore(log_id{7}, here.rows));
+  here.repair("restored");
+  CHECK((missing_records(here.log()) == 0 && here.log().border().value == 49));
+  CHECK(here.read_all() == 60);
+}
+
+TEST_CASE("remote part: retention passes the gap of a repair only with a segment behind it") {
+  remote_scene here;
+  REQUIRE(here.offload(0, 4));
+  for (const std::uint64_t row : {1U, 2U})
+    here.files.inode(remote_list_path(directory)).flip(64 + row * 200 + 9, 0);
+  here.repair();
+  const auto start_for = [&](std::uint64_t age_s) {
+    const auto plan = here.log().plan_retention(here.log().now(), {.max_age_ns = age_s * s_in_ns});
+    REQUIRE(plan.drop > 0);
+    return here.log().retained_at(plan.drop - 1).end_number().value;
+  };
+  CHECK(start_for(40) == 13);
+  CHECK(start_for(10) == 49);
+  REQUIRE(here.trim(13));
+  CHECK(here.read_all() == 24);
 }
 
 TEST_CASE("restored log: opens with a gap and a deletion, and continues behind its rows") {
