@@ -9,6 +9,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/mirrors.hpp"
 #include "client/admin/remote_reports.hpp"
+#include "client/admin/retention.hpp"
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/commands/topic_list.hpp"
 #include "client/cli/commands/topic_set.hpp"
@@ -246,6 +247,9 @@ exit_code delete_first_records(context& shared, const topic_options& options) {
       std::ranges::find(topic->partitions, options.partition, &wire::partition_info::partition);
   if (row == topic->partitions.end())
     return shared.give_up(trouble{exit_code::not_found, "there is no partition " + name});
+  // The server deletes in compacted topics too, because restores and imports need that.
+  if (const auto shown = require_settings(topic->topic); !shown)
+    return shared.give_up(shown.error());
   const auto& settings = topic->topic.policy.settings;
   if (wire::is_compacted(settings) && !wire::has_retention(settings))
     return shared.give_up(

@@ -88,8 +88,9 @@ bool tell_of_deletion(const context& shared, const wire::topic_info& now,
   const auto what = show_count(gone.records, "record") + " (" + show_bytes(gone.bytes) +
                     ") of topic '" + now.name + "'" +
                     (gone.elsewhere == 0 ? "" : ", and those in partitions of other nodes");
-  if (gone.in_secs == 0)
-    warn_of_loss(shared, what + ", at once because the disk is nearly full");
+  if (gone.in_secs == 0) // The reply does not say which of the two causes holds.
+    warn_of_loss(shared,
+                 what + ", at once because the disk is nearly full or retention.grace_s is 0");
   else if (now.settings_hidden)
     warn_of_loss(shared, what + ", in " + spell_seconds(gone.in_secs) +
                              "; the previous retention keeps them, but an ACL hides it from you");

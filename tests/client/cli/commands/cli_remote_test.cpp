@@ -16,6 +16,7 @@ struct bucket_script {
   wire::remote_report report{.standing = wire::remote_standing::owner, .url = "s3://b/shop"};
   wire::bucket_changed answer{.url = "s3://b/shop", .previous_owner = "other"};
   std::vector<wire::bucket_action> changes{};
+  wire::topic_info topic{.name = "orders"};
   std::size_t deletions = 0;
 
   run_result run(std::vector<std::string> words) {
@@ -40,8 +41,10 @@ struct bucket_script {
       to.reply(command::topic_response, wire::encode(answer));
     } else if (asked.command() == command::describe_topic) {
       const wire::topic_description orders{
-          {.name = "orders"}, {{.records = 95, .first_record = record_number{5}, .state = "open"}}};
+          topic, {{.records = 95, .first_record = record_number{5}, .state = "open"}}};
       to.reply(command::topic_response, wire::encode(orders));
+    } else if (asked.command() == command::set_topic) {
+      to.reply(command::topic_response, wire::encode_topic(topic, wire::topic_form::extended));
     } else if (asked.command() == command::delete_records) {
       ++deletions;
       to.reply(command::offset_reply, wire::encode(wire::offset_lookup_reply{}));
@@ -103,6 +106,19 @@ TEST_CASE("lnc topic delete-records: deletes only with consent, and within the p
   CHECK(script.deletions == 0);
   CHECK(run("0", "10", "--yes").out == "deleted 5 records; orders/0 begins at record:10\n");
   CHECK(script.deletions == 1);
+
+  script.topic.policy.settings = {{"cleanup.policy", "compact"}};
+  CHECK_THAT(run("0", "10", "--yes").errors, Catch::Contains("cleanup.policy=compact"));
+  script.topic = {.name = "orders", .settings_hidden = true};
+  CHECK_THAT(run("0", "10", "--yes").errors, Catch::Contains("an ACL denies DescribeConfigs"));
+  CHECK(script.deletions == 1);
+}
+
+TEST_CASE("lnc topic set: names both causes of a deletion without a grace") {
+  bucket_script script;
+  script.topic.deletes = wire::pending_deletion{.records = 95, .bytes = 4096, .in_secs = 0};
+  CHECK_THAT(script.run({"topic", "set", "orders", "--max-age", "1h"}).errors,
+             Catch::Contains("the disk is nearly full or retention.grace_s is 0"));
 }
 
 } // namespace lance::client::cli::testing
