@@ -74,6 +74,9 @@ class DiskFull(harness.Test):
         self.assertTrue(harness.wait_until(accepted, 30, 0.25), "writes did not resume")
 
     def assert_serves_while_full(self, client, topic, stream):
+        """The refusals come first, because a log that stays idle gives its allocated space back."""
+        for _ in range(3):  # refused again and again, on a connection that goes on
+            self.assert_refused("READ_ONLY", client.ingest, b"n" * 500_000, topic)
         self.assert_stream(client, topic, stream)
         client.keepalive()
         self.assertIn(topic, [entry["id"] for entry in client.list()])
@@ -81,8 +84,6 @@ class DiskFull(harness.Test):
         self.assertIs(client.cluster_status()["is_leader"], True)
         status, _, _ = self.broker.http("/health/live")
         self.assertEqual(status, 200)
-        for _ in range(3):  # refused again and again, on a connection that goes on
-            self.assert_refused("READ_ONLY", client.ingest, b"n" * 500_000, topic)
 
     def take_all_but(self, filler, free_bytes):
         """False: the broker took some meanwhile."""
