@@ -67,7 +67,6 @@ class Restore(Clusters):
         add_objects(3, orders, holey, dropped, plain)
         until("a compacted part is stored", lambda: any("/compacted/" in key for key in self.store.objects()))
         old.write("prices", [b"1"], keys=[b"d"])
-        TieredTopic(old, "prices").wait_uploaded()
         orders.wait_uploaded(1)
 
         old.lnc("user", "set", "ann", "--from", old.save("password", "her password"))
@@ -101,6 +100,11 @@ class Restore(Clusters):
         old, new = self.new_site(secure=True), self.new_site(3, secure=True, grows=True)
         self.assertIn("has no state of a cluster", new.restore().errors)
         *old_topics, dropped = self.fill(old.start())
+        # The uploaded end of a compacted partition includes its compacted part, stored or not.
+        old.wait_state_stored()
+        eventually("the end of prices in the bucket", lambda: [
+            each["end_record"] for each in json.loads(new.restore("--json").text)["partitions"]
+            if each["topic"] == "prices"], [6])
         topics = orders, _, _ = [each.at(new) for each in old_topics]
 
         # The bucket gets a committed offset and an open transaction, but not their records.
@@ -131,7 +135,7 @@ class Restore(Clusters):
         self.assert_only_reads(new, orders)
         self.assertEqual({each.verb for each in new.proxy.requests} - READS, set())
         late = TieredTopic(old, "late").create().write().wait_uploaded().folder()
-        old_topics[0].write().wait_uploaded()
+        old_topics[0].write().wait_freed()  # No offload may be under way when its size is compared.
         dropped.wait_freed().verify()
 
         # After the adoption the old cluster only reads. The new one keeps what it does not know.
@@ -224,7 +228,7 @@ class Losses(Clusters):
         topic.verify()
 
     def test_a_survivor_that_ends_in_front_of_the_start_keeps_its_new_records(self):
-        site = self.new_site(5, env={"LANCE_CLUSTER_ELECTION_MS": "1000"}).start()
+        site = self.new_site(5, env={"LANCE_CLUSTER_ELECTION_MS": "3000"}).start()
         cluster = site.cluster
         moved, renewed = topics = [TieredTopic(site, name).create(TIERED, "--replicas", 3)
                                    for name in ("moved", "renewed")]
