@@ -49,6 +49,21 @@ batch_number final_limit_of(const tiering_facts& facts) noexcept {
   return facts.upload_limit;
 }
 
+// A full table loses the time that is closest to its neighbors. The segments of that time then
+// count as due since the next one, so the ages stay nearly right behind an outage of any length.
+void note_due_time(std::map<batch_number, std::uint64_t>& times, batch_number end,
+                   std::uint64_t now_ns) {
+  times.try_emplace(end, now_ns);
+  if (times.size() <= due_times_max)
+    return;
+  const auto gap_ns = [](auto at) { return std::next(at)->second - std::prev(at)->second; };
+  auto closest = std::next(times.begin());
+  for (auto at = closest; std::next(at) != times.end(); ++at)
+    if (gap_ns(at) < gap_ns(closest))
+      closest = at;
+  times.erase(closest);
+}
+
 } // namespace
 
 tiering_facts tiering_facts_of(const replica& of, storage::disk_level disk) {
@@ -108,7 +123,8 @@ tiering_steps tiering_plan::next(storage::log& files, const wire::remote_setting
   const auto local = judge_segments(now);
   auto absent = find_backlog(now, local);
   retry_uploads(now);
-  if (facts.leads)
+  // The leader does not know that a follower's disk is low, and waits for the copy lag.
+  if (facts.leads || (local.pressed && !settings.lag_has_passed(0, 0)))
     upload_as_leader(now, std::move(absent));
   else
     upload_as_follower(now, std::move(absent));
@@ -203,8 +219,7 @@ std::vector<storage::segment_facts> tiering_plan::find_backlog(const turn& now,
   }
   const auto first = backlog_.oldest.id.first;
   due_since_.erase(due_since_.begin(), due_since_.upper_bound(first));
-  if (due_since_.size() < due_times_max)
-    due_since_.try_emplace(files.segment_at(local.due - 1).end_number(), now.now_ns);
+  note_due_time(due_since_, files.segment_at(local.due - 1).end_number(), now.now_ns);
   backlog_.since_ns = due_since_.begin()->second;
   if (const auto tried = attempts_.find(first); tried != attempts_.end())
     backlog_.problem = tried->second.failures > 1 ? tried->second.problem : std::nullopt;

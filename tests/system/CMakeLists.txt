@@ -111,6 +111,7 @@ lance_system_test("tiered storage, deletion and replicas" SCRIPT remote_test.py
   ARGS OneNode ThreeNodes)
 lance_system_test("tiered storage, faults of the store" SCRIPT remote_faults_test.py)
 lance_system_test("tiered storage, restore and adoption" SCRIPT remote_restore_test.py)
+lance_system_test("tiered storage, copy lag and a low disk" SCRIPT remote_lag_test.py)
 lance_system_test("service and metrics" SCRIPT service_test.py)
 lance_system_test("tees" SCRIPT tee_test.py ARGS Topics Partitions Brokers Cluster)
 lance_system_test("tees, sinks and keys" SCRIPT tee_test.py ARGS Sinks Keys)
