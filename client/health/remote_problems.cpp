@@ -286,9 +286,8 @@ class bucket_advisor {
                  remote_age(*first.state_age_ms) + ", and the deletion of objects may wait.";
     if (first.failure && first.failure->age_ms < *first.state_age_ms)
       made.cause += " " + remote_sentence("some requests fail: " + first.failure->answer);
-    made.remedy =
-        "Check that the credentials of the node may list and write below state/, and read "
-        "its log.";
+    made.remedy = "Check that the credentials of the node may list and write below state/. "
+                  "lnc remote status shows the last request that has failed.";
   }
 
   void add_kept_folders() {

@@ -64,6 +64,50 @@ TEST_CASE("remote problems: an outage names the answer, the oldest segment and t
   CHECK(scene.kinds().empty());
 }
 
+TEST_CASE("remote problems: uploads lag after five minutes, or after one with a known cause") {
+  using Catch::Matchers::Contains;
+  bucket_scene scene;
+  scene.node(1).oldest_waiting = orders_segment(50, 299'999);
+  scene.node(2).oldest_waiting = orders_segment(10, 59'999);
+  scene.node(2).oldest_waiting->problem = "this replica cannot read it";
+  CHECK(scene.kinds().empty());
+
+  scene.node(2).oldest_waiting->age_ms = 60'000;
+  REQUIRE(scene.kinds() == "remote_uploads_lag ");
+  CHECK(scene.first().nodes == std::vector{node_id{2}});
+  CHECK_THAT(scene.first().cause, Contains("held up: this replica cannot read it") &&
+                                      Contains("records 10 to 19 of orders/2") &&
+                                      Contains("No disk is filling up"));
+
+  scene.node(1).oldest_waiting->age_ms = 300'000;
+  scene.node(1).backlog_bytes = scene.node(2).backlog_bytes = MiB;
+  scene.node(3).disk_full_secs = 86'400; // The node is a follower, and has no backlog.
+  CHECK(scene.first().title == "Uploads to the bucket lag on nodes 1 and 2");
+  CHECK(scene.first().since_ms == bucket_now_ms - 300'000);
+  CHECK_THAT(scene.first().cause, Contains("have not caught up. The backlog is 2") &&
+                                      Contains("records 50 to 59 of orders/2") &&
+                                      Contains("node 3 is full on 2025-01-02"));
+
+  scene.node(1).oldest_waiting = scene.node(2).oldest_waiting = orders_segment(90, 1'000);
+  CHECK(scene.kinds().empty());
+}
+
+TEST_CASE("remote problems: an owner's state is old after five minutes and two intervals") {
+  bucket_scene scene;
+  scene.node(1).state_age_ms = 420'000;
+  CHECK(scene.kinds().empty());
+
+  // Uploads of segments succeed in between, so the failures of the states never last.
+  scene.node(1).state_age_ms = 420'001;
+  scene.node(1).failure = {.answer = "PUT state/a: 403", .age_ms = 1'000, .lasts_ms = 2'000};
+  REQUIRE(scene.kinds() == "remote_state_old ");
+  CHECK_THAT(scene.first().cause,
+             Catch::Contains("of the last 7 minutes") && Catch::Contains("PUT state/a: 403"));
+
+  scene.node(1).state_age_ms = 1'000;
+  CHECK(scene.kinds().empty());
+}
+
 TEST_CASE("remote problems: one command accepts all lost segments of a partition") {
   bucket_scene scene;
   scene.node(1).unreadable = {orders_segment(30), orders_segment(0)};
