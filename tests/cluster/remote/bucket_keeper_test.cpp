@@ -130,6 +130,30 @@ TEST_CASE("states: each log keeps its last three, and an idle node only reads th
   CHECK(bucket.count("state/") == 3 * states_kept);
 }
 
+TEST_CASE("states: a state ages only while the bucket lacks a change, and only on its leader") {
+  kept_bucket bucket;
+  keeping_node node{bucket, 1};
+  const auto age_ns = [&] {
+    return bucket.clock.steady_ns() - node.stored_ns.at(meta_state_log).value();
+  };
+  bucket.pass(state_ns);
+  bucket.fails = [](const store_request& each) { return each.verb == store_verb::put; };
+  bucket.pass(10 * state_ns);
+  CHECK(age_ns() <= state_ns);
+
+  node.tables.create("orders");
+  bucket.pass(10 * state_ns);
+  CHECK(age_ns() >= 10 * state_ns);
+  bucket.fails = never;
+  bucket.pass(state_ns);
+  CHECK(age_ns() <= state_ns);
+
+  node.facts.leads.reset();
+  node.publish();
+  bucket.pass(state_ns);
+  CHECK_FALSE(node.stored_ns.at(meta_state_log));
+}
+
 TEST_CASE("sweep: objects go only when a stored state says so, and late ones follow") {
   kept_bucket bucket;
   keeping_node node{bucket, 1};

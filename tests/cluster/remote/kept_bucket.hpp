@@ -168,6 +168,9 @@ struct keeping_node final : keeper_host {
   }
   uuid new_store_id() override { return {std::byte{++bucket.store_ids}}; }
   void kept_folders_counted(std::uint64_t count) override { kept_folders = count; }
+  void state_stored(log_id log, std::optional<std::uint64_t> at_ns) override {
+    stored_ns[log] = at_ns;
+  }
 
   void publish() {
     facts.ownership = tables.table.ownership();
@@ -188,6 +191,7 @@ struct keeping_node final : keeper_host {
   byte_offset group_position;
   bool commits = true;
   std::uint64_t kept_folders = 0;
+  std::map<log_id, std::optional<std::uint64_t>> stored_ns;
   bucket_keeper keeper;
 };
 

@@ -42,6 +42,7 @@ struct memory_store final : course_workers, object_store {
   std::vector<std::uint64_t> put_limits; ///< Each PUT adds its limit in bytes per second.
   bool hangs = false;
   bool is_away = false;
+  bool refuses_puts = false;
 
  private:
   static store_outcome failure(store_fault fault) { return tl::unexpected{store_failure{fault}}; }
@@ -57,7 +58,8 @@ struct memory_store final : course_workers, object_store {
     if (request.verb == store_verb::put) {
       put_limits.push_back(request.content.bytes_per_s_max);
       std::vector<std::byte> bytes(request.content.size());
-      if (!request.content.read(0, bytes) || runtime::md5::of(bytes) != request.content.md5)
+      if (refuses_puts || !request.content.read(0, bytes) ||
+          runtime::md5::of(bytes) != request.content.md5)
         return failure(store_fault::refused);
       objects[request.key] = std::move(bytes);
       return answer;

@@ -217,6 +217,77 @@ TEST_CASE("tiering: a low disk gives up stored segments by eighths, and a full o
   CHECK(scene.start == scene.end_of(10));
 }
 
+TEST_CASE("tiering: a low disk keeps each segment without an object, and waits for no copy lag") {
+  tiering_scene scene{10};
+  scene.settings.frees_disk = true;
+  scene.settings.local_age_ns = 86'400 * s_in_ns;
+  scene.facts.upload_limit = scene.end_of(3);
+  scene.pass(s_in_ns);
+
+  scene.settings.lag_ns = scene.settings.local_age_ns;
+  scene.settings.lag_bytes = wire::endless_remote_lag;
+  scene.facts.upload_limit = scene.end_of(10);
+  scene.facts.leads = GENERATE(true, false);
+  scene.facts.disk = GENERATE(storage::disk_level::warn, storage::disk_level::stop_writes);
+  scene.store.refuses_puts = true;
+  scene.pass(100 * s_in_ns);
+  CHECK(scene.log().border() == scene.end_of(3));
+
+  scene.store.refuses_puts = false;
+  scene.pass(150 * s_in_ns);
+  CHECK(scene.store.objects.size() == 10);
+  CHECK(scene.log().border() == scene.end_of(10));
+}
+
+TEST_CASE("tiering: a segment joins the backlog only when its age or its size lag has passed") {
+  tiering_scene scene{5};
+  scene.bench.append_durably(1, 150); // The bytes of the active segment count too.
+  const auto& backlog = scene.plan.backlog();
+  scene.settings.lag_ns = 1000 * s_in_ns;
+  scene.settings.lag_bytes = 1;
+  for (std::size_t at = 1; at < scene.log().segment_count(); ++at)
+    scene.settings.lag_bytes += scene.log().segment_at(at).file_bytes;
+  scene.pass(600 * s_in_ns);
+  CHECK(scene.store.requests.empty());
+  CHECK(backlog.segments == 0);
+
+  --scene.settings.lag_bytes;
+  scene.pass(s_in_ns);
+  CHECK(scene.store.objects.size() == 1);
+
+  // The wait for the lag does not count as a wait for the store, of which health would warn.
+  scene.store.is_away = true;
+  scene.pass(390 * s_in_ns);
+  CHECK(backlog.segments == 0);
+  scene.pass(20 * s_in_ns);
+  CHECK(backlog.segments == 4);
+  CHECK(scene.now_ns() - backlog.since_ns < 20 * s_in_ns);
+  scene.store.is_away = false;
+  scene.pass(12 * s_in_ns);
+  CHECK(scene.store.objects.size() == 5);
+}
+
+TEST_CASE("tiering: the oldest waiting segment keeps its age while a long backlog shrinks") {
+  constexpr std::uint64_t segments = 100;
+  constexpr std::uint64_t step_ns = 60 * s_in_ns;
+  tiering_scene scene{segments};
+  const auto began_ns = scene.now_ns();
+  scene.history.reset();
+  for (std::uint64_t due = 1; due <= segments; ++due) {
+    scene.facts.upload_limit = scene.end_of(due);
+    scene.turn();
+    scene.bench.clock.advance_ns(step_ns);
+  }
+  for (std::uint64_t at = 0; at < segments; ++at) {
+    const auto& backlog = scene.plan.backlog();
+    REQUIRE(backlog.oldest.id.first == scene.end_of(at));
+    REQUIRE(backlog.since_ns - (began_ns + at * step_ns) <= 3 * step_ns);
+    scene.plan.take({.work = segment_work::upload, .stored = {backlog.oldest}}, scene.now_ns());
+    (void)scene.plan.next(scene.log(), scene.settings, scene.facts, scene.now_ns());
+  }
+  CHECK(scene.plan.backlog().segments == 0);
+}
+
 TEST_CASE("tiering: uploads continue behind deleted and corrupted segments after an outage") {
   tiering_scene scene{5};
   scene.facts.upload_limit = scene.end_of(2);
