@@ -3,6 +3,7 @@ consumer loses its position, health names the cause, and its remedies work.
 
     remote_faults_test.py <bindir> [TestClass[.test_name] ...]"""
 
+import concurrent.futures
 import os
 import sys
 
@@ -118,6 +119,18 @@ class Outage(Faults):
         self.store.start()
         for partition in (0, 1):
             topic.wait_offloaded(partition).verify(partition)
+
+    def test_an_export_that_a_deletion_overtakes_asks_for_another_try(self):
+        site = self.new_site().start()
+        topic = TieredTopic(site, "orders").create().write().wait_freed()
+        self.proxy.hang(lambda each: each.verb == "GET" and is_segment(each))
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            export = pool.submit(site.lnc, "export", topic.name, "-o", harness.temp_dir() + "/file", code=None)
+            until("the export waits for a piece", lambda: self.proxy.count("GET", "logs/") > 0)
+            site.trim(topic.name, 10)
+            eventually("the first record", lambda: topic.told("first_record"), 10)
+            self.proxy.heal()
+        self.assertEqual(export.result().code, UNAVAILABLE, export.result())
 
 
 class Refusal(Faults):

@@ -164,6 +164,8 @@ class export_command {
       const auto batch = fetcher.next(next);
       if (!batch)
         return fetch_trouble(batch.error());
+      if (!*batch && fetcher.log_end() >= cursor.end())
+        return overtaken_at(next);
       if (!*batch)
         return stopped(exit_code::failed, "topic '" + options_.topic + "' ends at offset " +
                                               std::to_string(next.value) + ", before " +
@@ -175,10 +177,7 @@ class export_command {
                            "': compaction removed tombstones during the export; no complete export "
                            "was written, try again or raise delete.retention.ms");
       if (verdict != copy_cursor::verdict::follows)
-        return stopped(exit_code::unavailable,
-                       "topic '" + options_.topic + "': retention deleted offset " +
-                           std::to_string(next.value) +
-                           " during the export; no complete export was written, try again");
+        return overtaken_at(next);
       cursor.advance((*batch)->entry, fetcher.reply());
       if (const auto added = file_->add(**batch, cursor.next().offset); !added)
         return disk_trouble(added.error());
@@ -187,6 +186,13 @@ class export_command {
                 cursor.end().value - start_.offset.value);
     }
     return exit_code::done;
+  }
+
+  exit_code overtaken_at(byte_offset next) {
+    return stopped(exit_code::unavailable,
+                   "topic '" + options_.topic + "': retention deleted offset " +
+                       std::to_string(next.value) +
+                       " during the export; no complete export was written, try again");
   }
 
   exit_code finish() {
