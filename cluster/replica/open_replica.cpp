@@ -190,6 +190,10 @@ result<> opening::keep_for_others() {
       return tl::unexpected(text.error());
     if (const auto written = storage::write_file_atomically(door_, kept, as_bytes(*text)); !written)
       return written;
+  } else if (!door_.exists(kept)) {
+    // The file only spares the first trim a wait, so a full disk does not keep the log closed.
+    (void)storage::write_file_atomically(
+        door_, kept, storage::encode_producers(policy_.log, state_.start, {}, 1));
   }
   return keep_state();
 }

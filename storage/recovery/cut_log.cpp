@@ -213,6 +213,9 @@ result<> begin_log_at(disk& disk, const std::string& directory, const log_start&
     return fail(errc::invalid_request);
   // The state of producers belongs to the removed batches, and the new one comes with the call.
   // After a crash in between it does not fit the log, and recovery deletes it.
+  const auto nobody = encode_producers(start.log, start.next_number, {}, 1);
+  if (producers.empty() && start.next_number != first_batch_number)
+    producers = nobody;
   if (const auto begun = begin_producers(disk, directory, producers); !begun)
     return begun;
   // Has no meaning while there is a segment.

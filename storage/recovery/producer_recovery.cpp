@@ -13,7 +13,6 @@
 #include "storage/format/index_file.hpp"
 #include "storage/format/layout.hpp"
 #include "storage/recovery/open_log.hpp"
-#include "storage/remote/remote_list.hpp"
 
 namespace lance::storage {
 
@@ -166,10 +165,8 @@ result<producer_table> recovering::keep(std::span<const std::shared_ptr<segment>
         if (const auto taken = take_closed(each->facts()); !taken)
           return tl::unexpected(taken.error());
   }
-  // A log with a remote part stores an empty table too. Its next trim could otherwise wait for a
-  // commit, which needs a copy from the leader, which in turn waits for that trim.
-  if (table_.empty() && !door_.exists(path) && !door_.exists(remote_list_path(directory_)))
-    return std::move(table_);
+  // An empty table is stored too. A leader's next trim could otherwise wait for a commit, which
+  // needs a new start of a follower, which in turn waits for that trim.
   const auto written =
       write_file_atomically(door_, path, encode_producers(log_, known_, table_, *formats_));
   return written ? result<producer_table>{std::move(table_)} : tl::unexpected(written.error());

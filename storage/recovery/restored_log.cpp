@@ -22,8 +22,8 @@ std::vector<std::byte> restored_producers(const restored_log& what) {
   deletion.producer_sequence = std::min(what.first_kept, border.record).value;
   producer_table table;
   table.appended(deletion);
-  return deletion.deletes_before() ? encode_producers(what.log, border.number, table)
-                                   : std::vector<std::byte>{};
+  return encode_producers(what.log, border.number,
+                          deletion.deletes_before() ? table : producer_table{});
 }
 
 } // namespace

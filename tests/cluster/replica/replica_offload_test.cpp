@@ -189,6 +189,35 @@ TEST_CASE("offload: a crash of a copy leaves the follower's old log or the whole
   }
 }
 
+TEST_CASE("offload: a follower whose trim waits for a commit still takes a copy") {
+  bool finished = false;
+  for (std::uint64_t steps = 0; !finished; ++steps) {
+    INFO(steps);
+    tiered_pair nodes{10};
+    auto& follower = nodes.follower;
+    nodes.run(1);
+    // Earlier versions left no such file when they trimmed a log without producers.
+    REQUIRE(follower.door.remove(log_place + "/producers.start"));
+    std::vector rows{add_closed_segment(nodes.leader), add_closed_segment(nodes.leader, 9)};
+    nodes.run(1);
+    follower.door.die_in(steps);
+    REQUIRE(follower.one->offload(follower.now(), {rows.front()}));
+    follower.settle();
+    finished = !follower.door.dead();
+    follower.lose_power();
+
+    rows.push_back(add_closed_segment(nodes.leader));
+    rows.push_back(add_closed_segment(nodes.leader));
+    for (const auto& each : rows)
+      nodes.offload(each);
+    nodes.leader.outbox.clear();
+    follower.start();
+    nodes.run(20);
+    CHECK(follower.one->log()->durable_next() == nodes.leader.one->log()->durable_next());
+    CHECK(follower.one->log()->producers().find(9));
+  }
+}
+
 TEST_CASE("offload: a leader that cannot read its list counts as corrupted, and sends no part") {
   tiered_pair nodes{100};
   nodes.leader.door.inode(storage::remote_list_path(log_place)).flip(64 + 60 * 200, 0);

@@ -303,15 +303,34 @@ TEST_CASE("what is kept of producers grows with what is dropped", "[producers]")
   }
 }
 
-TEST_CASE("without producers nothing is kept", "[producers]") {
+TEST_CASE("a start that moved without producers lets no later trim wait for a commit",
+          "[producers]") {
   producers_world here;
   here.send_unstamped(1);
   here.end_segment();
-  const std::vector dropped{std::make_shared<segment>(here.bench.log().segment_at(0))};
-  const auto kept = keep_producers(here.door, directory, log_id{7}, dropped, batch_number{2});
+  const auto keep_first_segment = [&](batch_number settled_end) {
+    const std::vector dropped{std::make_shared<segment>(here.bench.log().segment_at(0))};
+    return keep_producers(here.door, directory, log_id{7}, dropped, settled_end);
+  };
+  SECTION("by retention") {
+    REQUIRE(keep_first_segment(batch_number{2}));
+    REQUIRE(*here.bench.log().drop_segments_before(batch_number{2}) == 1);
+  }
+  SECTION("by a new start") {
+    here.bench.stop();
+    here.door.kill();
+    REQUIRE(begin_log_at(here.door, directory,
+                         {log_id{7}, batch_number{2}, byte_offset{9000}, {}, {}, {}, 0}));
+    here.restart();
+  }
+  here.send_unstamped(1);
+  here.end_segment();
+  here.send(5, 1);
+  here.end_segment();
+  REQUIRE(here.snapshot().value().end == batch_number{4});
+  const auto kept = keep_first_segment(batch_number{3});
   REQUIRE(kept);
-  CHECK(kept->size() == 0);
-  CHECK_FALSE(here.door.exists(directory + "/producers.start"));
+  CHECK(kept->empty());
 }
 
 TEST_CASE("a log whose start went before it was replicated waits for a settled snapshot",
