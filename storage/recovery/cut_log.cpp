@@ -211,11 +211,12 @@ result<> begin_log_at(disk& disk, const std::string& directory, const log_start&
   const auto& segments = files->segments;
   if (!segments.empty() && segments.back().segment().first >= start.next_number)
     return fail(errc::invalid_request);
+  // An empty table spares the first trim a wait for a commit. All versions read it at level 1.
+  const auto empty_table = encode_producers(start.log, start.next_number, {}, 1);
+  if (producers.empty() && start.next_number != first_batch_number)
+    producers = empty_table;
   // The state of producers belongs to the removed batches, and the new one comes with the call.
   // After a crash in between it does not fit the log, and recovery deletes it.
-  const auto nobody = encode_producers(start.log, start.next_number, {}, 1);
-  if (producers.empty() && start.next_number != first_batch_number)
-    producers = nobody;
   if (const auto begun = begin_producers(disk, directory, producers); !begun)
     return begun;
   // Has no meaning while there is a segment.

@@ -140,7 +140,8 @@ result<producer_table> recovering::keep(std::span<const std::shared_ptr<segment>
                                         batch_number settled_end) {
   const auto end = dropped.back()->facts().end_number();
   const auto path = path_in(directory_, layout::first_producers_name);
-  auto first = read_snapshot(door_, path, log_, settled_end);
+  // The file was settled when it was written. After a restart `settled_end` may lie before it.
+  auto first = read_snapshot(door_, path, log_, no_end);
   if (!first)
     return tl::unexpected(first.error());
   if (*first) {

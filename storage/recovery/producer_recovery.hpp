@@ -52,8 +52,8 @@ result<> write_producers(disk& door, const std::string& directory, byte_view enc
 
 /// Of a replicated log, before retention deletes these segments, its first ones: writes what they
 /// say of producers into `producers.start`. `settled_end`: nothing below is ever truncated. Returns
-/// the content of the file. Durable on return. Errors: io_failed; exhausted (an earlier version has
-/// moved the start and left no such file, so the call needs a snapshot below `settled_end`: try
+/// the content of the file. Durable on return. Errors: io_failed; exhausted (the start has moved,
+/// and the file is missing or corrupted, so the call needs a snapshot below `settled_end`: try
 /// again when more is committed).
 result<producer_table> keep_producers(disk& door, const std::string& directory, log_id log,
                                       std::span<const std::shared_ptr<segment>> dropped,

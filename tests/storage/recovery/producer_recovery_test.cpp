@@ -333,6 +333,22 @@ TEST_CASE("a start that moved without producers lets no later trim wait for a co
   CHECK(kept->empty());
 }
 
+TEST_CASE("a trim after a restart uses a kept table that lies behind the known commit",
+          "[producers]") {
+  producers_world here;
+  for (std::uint64_t sequence = 1; sequence <= 3; ++sequence) {
+    here.send(5, sequence);
+    here.end_segment();
+  }
+  for (const auto settled_end : {batch_number{4}, batch_number{3}}) {
+    const std::vector dropped{std::make_shared<segment>(here.bench.log().segment_at(0))};
+    const auto kept = keep_producers(here.door, directory, log_id{7}, dropped, settled_end);
+    REQUIRE(kept);
+    CHECK(kept->find(5)->newest().last_sequence == 3);
+    REQUIRE(*here.bench.log().drop_segments_before(dropped[0]->facts().end_number()) == 1);
+  }
+}
+
 TEST_CASE("a log whose start went before it was replicated waits for a settled snapshot",
           "[producers]") {
   producers_world here;
