@@ -441,7 +441,7 @@ retention_plan remote_part::plan_retention(aging_segments behind, const retentio
           }).value_or(end);
   plan.drop = end - summary_.first + (end == summary_.end && !lost_ ? plan.drop : 0);
   // A gap has the times of the row in front, but after a repair it stands for objects that may be
-  // much younger. So the start passes a gap only together with a segment behind it.
+  // much younger. So the start in `__meta` passes a gap only together with a segment behind it.
   for (; plan.drop > 1 && plan.drop <= summary_.end - summary_.first; --plan.drop)
     if (const auto last = row_at(summary_.first + plan.drop - 1); !last || !last->row.is_gap())
       break;

@@ -32,6 +32,19 @@ result<> add_restored_rows(disk& files, const std::string& restored, remote_repa
   if (!found || !found->complete)
     return found ? fail(errc::invalid_request) : tl::unexpected(found.error());
   const auto first_of = [](const remote_row& each) { return each.facts.id.first; };
+  // Other clusters have the same log ids, so the restored rows must share a place with this log.
+  bool is_anchored = false;
+  for (const auto& each : found->rows) {
+    const auto own = std::ranges::lower_bound(plan.rows, first_of(each), {}, first_of);
+    const bool is_known =
+        !each.is_gap() && own != plan.rows.end() && first_of(*own) == first_of(each);
+    if (is_known && own->last_crc != each.last_crc)
+      return fail(errc::invalid_request);
+    is_anchored = is_anchored || is_known || begin_place(each.facts) == plan.border ||
+                  end_place(each.facts) == plan.border;
+  }
+  if (!is_anchored)
+    return fail(errc::invalid_request);
   std::erase_if(found->rows, [&](const remote_row& each) {
     return each.is_gap() || first_of(each) >= plan.border.number;
   });

@@ -293,6 +293,10 @@ TEST_CASE("remote part: a list that is lost or does not fit never passes for ret
   auto overlapping = here.rows[3];
   ++overlapping.facts.id.first.value;
   CHECK(restore(log_id{7}, {overlapping}).error().code == errc::invalid_request);
+  auto foreign = here.rows[1]; // The row fits into an empty list, but lacks a shared place.
+  ++foreign.facts.id.first.value;
+  --foreign.facts.batches;
+  CHECK(restore(log_id{7}, {foreign}).error().code == errc::invalid_request);
   REQUIRE(restore(log_id{7}, here.rows));
   here.repair("restored");
   CHECK((missing_records(here.log()) == 0 && here.log().border().value == 49));
