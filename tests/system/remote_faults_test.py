@@ -125,12 +125,13 @@ class Outage(Faults):
         topic = TieredTopic(site, "orders").create().write().wait_freed()
         self.proxy.hang(lambda each: each.verb == "GET" and is_segment(each))
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            export = pool.submit(site.lnc, "export", topic.name, "-o", harness.temp_dir() + "/file", code=None)
+            export = pool.submit(site.lnc, "export", topic.name, "-o", harness.temp_dir() + "/file",
+                                 "--timeout", f"{HANG_SECONDS}s", code=UNAVAILABLE)
             until("the export waits for a piece", lambda: self.proxy.count("GET", "logs/") > 0)
             site.trim(topic.name, 10)
             eventually("the first record", lambda: topic.told("first_record"), 10)
             self.proxy.heal()
-        self.assertEqual(export.result().code, UNAVAILABLE, export.result())
+        self.assertIn("retention deleted offset 0", export.result().errors)
 
 
 class Refusal(Faults):

@@ -204,12 +204,13 @@ class Reads(Shared):
         with self.node.client() as client:
             self.assertEqual(client.read(topic.log(), 0, MIB).count(b"full "), 64)
 
-        def cached_bytes():  # The node may still replace pieces with those that it loads ahead.
+        def cached():  # The node may still replace pieces with those that it loads ahead.
             with contextlib.suppress(FileNotFoundError):
-                return sum(each.stat().st_size for each in data.glob("remote-cache/**/*") if each.is_file())
-            return 0
+                return {each: each.stat().st_size for each in data.glob("remote-cache/**/*") if each.is_file()}
+            return {}
 
-        until("the cache is within its bound", lambda: 0 < cached_bytes() <= CACHE_BYTES, cached_bytes)
+        sizes = until("two listings of the cache agree", lambda: (found := cached()) == cached() and found)
+        self.assertLessEqual(sum(sizes.values()), CACHE_BYTES)
 
     def test_a_tee_a_mirror_and_a_backup_copy_the_remote_part(self):
         site, topic = self.site, self.topic("source")
