@@ -281,7 +281,7 @@ class ThreeNodes(Listing):
         topic = connections[0].create("orders")["id"]
         cluster.wait_whole()
         for each in connections:
-            each.ingest(b"x" * 100, topic)
+            clusters.ingest(each, b"x" * 100, topic)
         for node in (3, 2, 1):
             self.broker = cluster[node]
             row = self.client("shop", lambda row: row["writes"]["bytes"] == 300)

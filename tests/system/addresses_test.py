@@ -159,7 +159,7 @@ class LostQuorum(clusters.Test):
         with leader.client() as published, leader.client() as newer:
             newer.command(HELLO, b"{}")
             for client in (published, newer):
-                client.ingest(b"before", topic)
+                clusters.ingest(client, b"before", topic)
             others = [node for node in cluster if node is not leader]
             for node in others:
                 harness.freeze(node.process)

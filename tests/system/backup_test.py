@@ -1076,7 +1076,7 @@ class Nodes(Test):
             cluster.start([3])
             cluster.wait_whole()
             (log,) = [topic["id"] for topic in client.list()]
-            client.ingest(b"first", log)
+            clusters.ingest(client, b"first", log)
             self.assertEqual(client.batches(log), [(1000, 10, 1, b"first")])
         cluster.restart()
         cluster.wait_whole()

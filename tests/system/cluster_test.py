@@ -143,7 +143,7 @@ class Together(SharedCluster):
         leader = self.cluster.wait_leader(topic)
         follower = next(node for node in self.cluster if node is not leader)
         with leader.client() as client:
-            client.ingest(b"before;", topic)
+            clusters.ingest(client, b"before;", topic)
             follower.kill()
             began = time.monotonic()
             client.ingest(b"without;", topic)
@@ -218,7 +218,7 @@ class Together(SharedCluster):
     def test_a_restart_of_all_keeps_everything(self):
         _, topic = self.make("--mode", "L2", "--replicas", "3", through=2)
         with self.cluster[1].client() as client:
-            client.ingest(b"kept", topic)
+            clusters.ingest(client, b"kept", topic)
         self.assertEqual(self.cluster.stop(), {1: 0, 2: 0, 3: 0})
         self.cluster.start()
         self.cluster.wait_leader(topic)
@@ -228,7 +228,7 @@ class Together(SharedCluster):
     def test_a_wiped_node_gets_everything_back(self):
         _, topic = self.make("--mode", "L2", "--replicas", "3")
         with self.cluster[1].client() as client:
-            client.ingest(b"copied again", topic)
+            clusters.ingest(client, b"copied again", topic)
         self.cluster.kill([3])
         self.cluster.wipe(3)
         self.cluster.start([3], 60)
@@ -300,7 +300,7 @@ class AtOnce(SharedCluster):
         leader = self.cluster.wait_leader(topic)
         other = next(node for node in self.cluster if node is not leader)
         with leader.client(timeout=60) as client:
-            client.ingest(piece, topic)
+            clusters.ingest(client, piece, topic)
         ask = lwp.control(lwp.FETCH_BATCHES, lwp.fetch_batches_payload(topic, 0, 1))
 
         def is_served():
@@ -341,7 +341,7 @@ class Alone(ClusterTest):
             topic = made.json_lines()[0]["id"]
             leader = cluster.wait_leader(topic)
             with leader.client() as client:
-                client.ingest(b"with all", topic)
+                clusters.ingest(client, b"with all", topic)
             cluster.kill([node.number for node in cluster if node is not leader])
             with leader.client(timeout=30) as client:
                 # It took this one while it led; nobody can say what the others will make of it.

@@ -14,6 +14,7 @@ import socket
 import time
 
 import harness
+import lwp
 
 META = 0xFFFF_FFFF  # the log of topics and nodes
 FIRST_INTERNAL_LOG = 0xFFFF_0000  # The logs of consumer groups have the ids from here on.
@@ -387,6 +388,19 @@ class Test(harness.Test):
 
         self.assertTrue(harness.wait_until(met, seconds, 0.2), row)
         return row
+
+
+def ingest(client, payload, log):
+    """Stores a batch once, also while the log's leadership moves, as it may after a node has started."""
+    def taken():
+        try:
+            return client.ingest(payload, log)
+        except lwp.Refused as refused:
+            if "not stored" not in refused.text:
+                raise
+            return None
+    if not harness.wait_until(taken, 30, 0.2):
+        raise AssertionError(f"log {log} takes nothing")
 
 
 def _done(outcome):

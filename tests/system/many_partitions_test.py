@@ -33,19 +33,6 @@ def logs_of(node, topic):
     return [row["log_id"] for row in described(node, topic)]
 
 
-def ingest(client, payload, log):
-    """Also while the log's leadership moves, as it may in a cluster that has just begun."""
-    def taken():
-        try:
-            return client.ingest(payload, log)
-        except lwp.Refused as refused:
-            if "not stored" not in refused.text:
-                raise
-            return None
-    if not harness.wait_until(taken, 30, 0.2):
-        raise AssertionError(f"log {log} takes nothing")
-
-
 class OnTheWire(harness.Test):
     """Several shards, so that a request concerns more than one."""
 
@@ -307,7 +294,7 @@ class Members:
         self.logs = logs_of(self.node, topic)
         with self.node.client() as client:
             for number, log in enumerate(self.logs):
-                ingest(client, record(f"first {number}"), log)
+                clusters.ingest(client, record(f"first {number}"), log)
         return sorted(f"first {number}" for number in range(self.many))
 
     def follow(self, *words):
@@ -338,7 +325,7 @@ class Members:
         self.assertGreater(used, 0)
         with self.node.client() as client:
             for number in (0, self.many // 2, self.many - 1):
-                ingest(client, record(f"later {number}"), self.logs[number])
+                clusters.ingest(client, record(f"later {number}"), self.logs[number])
         self.assertTrue(harness.wait_until(lambda: len(lines()) >= self.many + 3, 10), told())
         self.assertEqual(sorted(lines()[self.many:]),
                          sorted(f"later {number}" for number in (0, self.many // 2, self.many - 1)))
@@ -418,7 +405,7 @@ class BehindOneAddress(Members, harness.Test):
         logs = logs_of(self.node, "spread")
         with self.node.client() as client:
             for log in logs:
-                ingest(client, b"in %d" % log, log)
+                clusters.ingest(client, b"in %d" % log, log)
             seen = {}
             while len(seen) < len(logs):  # each answer has some of them at least
                 wanted = [log for log in logs if log not in seen]
@@ -441,7 +428,7 @@ class BehindOneAddress(Members, harness.Test):
                     client.send(lwp.control(lwp.FETCH_PARTITIONS, lwp.fetch_partitions_payload(
                         [(each, len(seen[each])) for each in logs], max_wait_ms=20_000)))
                     self.assertTrue(client.nothing_more(0.1))
-                    ingest(producer, b"news", log)
+                    clusters.ingest(producer, b"news", log)
                     answers = lwp.partitions_reply(client.receive(10), len(logs))
                     self.assertEqual(answers[logs.index(log)].data, b"news")
                     seen[log] += b"news"
