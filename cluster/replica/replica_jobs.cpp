@@ -72,6 +72,9 @@ void replica::send_resignations(std::vector<message>& messages) {
 void replica::announce_end() {
   if (broken_ || core_->now() != role::leader)
     return;
+  // An only voter leads before its term is saved. No learner may hear of that term until then.
+  if (out_.persist && who_.promised != out_.persist)
+    return;
   std::vector<message> messages;
   core_->add_resignations(messages);
   send_resignations(messages);
