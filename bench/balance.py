@@ -20,10 +20,8 @@ from collections.abc import Callable
 from broker import Broker
 from machine import machine
 from partitions import positive, setting
+from borrowed import tools
 from ports import free_ports
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "kafka"))
-import tools  # type: ignore[import-not-found] # noqa: E402
 
 TOPIC = "moving"
 RATIO_MAX = 2.0
@@ -52,7 +50,7 @@ def arguments() -> argparse.Namespace:
 
 class Producer:
     def __init__(self, server: str, chosen: argparse.Namespace) -> None:
-        sys.path.insert(0, tools.python_packages())
+        tools.use_python_clients()
         self.chosen = chosen
         self.client = importlib.import_module("confluent_kafka").Producer(
             {"bootstrap.servers": server, "enable.idempotence": True, "linger.ms": 0, "log_level": 2})

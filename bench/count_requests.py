@@ -3,18 +3,14 @@
 Frames are prepared before, so the client costs next to nothing and decides nothing."""
 
 import itertools
-import os
 import random
 import socket
 import struct
-import sys
 from collections.abc import Callable, Iterator
 
 from broker import Broker
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests",
-                                "system"))
-import lwp  # type: ignore[import-not-found] # noqa: E402
+from borrowed import lwp
 
 KIB = 1 << 10
 RECORD_BYTES = 1_000

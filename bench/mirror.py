@@ -21,9 +21,7 @@ from broker import Broker, Metrics
 from machine import machine
 from partition_load import Load, Loader, Target, build_load, kafka_node
 from partitions import ROOM_BYTES, positive, setting
-
-# The module partition_load has added the path of this module.
-import mirror_sites  # type: ignore[import-not-found]
+from borrowed import mirror_sites
 
 AUTHORIZER = ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
               "super.users=User:ANONYMOUS\n")

@@ -12,10 +12,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from broker import cpu_seconds_of, program
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "kafka"))
-import brokers  # type: ignore[import-not-found] # noqa: E402
-import tools  # type: ignore[import-not-found] # noqa: E402
+from borrowed import brokers, tools
 
 WINDOW_BYTES = 4 << 20  # in flight, of all producers at full load
 WINDOW_RECORDS_MAX = 1 << 16

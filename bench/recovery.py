@@ -20,8 +20,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "system"))
-import lwp  # noqa: E402
+from borrowed import lwp
 
 FILL_SECONDS_MAX = 900
 START_SECONDS_MAX = 120

@@ -12,10 +12,8 @@ from typing import Any
 
 from broker import Broker, Metrics, program
 from partition_load import Load, Loader, Target, build_load
+from borrowed import s3_server
 from ports import free_ports
-
-# The module ports has added the path of this module.
-import s3_server  # type: ignore[import-not-found]
 
 HANG_SECONDS = 600
 DELAY = "30ms"

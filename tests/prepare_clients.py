@@ -7,20 +7,16 @@ and goes on: the test then reports its skip. Each test also prepares for itself.
 """
 
 import pathlib
-import sys
 import time
 import unittest
 from collections.abc import Callable
 
+from tests.console import browser, mock_registry
+from tests.kafka import tools
+from tests.system.clients import install_test, rust_client_test
+from tests.system.lib import harness, s3_server
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE / folder) for folder in ("system", "kafka", "console")]
-import browser  # noqa: E402
-import harness  # noqa: E402
-import install_test  # noqa: E402
-import mock_registry  # noqa: E402
-import rust_client_test  # noqa: E402
-import s3_server  # noqa: E402
-import tools  # noqa: E402
 
 
 def cache_client_library() -> None:

@@ -3,7 +3,7 @@
     failures.py BUILD_DIRECTORY
 
 It reads BUILD_DIRECTORY/junit.xml, and writes one file for each failure to build/failures. The
-programs in Python add the logs of their brokers there themselves (tests/system/evidence.py).
+programs in Python add the logs of their brokers there themselves (tests/system/lib/evidence.py).
 """
 
 import pathlib

@@ -22,7 +22,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TESTS = ROOT / "tests/system/oauth_test.py"
+TESTS = ROOT / "tests/system/security/oauth_test.py"
 SKIP = 77
 
 
@@ -155,7 +155,8 @@ def run_tests(scratch: Path, *names: str) -> subprocess.CompletedProcess[str]:
     """The logs of failures go to `scratch`, because these failures are intended."""
     return subprocess.run([sys.executable, "-B", TESTS, scratch, *names], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, check=False,
-                          env=os.environ | {"LANCE_FAILURES": str(scratch / "failures")})
+                          env=os.environ | {"PYTHONPATH": str(ROOT),
+                                            "LANCE_FAILURES": str(scratch / "failures")})
 
 
 def is_found(plant: Plant, scratch: Path) -> bool:

@@ -36,7 +36,7 @@ def unregistered(root: pathlib.Path, commands: list[list[str]]) -> list[str]:
         name = program.relative_to(root).as_posix()
         runs = [words[at + 2:] for words in commands for at, word in enumerate(words)
                 if word.endswith(".py") and pathlib.Path(word).resolve() == program.resolve()]
-        if not runs and name not in by_hand:
+        if not runs and name.removesuffix(".py").replace("/", ".") not in by_hand:
             found.append(f"{name} never runs: register it in the CMakeLists.txt beside it")
         elif runs and all(runs):
             named = {word.partition(".")[0] for words in runs for word in words}

@@ -38,7 +38,7 @@ class Tree(unittest.TestCase):
 
 class Registered(Tree):
     def test_a_program_or_class_that_nothing_runs_is_named(self):
-        self.file("dev", "python3 tests/long_test.py")
+        self.file("dev", "python3 -m tests.long_test")
         self.file("tests/long_test.py", TWO_CLASSES)
         program = self.file("tests/kafka/a_test.py", TWO_CLASSES)
         self.assertRegex("".join(registered.unregistered(self.root, [])),
@@ -67,7 +67,7 @@ class Failures(Tree):
         for name in ("lance", "lnc"):  # This stand-in logs a line, and writes its ready file.
             self.file(f"bin/{name}", '#!/bin/sh\necho the cause\necho {} >"$2.new"\n'
                                      'mv "$2.new" "$2"\nexec sleep 60\n')
-        program = self.file("x_test.py", """import harness
+        program = self.file("x_test.py", """from tests.system.lib import harness
 class Story(harness.Test):
     def test_it(self):
         harness.seed()
@@ -77,7 +77,7 @@ harness.main()
 """)
         ran = subprocess.run([sys.executable, "-B", program, self.root / "bin"], text=True,
                              capture_output=True, check=False, env=os.environ | {
-                                 "PYTHONPATH": str(HERE.parent / "system"), "LANCE_SEED": "42",
+                                 "PYTHONPATH": str(HERE.parents[1]), "LANCE_SEED": "42",
                                  "LANCE_FAILURES": str(self.root / "kept")})
         self.assertIn("the cause", ran.stdout)
         kept = self.root / "kept" / "x_test.Story.test_it"

@@ -30,7 +30,7 @@ STAGES = [
     # Several checks use one CPU only, and the downloads of clients wait for the network.
     Stage([("checks and linters", "./dev check"),
            ("release build", "./dev build release")],
-          [("clients of the tests", "python3 -B tests/prepare_clients.py")]),
+          [("clients of the tests", "python3 -B -m tests.prepare_clients")]),
     # Tests of the real programs mostly wait, so the compilers take what CPU they leave.
     Stage([("system and fault tests", "./dev test programs"),
            ("tests that run alone", "./dev test alone")],

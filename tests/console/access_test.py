@@ -10,13 +10,9 @@ import socket
 import ssl
 import subprocess
 
-from api import Api, Refused  # The import makes the modules of tests/system visible.
-
-import auth_test
-import certificates
-import clusters
-import harness
-import lwp
+from tests.console.api import Api, Refused
+from tests.system.lib import certificates, clusters, harness, lwp
+from tests.system.security import auth_test
 
 CHANGE_ACCESS = 0x59
 PROXY = "127.0.0.9"

@@ -2,11 +2,7 @@
 
 import http.client
 import json
-import os
-import sys
 import urllib.parse
-
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 
 
 class Refused(Exception):

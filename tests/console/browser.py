@@ -7,14 +7,13 @@ import json
 import pathlib
 import shutil
 import subprocess
-import sys
 import unittest
 import urllib.parse
 
+from tests.kafka import tools
+from tests.system.lib import harness
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parent / folder) for folder in ("system", "kafka")]
-import harness  # noqa: E402
-import tools  # noqa: E402
 
 PICTURES = HERE.parents[1] / "build" / "console"
 LAPTOP = {"width": 1280, "height": 720}
@@ -44,10 +43,7 @@ def npm_packages():
         tools.run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", cwd=place)
 
     version = "npm packages " + hashlib.sha256((HERE / "package-lock.json").read_bytes()).hexdigest()
-    try:
-        return pathlib.Path(tools.installed("../console", version, install)).resolve()
-    except tools.Missing as missing:
-        raise unittest.SkipTest(str(missing)) from missing
+    return pathlib.Path(tools.installed("../console", version, install)).resolve()
 
 
 def url_of(node, scheme="http"):

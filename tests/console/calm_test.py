@@ -10,9 +10,8 @@ import contextlib
 import threading
 import time
 
-import api  # noqa: F401  (The import puts tests/system on the module path.)
-import harness
-from stage import Stage, order
+from tests.console.stage import Stage, order
+from tests.system.lib import harness
 
 STEADY_SECONDS = 3600
 GRACE_SECONDS = 60

@@ -6,16 +6,13 @@ import json
 import pathlib
 import subprocess
 
-from api import Api
-from records_test import Tools
-
-# isort: split
-import auth_test
-import clusters
-import harness
-import raw
-from keyed_topic import KeyedTopic
-from raw_line import Line, pack
+from tests.console.api import Api
+from tests.console.records_test import Tools
+from tests.kafka import raw
+from tests.kafka.raw_line import Line, pack
+from tests.system.lib import clusters, harness
+from tests.system.lib.keyed_topic import KeyedTopic
+from tests.system.security import auth_test
 
 
 class Changes(Tools):

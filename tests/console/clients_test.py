@@ -9,21 +9,12 @@ import shlex
 import signal
 import socket
 import struct
-import sys
 import unittest
 
-import api
-import auth_test
-import certificates
-import clusters
-import harness
-import lwp
-import tls_test
-
-sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "kafka"))
-import raw  # noqa: E402
-import raw_line  # noqa: E402
-import tools  # noqa: E402
+from tests.console import api
+from tests.kafka import raw, raw_line, tools
+from tests.system.lib import certificates, clusters, harness, lwp
+from tests.system.security import auth_test, tls_test
 
 SECONDS = 30.0
 HELLO, GET_NODE_REPORTS = 0x30, 0x5C
@@ -136,10 +127,7 @@ class OneNode(Listing):
         self.assertEqual(self.error("ahead", "OFFSET_OUT_OF_RANGE")["name"], "orders")
 
     def test_librdkafka_with_a_quota(self):
-        try:
-            sys.path.insert(0, tools.python_packages())
-        except tools.Missing as missing:
-            self.skipTest(str(missing))
+        tools.use_python_clients()
         from confluent_kafka import Consumer, Producer
 
         self.lnc("topic", "create", "quiet")

@@ -5,9 +5,9 @@
 
 import pathlib
 
-import browser
-import auth_test
-import harness
+from tests.console import browser
+from tests.system.lib import harness
+from tests.system.security import auth_test
 
 # Any disk is fuller than this, so the node always has a warning.
 FULL_DISK = "[disk]\nwarn = 0.000001\n"

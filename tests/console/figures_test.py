@@ -2,11 +2,9 @@
 
     figures_test.py <bindir> [TestClass[.test_name] ...]"""
 
-from api import Api, Refused
-from records_test import Tools
-
-# isort: split
-import harness
+from tests.console.api import Api, Refused
+from tests.console.records_test import Tools
+from tests.system.lib import harness
 
 
 def column(rows, name):

@@ -7,12 +7,10 @@ import os
 import shutil
 import subprocess
 
-from api import Api, Refused
-
-# isort: split
-import auth_test
-import harness
-from keyed_topic import KeyedTopic, raw_transactions
+from tests.console.api import Api, Refused
+from tests.system.lib import harness
+from tests.system.lib.keyed_topic import KeyedTopic, raw_transactions
+from tests.system.security import auth_test
 
 
 class Case(harness.Test):

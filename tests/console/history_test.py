@@ -5,11 +5,8 @@ Nodes take a sample every ten seconds, so each test does all its work first and 
 import json
 import os
 
-from api import Api, Refused
-
-# isort: split
-import clusters
-import harness
+from tests.console.api import Api, Refused
+from tests.system.lib import clusters, harness
 
 FULL_DISK = {"LANCE_DISK_WARN": "0.000001", "LANCE_DISK_STOP_WRITES": "0.000002"}
 

@@ -6,11 +6,9 @@ import base64
 import json
 import subprocess
 
-from schemas_test import SCHEMAS, WithRegistry, compile_protos, framed
-
-# isort: split
-import harness
-import tools
+from tests.console.schemas_test import SCHEMAS, WithRegistry, compile_protos, framed
+from tests.kafka import tools
+from tests.system.lib import harness
 
 JARS = ("org.apache.avro:avro:1.12.0", "com.google.protobuf:protobuf-java-util:4.31.1")
 

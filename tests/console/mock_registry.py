@@ -4,15 +4,13 @@ decoders use, and the libraries that write records for it."""
 import base64
 import http.server
 import json
-import os
 import ssl
 import sys
 import threading
 import urllib.parse
 from typing import Any
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "kafka"))
-import tools
+from tests.kafka import tools
 
 SERIALIZERS = ("confluent-kafka[avro,json,protobuf]==2.16.2", "fastavro==1.14.0",
                "protobuf==7.37.1", "grpcio-tools==1.86.1")

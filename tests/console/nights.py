@@ -18,7 +18,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from stage import Stage, harness, kafka, order
+from tests.console.stage import Stage, harness, kafka, order
 
 NIGHTS = {}
 EIGHT = ["lagging_group", "poison_record", "no_leader", "full_disk", "slow_acks",

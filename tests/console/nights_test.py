@@ -5,10 +5,8 @@ that its command helps. The program takes minutes, and prints how soon each inci
 
 import time
 
-import api
-import nights
-import now_test
-from stage import Stage, harness
+from tests.console import api, nights, now_test
+from tests.console.stage import Stage, harness
 
 
 class OneNode(now_test.Incidents):

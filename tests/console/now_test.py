@@ -4,10 +4,9 @@
 
 import time
 
-import api
-import harness
-import nights
-from stage import Stage, order
+from tests.console import api, nights
+from tests.console.stage import Stage, order
+from tests.system.lib import harness
 
 
 class Incidents(harness.Test):

@@ -5,10 +5,9 @@
 
 import json
 
-import browser
-import auth_test
-import harness
-import shop
+from tests.console import browser, shop
+from tests.system.lib import harness
+from tests.system.security import auth_test
 
 THROUGH_A_PROXY = {"X-Forwarded-For": "192.0.2.7"}
 SET_HIDDEN = """Object.defineProperty(document, "hidden", {value: %s, configurable: true});

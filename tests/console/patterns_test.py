@@ -9,9 +9,9 @@ import signal
 import socket
 import time
 
-import api
-import harness
-from stage import Stage
+from tests.console import api
+from tests.console.stage import Stage
+from tests.system.lib import harness
 
 
 def problems(console, kind):

@@ -4,12 +4,10 @@
 
 import pathlib
 
-from api import Api, Refused
-from records_test import Tools
-
-# isort: split
-import auth_test
-import harness
+from tests.console.api import Api, Refused
+from tests.console.records_test import Tools
+from tests.system.lib import harness
+from tests.system.security import auth_test
 
 
 class Permissions(Tools, auth_test.Auth):

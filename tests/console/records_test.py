@@ -11,12 +11,9 @@ import select
 import subprocess
 import tty
 
-from api import Api, Refused
-
-# isort: split
-import clusters
-import harness
-from keyed_topic import NO_GRACE, KeyedTopic, raw_transactions
+from tests.console.api import Api, Refused
+from tests.system.lib import clusters, harness
+from tests.system.lib.keyed_topic import NO_GRACE, KeyedTopic, raw_transactions
 
 
 def places(records):

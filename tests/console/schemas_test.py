@@ -14,17 +14,13 @@ import struct
 import subprocess
 import sys
 import time
-import unittest
 import uuid
 
-import browser
-from api import Api
-from mock_registry import MockRegistry, serializers
-
-# isort: split
-import harness
-import tools
-from keyed_topic import KeyedTopic
+from tests.console import browser
+from tests.console.api import Api
+from tests.console.mock_registry import MockRegistry, serializers
+from tests.system.lib import harness
+from tests.system.lib.keyed_topic import KeyedTopic
 
 SCHEMAS = pathlib.Path(__file__).resolve().parent / "schemas"
 NAMED = json.dumps({"type": "record", "name": "Named", "fields": [
@@ -42,10 +38,7 @@ def named(schema, name, age):
 
 def compile_protos():
     """Returns a folder with the Python modules, and with all descriptors in the file `set`."""
-    try:
-        place = serializers()
-    except tools.Missing as missing:
-        raise unittest.SkipTest(str(missing)) from missing
+    place = serializers()
     folder = harness.temp_dir()
     subprocess.run([sys.executable, "-B", "-m", "grpc_tools.protoc", f"-I{SCHEMAS}",
                     f"--python_out={folder}", f"--descriptor_set_out={folder}/set",

@@ -8,10 +8,8 @@ import math
 import threading
 import time
 
-import browser  # noqa: F401  (The import extends the module path.)
-import clusters
-import harness
-from stage import kafka
+from tests.console.stage import kafka
+from tests.system.lib import clusters, harness
 
 MARKUP = "<img src=x onerror=alert(1)><marquee>'\"&amp;</script>"
 BAD_RECORD = 41

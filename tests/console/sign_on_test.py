@@ -5,9 +5,9 @@
 
 import json
 
-import browser
-import harness
-import lnc_login_test
+from tests.console import browser
+from tests.system.lib import harness
+from tests.system.security import lnc_login_test
 
 REFRESH_IS_DUE = """for (const [key, text] of Object.entries(sessionStorage))
                       sessionStorage.setItem(key, text.replace(/"refreshAtMs":\\d+/, '"refreshAtMs":0'))"""

@@ -6,8 +6,8 @@
 import pathlib
 import shutil
 
-import browser
-import harness
+from tests.console import browser
+from tests.system.lib import harness
 
 WEB = browser.HERE.parents[1] / "actors" / "console" / "web"
 PLOT_LIBRARY = pathlib.Path("/usr/share/javascript/dygraphs/dygraph.min.js")

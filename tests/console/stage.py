@@ -9,22 +9,16 @@ import threading
 import time
 import unittest
 
-import api  # The import puts tests/system on the module path.
-import auth_test
-import disk_full_test
-import harness
-
-sys.path.append(os.path.join(harness.source_dir(), "tests", "kafka"))
-import brokers  # noqa: E402
-import tools  # noqa: E402
+from tests.console import api
+from tests.kafka import brokers, tools
+from tests.system.lib import harness
+from tests.system.security import auth_test
+from tests.system.storage import disk_full_test
 
 
 def kafka():
-    try:
-        if "confluent_kafka" not in sys.modules:
-            sys.path.append(tools.python_packages())
-    except tools.Missing as missing:
-        raise unittest.SkipTest(str(missing)) from missing
+    if "confluent_kafka" not in sys.modules:
+        tools.use_python_clients()
     import confluent_kafka
     return confluent_kafka
 

@@ -13,15 +13,9 @@ import subprocess
 import sys
 import time
 
-import browser
-import api
-import auth_test
-import clusters
-import harness
-import nights
-import pages_test
-import shop
-import stage
+from tests.console import api, browser, nights, pages_test, shop, stage
+from tests.system.lib import clusters, harness
+from tests.system.security import auth_test
 
 RENEW_MANUAL = "--manual" in sys.argv
 NOTICE_SECONDS = 60  # The first screen names an incident within this time.
@@ -248,9 +242,8 @@ for _night in nights.PATTERNS.items():
 class Soak(browser.Test):
     def test_each_page_while_the_soak_runs(self):
         stage.kafka()
-        sys.path.insert(0, str(browser.HERE.parent / "soak"))
-        import plan
-        import soak
+        from tests.soak import plan
+        from tests.soak import soak
 
         course = soak.Soak(plan.Plan(0.1, rate=500), random.Random(harness.seed()), 120)
         args = course.cluster[1].args  # The console has to keep its address when its node restarts.

@@ -5,12 +5,11 @@ import os
 import subprocess
 import time
 
-import cpu_limit
-import harness
-import stage
-import traffic
-import trial
 from confluent_kafka import TopicPartition
+
+from tests.failover import stage, traffic, trial
+from tests.fault import cpu_limit
+from tests.system.lib import harness
 
 IDLE_CONSUMERS = 4
 IDLE_BYTES_FACTOR = 3

@@ -12,11 +12,9 @@ import sys
 import traceback
 import unittest
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "kafka"))
-import brokers  # noqa: E402, F401  (It makes tests/system and tests/fault importable.)
-import harness  # noqa: E402
-import loop_disk  # noqa: E402
-import tools  # noqa: E402
+from tests.fault import loop_disk
+from tests.kafka import tools
+from tests.system.lib import harness
 
 # Each trial has its module, its function and its partitions. The modules need Kafka's clients, so
 # they are imported when those are installed.
@@ -62,14 +60,14 @@ def parse_arguments() -> argparse.Namespace:
 
 def run_trial(name: str, arguments: argparse.Namespace) -> tuple[str, str]:
     """Returns the verdict and the rest of the row."""
-    import stage
-    import trial
+    from tests.failover import stage
+    from tests.failover import trial
 
     module, function, partitions = TRIALS[name]
     given = trial.Given(stage.Stages(), harness.bindir(), arguments.released,
                         arguments.partitions or partitions, arguments.cpus, arguments.seconds)
     try:
-        row = getattr(importlib.import_module(module), function)(given)
+        row = getattr(importlib.import_module(f"tests.failover.{module}"), function)(given)
         text = f"{given.partitions} partitions: {row.figure} | condition: {row.condition}"
         if row.passed:
             return "passed", text
@@ -89,7 +87,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The control groups are still removed.
     try:
         loop_disk.keep_mounts_private()
-        sys.path.append(tools.python_packages())
+        tools.use_python_clients()
     except (tools.Missing, unittest.SkipTest) as reason:
         print(f"all trials are skipped: {reason}")
         return harness.SKIP

@@ -9,17 +9,12 @@ import time
 import unittest
 from collections.abc import Callable
 
-import clusters
-import harness
-import netns
-import raw
-import raw_line
-import raw_transactions
-import stage
-import throttle
-import traffic
-import trial
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition, admin
+
+from tests.failover import stage, traffic, trial
+from tests.fault import netns, throttle
+from tests.kafka import raw, raw_line, raw_transactions
+from tests.system.lib import clusters, harness
 
 PAUSE_SECONDS = 4
 AFTERMATH_SECONDS = 10  # Leaderships that a short fault costs are lost within this time.

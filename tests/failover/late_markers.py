@@ -7,16 +7,11 @@ import pathlib
 import re
 import threading
 
-import half_alive
-import harness
-import loop_disk
-import raw
-import raw_transactions
-import real_fs
-import stage
-import traffic
-import trial
-from raw_line import pack
+from tests.failover import half_alive, stage, traffic, trial
+from tests.fault import loop_disk, real_fs
+from tests.kafka import raw, raw_transactions
+from tests.kafka.raw_line import pack
+from tests.system.lib import harness
 
 MEMORY_BYTES = 256 * harness.MIB
 MARKERS = 30_000  # Each producer has all partitions in its transaction.

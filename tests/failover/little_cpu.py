@@ -9,11 +9,8 @@ import os
 import time
 import unittest
 
-import clusters
-import harness
-import stage
-import traffic
-import trial
+from tests.failover import stage, traffic, trial
+from tests.system.lib import clusters, harness
 
 CALM_SECONDS = 15
 CALM_PART = 0.95

@@ -5,15 +5,11 @@ import os
 import time
 from collections.abc import Iterator
 
-import clusters
-import cpu_limit
-import evidence
-import harness
-import leaderships
-import loop_disk
-import netns
-import traffic
 from confluent_kafka import admin
+
+from tests.failover import traffic
+from tests.fault import cpu_limit, leaderships, loop_disk, netns
+from tests.system.lib import clusters, evidence, harness
 
 TOPIC_PARTITIONS = 100
 SET_UP_SECONDS = 180  # One step of the set-up may take so long.

@@ -4,8 +4,9 @@ import math
 import threading
 import time
 
-import tools
 from confluent_kafka import Consumer, KafkaError, Message, Producer, TopicPartition
+
+from tests.kafka import tools
 
 RECORD_BYTES = 300
 # The producer wakes so seldom that it leaves the CPUs to the nodes.

@@ -3,7 +3,7 @@
 import dataclasses
 import unittest
 
-import stage
+from tests.failover import stage
 
 PARTITIONS = 2000
 MANY_PARTITIONS = 9000

@@ -6,11 +6,8 @@ import os
 import shutil
 import time
 
-import dropfs  # noqa: F401  (makes tests/system importable)
-import harness
-import load
-import lwp
-import promises
+from tests.fault import load, promises
+from tests.system.lib import harness, lwp
 
 TOPIC_BYTES = 48 * harness.MIB  # more than one segment; then the topic is replaced
 TOPICS = 3

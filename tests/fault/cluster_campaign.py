@@ -10,9 +10,8 @@ import shutil
 import subprocess
 import time
 
-import campaign
-import clusters
-import harness
+from tests.fault import campaign
+from tests.system.lib import clusters, harness
 
 TOPIC = "kept"
 CLOSE_SECONDS = 60  # for answers that are still due, and for every node to show the whole log

@@ -9,9 +9,8 @@ import struct
 import time
 import unittest
 
-import cluster_campaign
-import clusters
-import harness
+from tests.fault import cluster_campaign
+from tests.system.lib import clusters, harness
 
 LOG = 1  # of the workload's topic, the first one that is made
 HOUR_NS = 3600 * 10**9

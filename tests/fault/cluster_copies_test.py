@@ -12,11 +12,8 @@ import signal
 import struct
 import time
 
-import dropfs  # finds the others
-
-import clusters
-import harness
-import lwp
+from tests.fault import dropfs
+from tests.system.lib import clusters, harness, lwp
 
 
 class Copies(clusters.Test):

@@ -7,10 +7,8 @@ fails.
 import os
 import time
 
-import dropfs
-
-import cluster_campaign
-import harness
+from tests.fault import cluster_campaign, dropfs
+from tests.system.lib import harness
 
 EVICTION_ATTEMPTS, EVICTION_SECONDS = 8, 10
 

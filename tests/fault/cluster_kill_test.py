@@ -6,8 +6,8 @@ killed; nodes that come back without their data.
 
 import time
 
-import cluster_campaign
-import harness
+from tests.fault import cluster_campaign
+from tests.system.lib import harness
 
 LOG = 1  # of the workload's topic, the first one that is made
 

@@ -6,9 +6,8 @@ and go, connections that are reset. Clients reach every node all the time.
 
 import time
 
-import cluster_campaign
-import harness
-import netns
+from tests.fault import cluster_campaign, netns
+from tests.system.lib import harness
 
 
 class ClusterNet(harness.Test):

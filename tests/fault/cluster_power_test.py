@@ -7,10 +7,8 @@ when a room loses its power. What a majority has acknowledged was synced on a ma
 import os
 import time
 
-import dropfs
-
-import cluster_campaign
-import harness
+from tests.fault import cluster_campaign, dropfs
+from tests.system.lib import harness
 
 
 class ClusterPower(harness.Test):

@@ -4,8 +4,8 @@ another node can notice.
     cluster_settings_test.py <bindir>     LANCE_CYCLES and LANCE_SECONDS bound it, LANCE_SEED replays
 """
 
-import cluster_campaign
-import harness
+from tests.fault import cluster_campaign
+from tests.system.lib import harness
 
 SETTINGS = {
     "IO_SEGMENT_BYTES": ("32MiB", "64MiB", "256MiB"),

@@ -7,8 +7,8 @@
 import signal
 import time
 
-import cluster_campaign
-import harness
+from tests.fault import cluster_campaign
+from tests.system.lib import harness
 
 
 class ClusterStop(harness.Test):

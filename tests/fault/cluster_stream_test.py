@@ -8,11 +8,8 @@ time.
 import random
 import time
 
-import cluster_campaign
-import clusters
-import harness
-import lwp
-import proxy
+from tests.fault import cluster_campaign, proxy
+from tests.system.lib import clusters, harness, lwp
 
 FIRE_SECONDS = 5.0  # until something is on its way that a fault can meet
 AGAIN_SECONDS = 10.0

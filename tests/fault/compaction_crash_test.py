@@ -18,13 +18,8 @@ import signal
 import threading
 import time
 
-import campaign
-import cluster_campaign
-import dropfs
-
-import clusters
-import harness
-import keyed_topic
+from tests.fault import campaign, cluster_campaign, dropfs
+from tests.system.lib import clusters, harness, keyed_topic
 
 TOPIC = "table"
 LIVE_KEYS = 300  # The smallest key map holds fewer keys.

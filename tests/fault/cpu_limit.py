@@ -8,7 +8,7 @@ import os
 import pathlib
 import unittest
 
-import harness
+from tests.system.lib import harness
 
 ROOT = pathlib.Path("/sys/fs/cgroup")
 PERIOD_US = 100_000

@@ -5,11 +5,9 @@ import os
 import signal
 import socket
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
-import harness  # noqa: E402  (the path first)
+from tests.system.lib import harness
 
 MOUNT_SECONDS = 10.0
 

@@ -8,8 +8,8 @@ import subprocess
 import threading
 import time
 
-import dropfs
-import harness
+from tests.fault import dropfs
+from tests.system.lib import harness
 
 SECTOR = 512
 

@@ -9,14 +9,8 @@ import os
 import random
 import time
 
-import campaign
-import dropfs
-
-import busy_partitions
-import harness
-import lwp
-import promises
-import selftelling
+from tests.fault import campaign, dropfs, promises
+from tests.system.lib import busy_partitions, harness, lwp, selftelling
 
 CYCLES, SECONDS = campaign.bounds(cycles=8, seconds=18)
 

@@ -16,8 +16,8 @@ import subprocess
 import threading
 import time
 
-import campaign
-import harness
+from tests.fault import campaign
+from tests.system.lib import harness
 
 CYCLES, SECONDS = campaign.bounds(cycles=12, seconds=25)
 PARTITIONS = 12

@@ -7,8 +7,8 @@ Each cycle goes the way that docs/operation.md describes. Between its steps node
 
 import os
 
-import cluster_campaign
-import harness
+from tests.fault import cluster_campaign
+from tests.system.lib import harness
 
 COPY_SECONDS = 300  # lnc ends by itself when no replica comes nearer
 

@@ -7,8 +7,8 @@ import random
 import signal
 import time
 
-import campaign
-import harness
+from tests.fault import campaign
+from tests.system.lib import harness
 
 CYCLES, SECONDS = campaign.bounds(cycles=25, seconds=25)
 

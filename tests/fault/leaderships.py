@@ -4,7 +4,7 @@ logs outlive a process, and reading them takes no CPU time from a node that has 
 import dataclasses
 import re
 
-import clusters
+from tests.system.lib import clusters
 
 _EVENT = re.compile(rb"^--- |event=leadership_(gained|lost) log=(\d+)"
                     rb"( term=\d+ cause=handed_over)?|"

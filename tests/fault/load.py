@@ -6,10 +6,8 @@ import itertools
 import random
 import threading
 
-import harness
-import lwp
-import promises
-import selftelling
+from tests.fault import promises
+from tests.system.lib import harness, lwp, selftelling
 
 WINDOW = 32  # batches without an answer per connection
 SIZES = (0, 10, 100, 1000, 1000, 5000, 5000, 30_000)

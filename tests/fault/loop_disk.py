@@ -7,8 +7,8 @@ import os
 import unittest
 from collections.abc import Iterator
 
-import harness
-from real_fs import CommandFailed, command
+from tests.fault.real_fs import CommandFailed, command
+from tests.system.lib import harness
 
 DISK_BYTES = 30 << 30  # The image is sparse.
 INODES = 120_000

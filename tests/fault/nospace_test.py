@@ -11,13 +11,9 @@ import random
 import re
 import time
 
-import campaign
-import dropfs
-import harness
-import lwp
-import promises
-import selftelling
-from disk_full_test import mount_small_disk
+from tests.fault import campaign, dropfs, promises
+from tests.system.lib import harness, lwp, selftelling
+from tests.system.storage.disk_full_test import mount_small_disk
 
 CYCLES, SECONDS = campaign.bounds(cycles=6, seconds=25)
 # Room for two segments each of all topics that the load has, and as much again for what comes and goes.

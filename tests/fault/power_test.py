@@ -8,10 +8,8 @@ import os
 import random
 import time
 
-import campaign
-import dropfs
-import harness
-import promises
+from tests.fault import campaign, dropfs, promises
+from tests.system.lib import harness
 
 CYCLES, SECONDS = campaign.bounds(cycles=12, seconds=22)
 # What a broker may still say that notices the cut before it ends.

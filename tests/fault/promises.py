@@ -21,8 +21,7 @@ import collections
 import struct
 import zlib
 
-import lwp
-import selftelling
+from tests.system.lib import lwp, selftelling
 
 REPLY = struct.Struct("<QQQII")
 ENTRY = struct.Struct("<QQQII")

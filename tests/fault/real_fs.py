@@ -8,8 +8,7 @@ import random
 import subprocess
 import unittest
 
-import dropfs  # noqa: F401  (makes tests/system importable)
-import harness
+from tests.system.lib import harness
 
 MEGABYTES = 4096
 MKFS = {"ext4": ("-b", "4096", "-m", "0", "-E", "nodiscard,assume_storage_prezeroed=1"),

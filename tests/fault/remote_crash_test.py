@@ -15,13 +15,8 @@ import random
 import threading
 import time
 
-import campaign
-import cluster_campaign
-import dropfs
-
-import harness
-import s3_server
-import tiered_sites
+from tests.fault import campaign, cluster_campaign, dropfs
+from tests.system.lib import harness, s3_server, tiered_sites
 
 TOPIC = "tiered"
 # An offload, and the copy of a list, have these steps: an operation and a pattern of dropfs.

@@ -7,7 +7,7 @@ import sys
 import tempfile
 import unittest
 
-import run
+from tests.fault import run
 
 KEPT = '''
 import os

@@ -9,11 +9,8 @@ import os
 import random
 import time
 
-import campaign
-import dropfs
-import harness
-import promises
-import throttle
+from tests.fault import campaign, dropfs, promises, throttle
+from tests.system.lib import harness
 
 CYCLES, SECONDS = campaign.bounds(cycles=6, seconds=18)
 GO_ON_SECONDS = 30.0

@@ -8,9 +8,8 @@ import random
 import signal
 import time
 
-import campaign
-import harness
-import promises
+from tests.fault import campaign, promises
+from tests.system.lib import harness
 
 CYCLES, SECONDS = campaign.bounds(cycles=12, seconds=20)
 GO_ON_SECONDS = 20.0

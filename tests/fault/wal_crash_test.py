@@ -10,19 +10,11 @@ import glob
 import json
 import os
 import random
-import sys
 import time
 
-import campaign
-import dropfs
-import real_fs
-
-import busy_partitions
-import clusters
-import harness
-
-sys.path.insert(0, os.path.join(harness.source_dir(), "tests", "k8s"))
-import confined  # noqa: E402  (the path first)
+from tests.fault import campaign, dropfs, real_fs
+from tests.k8s import confined
+from tests.system.lib import busy_partitions, clusters, harness
 
 CYCLES, SECONDS = campaign.bounds(cycles=1, seconds=20)
 PARTITIONS = 1000

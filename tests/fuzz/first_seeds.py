@@ -1,6 +1,6 @@
 """Writes the first seeds of every target: valid inputs, made from the formats' texts alone.
 
-    python3 tests/fuzz/first_seeds.py [directory]        (default: tests/fuzz/seeds)
+    python3 -m tests.fuzz.first_seeds [directory]        (default: tests/fuzz/seeds)
 
 What campaigns found to be worth keeping lies beside them; `./dev fuzz --merge` brings it there.
 """
@@ -10,11 +10,10 @@ import os
 import struct
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "system"))
+from tests.fuzz import transaction_seeds
+from tests.system.lib import lwp
 
-import lwp  # noqa: E402
-import transaction_seeds  # noqa: E402
+HERE = os.path.dirname(os.path.abspath(__file__))
 
 
 def write(root, target, name, data):

@@ -28,11 +28,9 @@ import sys
 import threading
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "system"))
+from tests.system.lib import harness, lwp
 
-import harness  # noqa: E402
-import lwp  # noqa: E402
+HERE = os.path.dirname(os.path.abspath(__file__))
 
 DEFAULT_SESSIONS = 200
 CHECK_EVERY = 20  # sessions between two looks at the broker as a whole

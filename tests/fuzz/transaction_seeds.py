@@ -2,7 +2,7 @@
 
 import struct
 
-import lwp
+from tests.system.lib import lwp
 
 
 def pack(layout, *values):

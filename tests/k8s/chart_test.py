@@ -9,11 +9,10 @@ import tarfile
 import tomllib
 from pathlib import Path
 
-import rendered
-import certificates
-import harness
-from rendered import ALL_VALUES, chart, one
-from sandbox import COMMANDS, MANUAL, ROOT, package
+from tests.k8s import rendered
+from tests.k8s.rendered import ALL_VALUES, chart, one
+from tests.k8s.sandbox import COMMANDS, MANUAL, ROOT, package
+from tests.system.lib import certificates, harness
 
 BUCKET = "remote.url=s3://lance/shop,remote.endpoint=https://s3.shop:9000"
 

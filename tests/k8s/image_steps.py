@@ -2,7 +2,7 @@
 Debian made by debootstrap; RUN happens within it, in namespaces of its own. Then the program runs as the image would
 run it: by its entry point, as its user.
 
-    python3 tests/k8s/image_steps.py [directory to work in; 4 GiB]
+    python3 -m tests.k8s.image_steps [directory to work in; 4 GiB]
 
 Ends with 77 and a reason where that is not possible. The compiler cache of this machine is used, as a build with a
 cache mount would."""

@@ -11,9 +11,8 @@ import threading
 import time
 from pathlib import Path
 
-import rendered
-import certificates
-import harness
+from tests.k8s import rendered
+from tests.system.lib import certificates, harness
 
 LNC = """#!/bin/sh
 echo "$*" >>"$SERVICE_ACCOUNT_DIR/commands"

@@ -8,9 +8,8 @@ import subprocess
 import sys
 import unittest
 
-import rendered
-import seccomp_profile
-import harness
+from tests.k8s import rendered, seccomp_profile
+from tests.system.lib import harness
 
 SCHEMAS = os.path.join(rendered.TOOLS, "python")
 

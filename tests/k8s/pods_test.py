@@ -13,10 +13,8 @@ import sys
 import threading
 import time
 
-import confined
-import rendered
-import certificates
-import harness
+from tests.k8s import confined, rendered
+from tests.system.lib import certificates, harness
 
 NAMESPACE = "shop"
 PROFILE = os.path.join(rendered.ROOT, "k8s", "components", "io-uring", "seccomp.json")

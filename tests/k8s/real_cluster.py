@@ -10,9 +10,8 @@ import time
 import traceback
 from pathlib import Path
 
-import rendered
-import sandbox
-from stories import STORIES
+from tests.k8s import rendered, sandbox
+from tests.k8s.stories import STORIES
 
 SKIPPED = 77
 

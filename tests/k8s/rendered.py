@@ -5,7 +5,6 @@ import functools
 import os
 import shutil
 import subprocess
-import sys
 import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -14,8 +13,6 @@ OVERLAYS = ("single", "three", "tls", "tls-optional")
 CHART = os.path.join(ROOT, "k8s", "chart")
 ALL_VALUES = ("--values", os.path.join(ROOT, "tests", "k8s", "all_values.yaml"),
               "--set-file", "monitoring.rules=" + os.path.join(ROOT, "config", "alerts.yml"))
-
-sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 
 
 def yaml():

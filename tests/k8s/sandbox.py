@@ -12,7 +12,7 @@ import tempfile
 import time
 from pathlib import Path
 
-import rendered
+from tests.k8s import rendered
 
 ROOT = Path(rendered.ROOT)
 sys.path.insert(0, str(ROOT / "k8s"))

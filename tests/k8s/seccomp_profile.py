@@ -1,7 +1,7 @@
 """The profile of components/io-uring is the default one of container runtimes, as it is for a process without
 capabilities, and the calls of io_uring. Written anew from a newer default:
 
-    python3 tests/k8s/seccomp_profile.py build/tools/kubernetes/default.json
+    python3 -m tests.k8s.seccomp_profile build/tools/kubernetes/default.json
 """
 
 import json

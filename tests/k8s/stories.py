@@ -5,9 +5,8 @@ import shlex
 import subprocess
 import time
 
-import rendered
-import sandbox
-import certificates
+from tests.k8s import rendered, sandbox
+from tests.system.lib import certificates
 
 UPGRADE = "helm upgrade lance k8s/chart --reuse-values --timeout 15m"
 NODE_PORT = "external.type=NodePort,external.host=192.0.2.1,external.allowInsecure=true"

@@ -1,16 +1,10 @@
 """Kafka's clients that work while a test does something else to a cluster, such as an upgrade: an
 idempotent producer, and a consumer group of each protocol. Data at rest is stored first."""
 
-import sys
 import types
 
-import brokers  # noqa: F401  (It makes tests/system and tests/fault importable.)
-import faults_test
-import harness
-
-import judge
-import stored_data
-import tools
+from tests.kafka import faults_test, judge, stored_data, tools
+from tests.system.lib import harness
 
 TOPICS = (faults_test.TOPIC, *stored_data.TOPICS)
 GROUPS = {"workers": "cooperative-sticky", "newer workers": "consumer"}
@@ -18,7 +12,7 @@ GROUPS = {"workers": "cooperative-sticky", "newer workers": "consumer"}
 
 class AttachedClients:
     def __init__(self, servers):
-        sys.path.insert(0, tools.python_packages())
+        tools.use_python_clients()
         from confluent_kafka.admin import AdminClient, NewTopic
 
         self.servers = servers

@@ -10,16 +10,10 @@ numbers       of the nodes that kill() and start() take
 import os
 import socket
 import subprocess
-import sys
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name)
-                for name in ("system", "fault")]
-import auth_test  # noqa: E402  (the path first)
-import certificates  # noqa: E402
-import clusters  # noqa: E402
-import harness  # noqa: E402
-
-import tools  # noqa: E402
+from tests.kafka import tools
+from tests.system.lib import certificates, clusters, harness
+from tests.system.security import auth_test
 
 USER = "tester"
 START_SECONDS = 60

@@ -3,11 +3,8 @@ how long partitions are without an owner, on LANCE and on Apache Kafka."""
 
 import json
 import subprocess
-import sys
 
-import brokers
-
-import tools
+from tests.kafka import brokers, tools
 
 MEMBERS = 200
 SECONDS = 60
@@ -18,7 +15,7 @@ COLUMNS = {"formed_s": "formed (s)", "changes": "changes", "moves": "partitions 
 
 
 def make_topic(servers: str, name: str, partitions: int) -> None:
-    sys.path.insert(0, tools.python_packages())
+    tools.use_python_clients()
     from confluent_kafka.admin import AdminClient, NewTopic
 
     admin = AdminClient({"bootstrap.servers": servers})

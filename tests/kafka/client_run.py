@@ -2,15 +2,12 @@
 
 import os
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 
-import tools
-
-sys.path.insert(0, tools.PROGRAMS)
-import story  # noqa: E402  (the path first)
+from tests.kafka import tools
+from tests.kafka.clients import story
 
 LONGEST_SECONDS = 300
 

@@ -19,10 +19,8 @@ import tempfile
 import threading
 import time
 
-import brokers
-import keyed_topic
-import raw_transactions
-import tools
+from tests.kafka import brokers, raw_transactions, tools
+from tests.system.lib import keyed_topic
 
 KEYS = 997
 RECORDS_PER_TRANSACTION = 400

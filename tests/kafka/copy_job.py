@@ -14,12 +14,10 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import threading
 import time
 
-import copy_verdict
-import tools
+from tests.kafka import copy_verdict, tools
 
 PROGRAMS = {"librdkafka": lambda: tools.python_program("confluent_copier.py"),
             "franz-go": lambda: tools.go_program("copier")}
@@ -95,7 +93,7 @@ class CopyJob:
     keeps its transaction open while a rebalance waits for a dead member."""
 
     def __init__(self, library, name, client, session_ms, timeout_ms, open_ms=30):
-        sys.path.insert(0, tools.python_packages())
+        tools.use_python_clients()
         self.program, self.name = PROGRAMS[library](), name
         self.client = {"log_level": 0, "reconnect.backoff.max.ms": 500} | tools.KEEP_BROKERS | client
         self.input, *self.outputs = topics_of(name)

@@ -4,10 +4,8 @@ import os
 import subprocess
 import sys
 
-import brokers  # noqa: F401  (makes tests/fault importable)
-import proxy
-
-import tools
+from tests.fault import proxy
+from tests.kafka import tools
 
 DELAY_MS = 10
 
@@ -22,7 +20,7 @@ def measure(make, megabytes):
         done = subprocess.run(
             [sys.executable, "-B", os.path.join(tools.HERE, "far_reader.py"), broker.servers,
              str(megabytes)],
-            env=os.environ | {"PYTHONPATH": tools.python_packages()}, stdout=subprocess.PIPE,
+            env=os.environ | tools.python_environment(), stdout=subprocess.PIPE,
             text=True, check=False)
         if done.returncode != 0:
             raise AssertionError(f"the client failed; the broker says:\n{broker.log_tail()}")

@@ -10,14 +10,11 @@ import collections
 import concurrent.futures
 import random
 import signal
-import sys
 import threading
 import time
 
-import brokers
-import churn
-import harness
-import tools
+from tests.kafka import brokers, churn, tools
+from tests.system.lib import harness
 
 TOPIC = "elections"
 PARTITIONS = 30
@@ -98,7 +95,7 @@ def stored(servers: str) -> collections.Counter[bytes]:
 
 def run(seconds: float, seed: int | None) -> bool:
     """Returns true if each record is stored once."""
-    sys.path.insert(0, tools.python_packages())
+    tools.use_python_clients()
     seed = random.getrandbits(32) if seed is None else seed
     print(f"--seed {seed} repeats the order of the faults", flush=True)
     stop = threading.Event()

@@ -8,15 +8,11 @@ import concurrent.futures
 import os
 import random
 import time
-import unittest
 
-import brokers
-import copy_job
-import copy_verdict
-import dropfs
-import harness
-import tools
-from raw_transactions import UNSTABLE_OFFSET_COMMIT, Producer, Reader
+from tests.fault import dropfs
+from tests.kafka import brokers, copy_job, copy_verdict
+from tests.kafka.raw_transactions import UNSTABLE_OFFSET_COMMIT, Producer, Reader
+from tests.system.lib import harness
 
 CYCLES = int(os.environ.get("LANCE_CYCLES", "1"))
 SESSION_MS, TIMEOUT_MS = 6000, 8000
@@ -49,11 +45,8 @@ class WithJobs(harness.Test):
         self.rng = random.Random(harness.seed())
         self.broker = brokers.Lance(nodes, **how)
         self.addCleanup(self.broker.kill)
-        try:
-            self.jobs = [copy_job.CopyJob(library, library, {"bootstrap.servers": self.broker.servers},
-                                          SESSION_MS, TIMEOUT_MS) for library in copy_job.PROGRAMS]
-        except tools.Missing as missing:
-            raise unittest.SkipTest(str(missing)) from missing
+        self.jobs = [copy_job.CopyJob(library, library, {"bootstrap.servers": self.broker.servers},
+                                      SESSION_MS, TIMEOUT_MS) for library in copy_job.PROGRAMS]
         self.broker.start()
         for job in self.jobs:
             self.create(job.input)

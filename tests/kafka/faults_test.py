@@ -23,15 +23,10 @@ import subprocess
 import sys
 import threading
 import time
-import unittest
 
-import brokers  # makes tests/system and tests/fault importable
-import campaign
-import evidence
-import harness
-
-import judge
-import tools
+from tests.fault import campaign
+from tests.kafka import brokers, judge, tools
+from tests.system.lib import evidence, harness
 
 CYCLES, SECONDS = campaign.bounds(cycles=1000, seconds=15)
 TOPIC, GROUP = "kept", "workers"
@@ -101,7 +96,7 @@ class Member:
         self.process = subprocess.Popen(
             [sys.executable, "-B", os.path.join(tools.HERE, "member.py"), broker.servers, TOPIC,
              group, strategy, str(int(1000 * SESSION_S))],
-            env=os.environ | {"PYTHONPATH": tools.python_packages()}, stdin=subprocess.DEVNULL,
+            env=os.environ | tools.python_environment(), stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         self.log_tail = collections.deque(maxlen=SHOWN_LINES)
         self.logger = threading.Thread(target=self.keep_log, daemon=True)
@@ -204,10 +199,7 @@ class Judge(harness.Test):
 
 class Faults(harness.Test):
     def setUp(self):
-        try:
-            sys.path.insert(0, tools.python_packages())
-        except tools.Missing as missing:
-            raise unittest.SkipTest(str(missing)) from missing
+        tools.use_python_clients()
         from confluent_kafka.admin import NewTopic
 
         self.rng = random.Random(harness.seed())

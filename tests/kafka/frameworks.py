@@ -6,23 +6,18 @@ import glob
 import json
 import os
 import re
-import sys
 import time
 
-import brokers
-import clusters
-import harness
-import keyed_topic
-import tools
-import topic_requests
-from every_setting import EVERY_SETTING
-from frameworks_base import HERE, LOG, SECONDS, Framework, answer, jars, java
-from frameworks_compaction import AfterPasses
-from frameworks_debezium import Debezium
-from frameworks_exactly_once import (ExactSource, ExactStreams, Flink, FlinkPooling,
-                                     SpringTransactions)
-from frameworks_spring import Spring
-from frameworks_worker import Worker
+from tests.kafka import brokers, tools, topic_requests
+from tests.kafka.every_setting import EVERY_SETTING
+from tests.kafka.frameworks_base import HERE, LOG, SECONDS, Framework, answer, jars, java
+from tests.kafka.frameworks_compaction import AfterPasses
+from tests.kafka.frameworks_debezium import Debezium
+from tests.kafka.frameworks_exactly_once import (ExactSource, ExactStreams, Flink, FlinkPooling,
+                                                 SpringTransactions)
+from tests.kafka.frameworks_spring import Spring
+from tests.kafka.frameworks_worker import Worker
+from tests.system.lib import clusters, harness, keyed_topic
 
 MIRROR = "4.3.2"
 MIRROR_CLASSES = "org.apache.kafka.connect.mirror"
@@ -162,7 +157,7 @@ class Mirror(Framework):
                     f"{MIRROR_CLASSES}.MirrorMaker", "mirror.properties"])
 
     def moved(self, before, more):
-        sys.path.insert(0, tools.python_packages())
+        tools.use_python_clients()
         from confluent_kafka import Consumer, Producer
 
         producer = Producer({"bootstrap.servers": self.kafka.servers})

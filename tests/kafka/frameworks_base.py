@@ -12,10 +12,8 @@ import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterator
 
-import brokers
-import harness
-import tools
-import topic_requests
+from tests.kafka import brokers, tools, topic_requests
+from tests.system.lib import harness
 
 HERE = os.path.join(tools.HERE, "frameworks")
 LOG = "org.apache.logging.log4j:log4j-slf4j-impl:2.25.5"

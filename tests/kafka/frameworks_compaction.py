@@ -4,9 +4,9 @@ import contextlib
 import itertools
 import shutil
 
-import keyed_topic
-from frameworks_base import Framework
-from raw_transactions import Reader
+from tests.kafka.frameworks_base import Framework
+from tests.kafka.raw_transactions import Reader
+from tests.system.lib import keyed_topic
 
 PASSES = 3
 SETTINGS = {"max.compaction.lag.ms": 1000, "delete.retention.ms": 5000}

@@ -4,11 +4,10 @@ import json
 import os
 import typing
 
-import brokers
-import frameworks_postgres
-import harness
-from frameworks_base import answer, jars
-from frameworks_worker import Worker
+from tests.kafka import brokers, frameworks_postgres
+from tests.kafka.frameworks_base import answer, jars
+from tests.kafka.frameworks_worker import Worker
+from tests.system.lib import harness
 
 DEBEZIUM = "3.7.1.Final"
 CHANGES = "shop.public.orders"

@@ -5,15 +5,13 @@ import collections
 import contextlib
 import glob
 import os
-import sys
 import threading
 
-import brokers
-import tools
-from frameworks_base import HERE, LOG, Framework, jars, java
-from frameworks_spring import SPRING_KAFKA
-from frameworks_worker import Worker
-from raw_transactions import Reader
+from tests.kafka import brokers, tools
+from tests.kafka.frameworks_base import HERE, LOG, Framework, jars, java
+from tests.kafka.frameworks_spring import SPRING_KAFKA
+from tests.kafka.frameworks_worker import Worker
+from tests.kafka.raw_transactions import Reader
 
 FLINK, FLINK_CONNECTOR = "2.2.1", "5.0.0-2.2"
 PARTITIONS = 3
@@ -28,7 +26,7 @@ class ExactlyOnce(Framework):
 
     def __init__(self, broker: brokers.Lance) -> None:
         super().__init__(broker)
-        sys.path.insert(0, tools.python_packages())
+        tools.use_python_clients()
         from confluent_kafka import Producer
 
         for topic in ("input", "output"):

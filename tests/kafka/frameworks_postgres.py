@@ -10,10 +10,8 @@ import signal
 import subprocess
 import typing
 
-import brokers
-import clusters
-import harness
-import tools
+from tests.kafka import brokers, tools
+from tests.system.lib import clusters, harness
 
 USER = DATABASE = "postgres"
 

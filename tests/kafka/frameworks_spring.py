@@ -5,11 +5,9 @@ import json
 import os
 import time
 
-import brokers
-import clusters
-import harness
-import tools
-from frameworks_base import HERE, LOG, Framework, jars, java
+from tests.kafka import brokers, tools
+from tests.kafka.frameworks_base import HERE, LOG, Framework, jars, java
+from tests.system.lib import clusters, harness
 
 SPRING_KAFKA = "4.2.0"
 DAY_MS = 86_400_000

@@ -3,10 +3,9 @@
 import os
 from collections.abc import Sequence
 
-import brokers
-import clusters
-import tools
-from frameworks_base import HERE, LOG, Framework, answer, jars, java
+from tests.kafka import brokers, tools
+from tests.kafka.frameworks_base import HERE, LOG, Framework, answer, jars, java
+from tests.system.lib import clusters
 
 
 def worker_jars() -> str:

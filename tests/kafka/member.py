@@ -25,7 +25,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 
-import tools
+from tests.kafka import tools
 
 HEARTBEATS = 6  # within a session
 POLL_SECONDS = 0.2

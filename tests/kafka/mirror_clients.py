@@ -18,11 +18,10 @@ import threading
 import time
 from collections.abc import Callable
 
-import mirror_kafka
-import tools
-from mirror_leaders import LeaderChanges
-from mirror_records import committed
-from mirror_sites import HANG_SECONDS, Site, until
+from tests.kafka import mirror_kafka, tools
+from tests.kafka.mirror_leaders import LeaderChanges
+from tests.kafka.mirror_records import committed
+from tests.kafka.mirror_sites import HANG_SECONDS, Site, until
 
 TOPIC, PARTITIONS = "orders", 6
 NOT_IDEMPOTENT = "kafka-go"

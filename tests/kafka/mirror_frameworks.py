@@ -8,11 +8,10 @@ import re
 import shutil
 import threading
 
-import mirror_kafka
-import tools
-from frameworks_exactly_once import PARTITIONS, ExactlyOnce, ExactStreams, Flink
-from mirror_sites import HANG_SECONDS, Site, until
-from raw_transactions import PRODUCER_FENCED, Producer
+from tests.kafka import mirror_kafka, tools
+from tests.kafka.frameworks_exactly_once import PARTITIONS, ExactStreams, ExactlyOnce, Flink
+from tests.kafka.mirror_sites import HANG_SECONDS, Site, until
+from tests.kafka.raw_transactions import PRODUCER_FENCED, Producer
 
 # With these settings Flink logs each transaction that it takes from a checkpoint.
 FLINK_LOG = tools.LOG4J.replace("error", "warn", 1) + """logger.sink.level = info

@@ -9,12 +9,9 @@ TLS, a certificate and the login of USER.
 import os
 import subprocess
 
-import brokers
-import certificates
-import clusters
-import mirror_sites
-import tools
-from mirror_relay import Relay
+from tests.kafka import brokers, mirror_sites, tools
+from tests.kafka.mirror_relay import Relay
+from tests.system.lib import certificates, clusters
 
 OLDER = "3.9.2"
 LOG4J_1 = """log4j.rootLogger=ERROR, out

@@ -5,10 +5,10 @@ import contextlib
 import itertools
 import threading
 
-import mirror_kafka
-from mirror_sites import Endpoint, until
-from raw import listed, text
-from raw_line import few, pack, short
+from tests.kafka import mirror_kafka
+from tests.kafka.mirror_sites import Endpoint, until
+from tests.kafka.raw import listed, text
+from tests.kafka.raw_line import few, pack, short
 
 ELECT_LEADERS, ALTER_REASSIGNMENTS = 43, 45
 ELECTION_SECONDS, RESTART_SECONDS = 1, 5

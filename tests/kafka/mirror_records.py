@@ -3,16 +3,12 @@ nodes on both sides are killed. Each batch must equal the source's, except for i
 
 import functools
 import random
-import sys
 import time
 import types
 
-import mirror_kafka
-import harness
-import keyed_topic
-import tools
-import topic_requests
-from mirror_sites import HANG_SECONDS, Endpoint, Site, require_same, until
+from tests.kafka import mirror_kafka, tools, topic_requests
+from tests.kafka.mirror_sites import HANG_SECONDS, Endpoint, Site, require_same, until
+from tests.system.lib import harness, keyed_topic
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # The order is that of their numbers.
 PARTITIONS, KEYS, DAY_MS = 2, 200, 86_400_000
@@ -26,7 +22,7 @@ KINDS = {"trimmed": {}, "transactions": {}, "table": COMPACTED,
 
 @functools.cache
 def librdkafka() -> types.ModuleType:
-    sys.path.insert(0, tools.python_packages())
+    tools.use_python_clients()
     import confluent_kafka
 
     return confluent_kafka

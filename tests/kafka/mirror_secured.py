@@ -4,11 +4,10 @@ docs/mirrors.md names, and gets those of each step just before that step."""
 import contextlib
 import json
 
-import mirror_kafka
-import tools
-from mirror_records import librdkafka
-from mirror_sites import HANG_SECONDS, Site, fence, full_rights, require_same, until
-from raw_line import CLUSTER, GROUP, TOPIC, TRANSACTIONAL_ID, acl
+from tests.kafka import mirror_kafka, tools
+from tests.kafka.mirror_records import librdkafka
+from tests.kafka.mirror_sites import HANG_SECONDS, Site, fence, full_rights, require_same, until
+from tests.kafka.raw_line import CLUSTER, GROUP, TOPIC, TRANSACTIONAL_ID, acl
 
 LINK, NAME, JOB = "old", "orders", "job"
 USER, PASSWORD = mirror_kafka.USER, mirror_kafka.PASSWORD

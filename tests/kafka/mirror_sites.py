@@ -12,16 +12,14 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
-import brokers  # This module adds the path of the harness.
-import auth_test
-import clusters
-import harness
-import raw_line
-import topic_requests
-from differ.codec import Bytes
-from raw import listed, text
-from raw_line import CLUSTER, DENY, GROUP, TOPIC, TRANSACTIONAL_ID, acl, after, few, pack
-from raw_transactions import GROUP_KEY, Producer, Reader, compact
+from tests.kafka import brokers, raw_line, topic_requests
+from tests.kafka.differ.codec import Bytes
+from tests.kafka.raw import listed, text
+from tests.kafka.raw_line import (CLUSTER, DENY, GROUP, TOPIC, TRANSACTIONAL_ID, acl, after, few,
+                                  pack)
+from tests.kafka.raw_transactions import GROUP_KEY, Producer, Reader, compact
+from tests.system.lib import clusters, harness
+from tests.system.security import auth_test
 
 HANG_SECONDS = 180
 EARLIEST = -2

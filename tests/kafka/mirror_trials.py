@@ -8,15 +8,10 @@ import traceback
 import typing
 from collections.abc import Callable
 
-import mirror_kafka
-import evidence
-import harness
-import mirror_clients
-import mirror_frameworks
-import mirror_records
-import mirror_secured
-import tools
-from mirror_sites import Site
+from tests.kafka import (mirror_clients, mirror_frameworks, mirror_kafka, mirror_records,
+                         mirror_secured, tools)
+from tests.kafka.mirror_sites import Site
+from tests.system.lib import evidence, harness
 
 SITES = "sites"  # This trial is between two clusters of LANCE.
 

@@ -9,16 +9,13 @@ import contextlib
 import os
 import statistics
 import subprocess
-import sys
 import threading
 import time
 from collections.abc import Iterator
 
-import brokers  # noqa: F401  (makes tests/system and tests/fault importable)
-import clusters
-import harness
-import proxy
-import tools
+from tests.fault import proxy
+from tests.kafka import tools
+from tests.system.lib import clusters, harness
 
 TOPIC, PARTITIONS, RECORD_BYTES = "zones", 6, 1000
 NEAR, RACK = 1, "rack-1"
@@ -130,7 +127,7 @@ def longest_stall_ms(reader: tools.Call) -> float:
 
 def run() -> bool:
     """Prints a table, and returns true if every figure is within its limit."""
-    sys.path.insert(0, tools.python_packages())
+    tools.use_python_clients()
     passed = True
     for name, reader in readers().items():
         from_leaders, _ = measure(reader, "")

@@ -7,7 +7,7 @@ import socket
 import ssl
 import struct
 
-import raw
+from tests.kafka import raw
 
 # These are Kafka's numbers.
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID = 2, 3, 4, 5

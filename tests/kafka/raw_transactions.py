@@ -16,10 +16,10 @@ import gzip
 import struct
 import time
 
-from differ.codec import Bytes, uvarint
-from differ.records import batch
-from raw import listed, text
-from raw_line import Line, after, few, pack
+from tests.kafka.differ.codec import Bytes, uvarint
+from tests.kafka.differ.records import batch
+from tests.kafka.raw import listed, text
+from tests.kafka.raw_line import Line, after, few, pack
 
 UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR = 3, 5, 15, 16
 OUT_OF_ORDER_SEQUENCE, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE = 45, 47, 48

@@ -9,12 +9,8 @@ import time
 import unittest
 from collections.abc import Callable
 
-import brokers  # noqa: F401  (This module adds the path of the harness.)
-import client_scene
-import s3_proxy
-import s3_server
-import tiered_sites
-import tools
+from tests.kafka import client_scene, tools
+from tests.system.lib import s3_proxy, s3_server, tiered_sites
 
 READERS: dict[str, Callable[[], tools.Call]] = {
     **{name: call for name, call in tools.SCENE_CLIENTS.items() if name != "rust-rdkafka"},

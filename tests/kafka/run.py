@@ -26,22 +26,10 @@ import subprocess
 import sys
 import time
 
-import brokers
-import churn
-import client_run
-import client_scene
-import delay
-import elections
-import frameworks
-import harness
-import keyed_topic
-import mirror_trials
-import racks
-import remote_reads
-import speed
-import suites
-import tools
-from differ import certificate_scene, compare, login_scenes, side, tiering_scenes
+from tests.kafka import (brokers, churn, client_run, client_scene, delay, elections, frameworks,
+                         mirror_trials, racks, remote_reads, speed, suites, tools)
+from tests.kafka.differ import certificate_scene, compare, login_scenes, side, tiering_scenes
+from tests.system.lib import harness, keyed_topic
 
 SKIP = 77
 

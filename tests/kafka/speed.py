@@ -6,7 +6,7 @@ import re
 import statistics
 import subprocess
 
-import brokers
+from tests.kafka import brokers
 
 ROUNDS = 3
 RECORDS = {1024: 600_000, 100: 4_000_000}

@@ -7,7 +7,7 @@ its *.level4 files. The caller puts tools.python_packages() on the path first.""
 import hashlib
 import time
 
-from stored_data import CODECS, SECONDS, done
+from tests.kafka.stored_data import CODECS, SECONDS, done
 
 COMPACT = {"cleanup.policy": "compact", "segment.ms": "1000", "max.compaction.lag.ms": "1000",
            "min.cleanable.dirty.ratio": "0.01"}

@@ -3,11 +3,9 @@ them. The system tests play it against LANCE, and the comparison against Apache 
 
 import contextlib
 
-import certificates
-import harness
-import raw
-import raw_line
-from raw_line import DENY, GROUP, PREFIXED, TOPIC, acl, pack
+from tests.kafka import raw, raw_line
+from tests.kafka.raw_line import DENY, GROUP, PREFIXED, TOPIC, acl, pack
+from tests.system.lib import certificates, harness
 
 RULES = "RULE:^CN=([^,]*),OU=Services.*$/$1/L,DEFAULT"
 MAIL = b"ann@example.com"

@@ -4,7 +4,7 @@ import os
 import re
 import unittest
 
-from suite_list import ALLOW_LIST, FOLDER, SuiteList
+from tests.kafka.suite_list import ALLOW_LIST, FOLDER, SuiteList
 
 LISTED = SuiteList("suite", """# a comment
 a  pass

@@ -9,8 +9,8 @@ import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-import tools
-from suite_list import PASSED, SuiteList
+from tests.kafka import tools
+from tests.kafka.suite_list import PASSED, SuiteList
 
 FRANZ = "v1.22.4"
 CONFLUENT = "@confluentinc/kafka-javascript@1.11.1"  # which has librdkafka with its tests

@@ -1,5 +1,5 @@
 """Installs what Kafka's clients need into build/tools/kafka, once for each set of versions, and
-says how their programs are called. What cannot be had raises Missing with the reason."""
+says how their programs are called."""
 
 import contextlib
 import fcntl
@@ -10,6 +10,8 @@ import sys
 import tempfile
 import typing
 from collections.abc import Callable, Iterator
+
+from tests import ROOT
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PROGRAMS = os.path.join(HERE, "clients")
@@ -25,6 +27,7 @@ PYTHON_PACKAGES = ("confluent-kafka==2.16.2", "kafka-python==3.0.13", "aiokafka=
 KEEP_BROKERS = {"metadata.recovery.strategy": "none"}
 KAFKAJS = "kafkajs@2.2.4"
 LONGEST_SECONDS = 900  # for what is fetched and built first
+SHOWN_CHARACTERS = 3000  # of the output of a failed command
 LOG4J = """rootLogger.level = error
 rootLogger.appenderRef.out.ref = out
 appender.out.type = Console
@@ -38,7 +41,11 @@ Call = tuple[list[str], dict[str, str]]  # the first words of a command line, an
 
 
 class Missing(Exception):
-    """What a client needs cannot be had here."""
+    """A toolchain is not installed. Only tests outside `./dev test` may turn this into a skip."""
+
+
+class Failed(AssertionError):
+    """A download or a compilation has failed, which always fails the test."""
 
 
 def run(*words: str, cwd: str | None = None) -> None:
@@ -46,13 +53,13 @@ def run(*words: str, cwd: str | None = None) -> None:
         done = subprocess.run(words, cwd=cwd, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, errors="replace",
                               timeout=LONGEST_SECONDS, check=False)
-    except OSError as error:
+    except FileNotFoundError as error:
         raise Missing(f"{words[0]} is missing: {error}") from error
     except subprocess.TimeoutExpired as error:
-        raise Missing(f"{words[0]} does not end within {LONGEST_SECONDS} s") from error
+        raise Failed(f"{words[0]} does not end within {LONGEST_SECONDS} s") from error
     if done.returncode != 0:
-        last = " ".join(done.stdout.split("\n")[-6:])
-        raise Missing(f"{' '.join(words[:4])} … ended with {done.returncode}: {last.strip()}")
+        raise Failed(f"{' '.join(words[:4])} … exited with {done.returncode}:\n"
+                     f"{done.stdout[-SHOWN_CHARACTERS:]}")
 
 
 @contextlib.contextmanager
@@ -88,6 +95,17 @@ def python_packages() -> str:
                      lambda place: run(sys.executable, "-m", "pip", "install", "-q",
                                        "--only-binary", ":all:", "--target", place,
                                        *PYTHON_PACKAGES))
+
+
+def use_python_clients() -> None:
+    """Lets this process import Kafka's Python clients."""
+    if (place := python_packages()) not in sys.path:
+        sys.path.insert(0, place)
+
+
+def python_environment() -> dict[str, str]:
+    """Returns the variables with which a child imports those clients and the package `tests`."""
+    return {"PYTHONPATH": os.pathsep.join((str(ROOT), python_packages()))}
 
 
 def jars(place: str, *artifacts: str) -> None:

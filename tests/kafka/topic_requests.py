@@ -2,7 +2,7 @@
 
 import struct
 
-from raw import ask, listed, text
+from tests.kafka.raw import ask, listed, text
 
 SET, REMOVE = 0, 1
 TOPIC_SOURCE, BROKER_SOURCE, CLUSTER_SOURCE = 1, 2, 3

@@ -5,9 +5,10 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-import harness
-import model
-from stage import INCOMPLETE, UNAVAILABLE, NotYet, Site, Stage, Topic, require, step, until
+from tests.mix import model
+from tests.mix.stage import (INCOMPLETE, UNAVAILABLE, NotYet, Site, Stage, Topic, require, step,
+                             until)
+from tests.system.lib import harness
 
 ONE_NODE = ("--replicas", 1, "--mode", "L1")
 DOUBT = "the state may lack"  # A backup says so if the markers of a commit are late.

@@ -2,8 +2,8 @@
 
 import time
 
-import model
-from stage import HANG_SECONDS, INPUT, Stage, kafka, require, step, succeed, until
+from tests.mix import model
+from tests.mix.stage import HANG_SECONDS, INPUT, Stage, kafka, require, step, succeed, until
 
 KEYS = 25  # Most records have one of so many keys, so that compaction has work.
 

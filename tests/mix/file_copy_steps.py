@@ -9,9 +9,9 @@ import signal
 import time
 from collections.abc import Callable
 
-import harness
-import model
-from stage import HANG_SECONDS, Job, Site, Stage, require, step, succeed
+from tests.mix import model
+from tests.mix.stage import HANG_SECONDS, Job, Site, Stage, require, step, succeed
+from tests.system.lib import harness
 
 PHASES = 3  # The parts of a running node's directory are copied at so many different moments.
 COMMITS = 3  # Each job commits so many transactions on the copy.

@@ -4,12 +4,10 @@ import contextlib
 import os
 import time
 
-import backup_steps
-import model
-import node_steps
-from client_steps import new_pairs, note_batch
-from stage import (FOR_EVER, HANG_SECONDS, NOT_FOUND, NotYet, Site, Stage, Topic, kafka, require,
-                   step, succeed, until)
+from tests.mix import backup_steps, model, node_steps
+from tests.mix.client_steps import new_pairs, note_batch
+from tests.mix.stage import (FOR_EVER, HANG_SECONDS, NOT_FOUND, NotYet, Site, Stage, Topic, kafka,
+                             require, step, succeed, until)
 
 FAILED = node_steps.FAILED
 PATIENCE = ("--timeout", f"{HANG_SECONDS // 3}s")

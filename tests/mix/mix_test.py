@@ -10,10 +10,10 @@ import os
 import pathlib
 import time
 
-from stage import FINALS, Stage, harness
+from tests.mix.stage import FINALS, Stage, harness
 
 for module in sorted(pathlib.Path(__file__).parent.glob("*_steps.py")):
-    importlib.import_module(module.stem)
+    importlib.import_module(f"tests.mix.{module.stem}")
 
 
 class Mix(harness.Test):

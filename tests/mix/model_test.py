@@ -4,7 +4,8 @@ import itertools
 import random
 import unittest
 
-from model import RECORDS_MISSED, TOMBSTONES_MISSED, History, Log, Transaction, View, confirmed
+from tests.mix.model import (RECORDS_MISSED, TOMBSTONES_MISSED, History, Log, Transaction, View,
+                             confirmed)
 
 
 def kinds(findings):

@@ -2,8 +2,8 @@
 
 import json
 
-import model
-from stage import UNAVAILABLE, NotYet, Stage, final, step, until
+from tests.mix import model
+from tests.mix.stage import UNAVAILABLE, NotYet, Stage, final, step, until
 
 CLUSTER = range(3, 10)
 WITH_A_FREE_NODE = range(4, 10)

@@ -6,10 +6,9 @@ import json
 import os
 import time
 
-import harness
-import s3_proxy
-from backup_steps import verify_copy
-from stage import HANG_SECONDS, INPUT, NotYet, Site, Stage, Topic, final, step, until
+from tests.mix.backup_steps import verify_copy
+from tests.mix.stage import HANG_SECONDS, INPUT, NotYet, Site, Stage, Topic, final, step, until
+from tests.system.lib import harness, s3_proxy
 
 
 def rows(stage: Stage, topic: Topic) -> list[dict]:

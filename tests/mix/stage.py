@@ -6,20 +6,13 @@ import dataclasses
 import functools
 import os
 import random
-import sys
 import time
 import typing
 from collections.abc import Callable, Iterable
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "kafka"))
-import brokers  # noqa: E402  (the path first; this module adds that of the harness)
-import evidence  # noqa: E402
-import harness  # noqa: E402
-import model  # noqa: E402
-import raw_transactions as kafka  # noqa: E402
-import s3_proxy  # noqa: E402
-import s3_server  # noqa: E402
-import topic_requests  # noqa: E402
+from tests.kafka import brokers, raw_transactions as kafka, topic_requests
+from tests.mix import model
+from tests.system.lib import evidence, harness, s3_proxy, s3_server
 
 HANG_SECONDS = 240  # A condition that stays false for so long is a hang, on any machine.
 UNAVAILABLE, NOT_FOUND, INCOMPLETE = 5, 3, 6  # lnc ends with these exit codes.

@@ -4,9 +4,9 @@ import itertools
 import re
 import time
 
-import harness
-import model
-from stage import UNAVAILABLE, NotYet, Stage, Tee, Topic, final, require, step, until
+from tests.mix import model
+from tests.mix.stage import UNAVAILABLE, NotYet, Stage, Tee, Topic, final, require, step, until
+from tests.system.lib import harness
 
 TEES_MAX = 3
 

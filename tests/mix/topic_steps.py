@@ -2,8 +2,8 @@
 
 import collections
 
-import model
-from stage import NotYet, Stage, final, kafka, step, succeed, until
+from tests.mix import model
+from tests.mix.stage import NotYet, Stage, final, kafka, step, succeed, until
 
 DELETE_RECORDS = 21
 OFFSET_OUT_OF_RANGE = 1

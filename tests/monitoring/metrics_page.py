@@ -1,16 +1,16 @@
 """config/metrics.md: every metric with its kind, unit and meaning, as a node tells them. Written anew after a
 change of the table in runtime/metrics.cpp or actors/ops/partition_metrics.cpp by
 
-    python3 tests/monitoring/metrics_page.py build/release
+    python3 -m tests.monitoring.metrics_page build/release
 """
 
 import os
 import re
 import sys
 
+from tests.system.lib import harness
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
-import harness
 
 PAGE = os.path.join(ROOT, "config", "metrics.md")
 PATHS = ("/metrics", "/metrics/partitions", "/metrics/groups")

@@ -7,20 +7,16 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import time
 import unittest
 import urllib.parse
 import urllib.request
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
-import clusters
-import harness
-import metrics_page
+from tests.kafka import raw
+from tests.monitoring import metrics_page
+from tests.system.lib import clusters, harness
 
-sys.path.insert(0, os.path.join(ROOT, "tests", "kafka"))
-import raw
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 RULES = os.path.join(ROOT, "config", "alerts.yml")
 FLAT = "+0x90"  # a value that stays, for an hour and a half in steps of a minute

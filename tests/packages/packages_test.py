@@ -17,11 +17,11 @@ import tempfile
 import unittest
 import zipfile
 
+from tests.packages.machine import NAMESPACES, Machine
+from tests.system.clients import install_test
+from tests.system.manual import manual_test
+
 SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(SOURCE, "tests", "system"))
-import install_test  # noqa: E402
-import manual_test  # noqa: E402
-from machine import NAMESPACES, Machine  # noqa: E402
 
 SKIP = 77
 GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}

@@ -11,14 +11,13 @@ import shutil
 import signal
 import subprocess
 import sys
-import unittest
 import zipfile
 
+from tests.kafka import tools
+from tests.system.lib import harness
+
 SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path[:0] = [os.path.join(SOURCE, *each) for each in (("tests", "system"), ("tests", "kafka"),
-                                                         ("config", "packages"))]
-import harness  # noqa: E402
-import tools  # noqa: E402
+sys.path.insert(0, os.path.join(SOURCE, "config", "packages"))
 import wheel  # noqa: E402
 
 PYTEST = "pytest==9.2.0"
@@ -79,11 +78,8 @@ class File(harness.Test):
 class Installed(harness.Test):
     @classmethod
     def setUpClass(cls):
-        try:
-            pytest = tools.installed("pytest", PYTEST, lambda place: tools.run(
-                sys.executable, "-m", "pip", "install", "-q", "--target", place, PYTEST))
-        except tools.Missing as missing:
-            raise unittest.SkipTest(str(missing)) from missing
+        pytest = tools.installed("pytest", PYTEST, lambda place: tools.run(
+            sys.executable, "-m", "pip", "install", "-q", "--target", place, PYTEST))
         # The last two would end the broker and the tool if they reached them.
         cls.environment = os.environ | {"PYTHONPATH": pytest, "TMPDIR": harness.temp_dir(),
                                         "LANCE_IO_SEGMENT_BYTES": "none", "LANCE_TOKEN_FILE": "/missing"}
@@ -108,10 +104,7 @@ class Installed(harness.Test):
         self.run_suite(os.path.join(SOURCE, "tests", "packages", "user_suite.py"))
 
     def test_the_suite_of_its_readme(self):
-        try:
-            clients = tools.python_packages()
-        except tools.Missing as missing:
-            self.skipTest(str(missing))
+        clients = tools.python_packages()
         text = wheel.read(wheel.CODE, "README.md").decode()
         path = os.path.join(harness.temp_dir(), "test_readme.py")
         with open(path, "w", encoding="utf-8") as file:

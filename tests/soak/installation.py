@@ -6,20 +6,15 @@ import os
 import re
 import time
 
-import auth_test
-import brokers
-import clusters
-import harness
-import keyed_topic
-import mock_issuer
-import netns
-import s3_server
 
-import plan
-import with_librdkafka
-import with_tokens
 from confluent_kafka import (Consumer, ConsumerGroupTopicPartitions, KafkaError, KafkaException,
                              Producer, TopicPartition, admin)
+
+from tests.fault import netns
+from tests.kafka import brokers
+from tests.soak import plan, with_librdkafka, with_tokens
+from tests.system.lib import clusters, harness, keyed_topic, mock_issuer, s3_server
+from tests.system.security import auth_test
 
 MEMORY_BYTES = 1 << 30
 SECONDS = 120

@@ -5,11 +5,8 @@ import contextlib
 import os
 from collections.abc import Iterator
 
-import clusters
-import cpu_limit
-import loop_disk
-import netns
-import throttle
+from tests.fault import cpu_limit, loop_disk, netns, throttle
+from tests.system.lib import clusters
 
 SLOW_NODE = 2  # Only this node has a file system of its own.
 

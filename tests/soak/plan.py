@@ -6,7 +6,7 @@ Each application has a SCRAM user, two topics, a producer and a consumer group. 
 
 import dataclasses
 
-import copy_job
+from tests.kafka import copy_job
 
 APPLICATIONS = 100
 RECORDS_PER_SECOND = 500

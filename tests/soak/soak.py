@@ -11,19 +11,11 @@ import sys
 import threading
 import time
 
-import cpu_limit
-import harness
-import leaderships
-
-import copy_job
-import election_budget
-import installation
-import ledger
-import machinery
-import plan
-import tables
-import tools
-import with_librdkafka
+from tests.fault import cpu_limit, leaderships
+from tests.kafka import copy_job, tools
+from tests.soak import (election_budget, installation, ledger, machinery, plan, tables,
+                        with_librdkafka)
+from tests.system.lib import harness
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TIMES = {"start": plan.START_SECONDS, "session": plan.SESSION_SECONDS, "life": plan.LIFE_SECONDS,
@@ -52,7 +44,7 @@ class Worker:
             environment |= {"GOMAXPROCS": "1", "GOGC": "400"}  # The nodes need the CPUs.
         else:
             words = [sys.executable, "-B", os.path.join(HERE, "worker.py")]
-            environment = {"PYTHONPATH": os.pathsep.join((tools.HERE, tools.python_packages()))}
+            environment = tools.python_environment()
         # Clients have machines of their own in an installation. Here their hundreds of threads would
         # leave the few of the nodes little CPU time. A small worker would starve behind the nodes, and
         # miss its own deadlines. Its session gives it a share (sched(7), "The autogroup feature").

@@ -13,18 +13,10 @@ import os
 import random
 import signal
 import sys
-import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "kafka"))
-import brokers  # noqa: E402, F401  (It makes tests/system importable.)
-import harness  # noqa: E402
-import s3_server  # noqa: E402
-
-import election_budget  # noqa: E402
-import ledger  # noqa: E402
-import machinery  # noqa: E402
-import plan  # noqa: E402
-import tools  # noqa: E402
+from tests.kafka import tools
+from tests.soak import election_budget, ledger, machinery, plan
+from tests.system.lib import harness, s3_server
 
 SHORT = {"scale": 0.1, "minutes": 2, "progress_seconds": 120, "cores": None, "rate": 500,
          "compacted": None, "no_root": True}
@@ -91,14 +83,11 @@ class Judgement(harness.Test):
 
 class Installation(harness.Test):
     def test_it_keeps_its_promises(self):
-        try:
-            sys.path.insert(0, tools.python_packages())
-            for name in ("soak", "copier"):  # The soak's own network does not reach Go's modules.
-                tools.go_program(name)
-            s3_server.versitygw()
-        except tools.Missing as missing:
-            raise unittest.SkipTest(str(missing)) from missing
-        import soak
+        tools.use_python_clients()
+        for name in ("soak", "copier"):  # The soak's own network does not reach Go's modules.
+            tools.go_program(name)
+        s3_server.versitygw()
+        from tests.soak import soak
 
         size = SHORT | json.loads(os.environ.get("LANCE_SOAK", "{}"))
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The machinery is still removed.

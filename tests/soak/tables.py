@@ -7,11 +7,11 @@ import os
 import random
 import threading
 
-import keyed_topic
 
-import installation
-import plan
 from confluent_kafka import Producer
+
+from tests.soak import installation, plan
+from tests.system.lib import keyed_topic
 
 VALUE_BYTES = 1000
 STEADY_KEYS = 8  # Each batch has a new value for all but one of these keys.

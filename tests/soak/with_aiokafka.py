@@ -4,12 +4,12 @@ import asyncio
 import functools
 import logging
 
-import plan
-import with_tokens
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from aiokafka.abc import AbstractTokenProvider
 from aiokafka.errors import KafkaError
 from aiokafka.helpers import create_ssl_context
+
+from tests.soak import plan, with_tokens
 
 logging.disable()  # Refused connections are expected.
 

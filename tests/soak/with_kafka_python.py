@@ -4,12 +4,12 @@ import functools
 import logging
 import time
 
-import plan
-import with_tokens
 from kafka import KafkaConsumer, KafkaProducer
 from kafka.errors import KafkaConnectionError, KafkaError
 from kafka.net.sasl.oauth import AbstractTokenProvider
 from kafka.net.transport import KafkaSSLTransport
+
+from tests.soak import plan, with_tokens
 
 logging.disable()  # Refused connections are expected.
 

@@ -3,10 +3,10 @@
 import os
 import time
 
-import plan
-import tools
-import with_tokens
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+
+from tests.kafka import tools
+from tests.soak import plan, with_tokens
 
 
 def settings(servers, ca, user, password):

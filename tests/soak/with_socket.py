@@ -7,7 +7,7 @@ import ssl
 import struct
 import time
 
-import raw
+from tests.kafka import raw
 
 FETCH, METADATA, SASL_HANDSHAKE, SASL_AUTHENTICATE = 1, 3, 17, 36
 REQUESTS = 200

@@ -3,14 +3,10 @@
 They sign with the issuer's key themselves, and the nodes have the public key in a file. So neither
 needs a way to an issuer from its network namespace."""
 
-import pathlib
-import sys
 import time
 
-import plan
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "system"))
-import mock_issuer  # noqa: E402
+from tests.soak import plan
+from tests.system.lib import mock_issuer
 
 ISSUER = "https://sso.example.com"
 PREFIX = "soak:"

@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 
-import plan
+from tests.soak import plan
 
 MODULES = {"librdkafka": "with_librdkafka", "aiokafka": "with_aiokafka",
            "kafka-python": "with_kafka_python", "socket": "with_socket"}
@@ -89,7 +89,7 @@ def main():
     reporter = Reporter(given["servers"], given["ca"], given["tokens"])
     producers = []
     for client in (plan.Client(**each) for each in given["clients"]):
-        role = getattr(importlib.import_module(MODULES[client.library]), client.role)
+        role = getattr(importlib.import_module(f"tests.soak.{MODULES[client.library]}"), client.role)
         thread = threading.Thread(target=run_client, args=(reporter, client, role), daemon=True)
         thread.start()
         time.sleep(plan.START_SECONDS)

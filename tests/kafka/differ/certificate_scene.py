@@ -2,9 +2,8 @@
 
 import pathlib
 
-import brokers  # This import makes tests/system importable, so it is the first.
-import harness
-import subjects
+from tests.kafka import brokers, subjects
+from tests.system.lib import harness
 
 NAME = "certificates"
 KAFKA_SETTINGS = """

@@ -7,8 +7,8 @@ import struct
 import time
 import typing
 
-import raw
-from raw_transactions import Reader, decode_batches
+from tests.kafka import raw
+from tests.kafka.raw_transactions import Reader, decode_batches
 
 from .codec import Bytes
 from .records import batch, crc32c

@@ -10,8 +10,7 @@ import socket
 import struct
 import zipfile
 
-import tools
-
+from tests.kafka import tools
 
 ZERO = bytes(16)
 FIXED = dict(

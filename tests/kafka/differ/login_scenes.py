@@ -5,10 +5,9 @@ import contextlib
 import typing
 from collections.abc import Iterator
 
-import brokers  # This import makes tests/system importable, so it is the first.
-import auth_test
-import harness
-import raw_line
+from tests.kafka import brokers, raw_line
+from tests.system.lib import harness
+from tests.system.security import auth_test
 
 from .codec import Connection
 from .records import batch

@@ -5,10 +5,8 @@ import os
 import typing
 from collections.abc import Iterator
 
-import brokers  # This import makes tests/system importable, so it is the first.
-import harness
-import keyed_topic
-import tools
+from tests.kafka import brokers, tools
+from tests.system.lib import harness, keyed_topic
 
 from .records import batch
 from .side import T0, Side, tiering_scene

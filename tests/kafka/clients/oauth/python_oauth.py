@@ -1,4 +1,4 @@
-"""Produces and consumes with the tokens of an issuer, for tests/system/keycloak_test.py.
+"""Produces and consumes with the tokens of an issuer, for tests/system/security/keycloak_test.py.
 
     python_oauth.py librdkafka|kafka-python SERVERS CA TOKEN_URL TOPIC
 

@@ -1,5 +1,5 @@
 // The program writes or reads a topic in which each value follows from its partition and offset. A
-// reader therefore checks gigabytes without a ledger. tests/system/remote_large_test.py runs it.
+// reader therefore checks gigabytes without a ledger. tests/system/tiering/remote_large_test.py runs it.
 //
 //	numbered FLAGS write|read FIRST:END...
 //

@@ -1,0 +1,227 @@
+"""No record is lost or doubled on the rarer paths: other kinds of joins, commits, batches, writers
+and sources.
+
+    mirror_edges_test.py <bindir> [TestClass[.test_name] ...]"""
+
+import contextlib
+import json
+import os
+import struct
+
+from tests.console.mock_registry import MockRegistry
+from tests.kafka.mirror_sites import (HANG_SECONDS, LOADING, NOT_READY, ROOT, TOPIC_REFUSED,
+                                      Endpoint, Site, fence, require_same, until)
+from tests.kafka.raw import listed, text
+from tests.kafka.raw_line import few, pack
+from tests.kafka.raw_transactions import (GROUP_KEY, UNSTABLE_OFFSET_COMMIT, Producer, Reader,
+                                          compact)
+from tests.system.lib import clusters, harness, lwp
+from tests.system.lib.mirror_pair import Pair, numbered
+from tests.system.security import auth_test
+
+UNAVAILABLE = 5  # lnc exits with this code.
+
+
+class Gate(Pair):
+    def waits_until_the_source_is_empty(self, attempt, *others):
+        """Each function returns the first answer to a request of the group."""
+        member = self.source.join(self.group, self.name)
+        self.follow()
+
+        def waits(link):
+            self.assertIn(attempt(), {LOADING, *NOT_READY})
+            return self.group in link["facts"]["groups_waiting"]
+
+        self.site.wait_link(self.name, waits)
+        self.site.wait_copied(self.name)
+        for each in (attempt, *others):
+            self.assertEqual(each(), LOADING)
+        self.assertEqual(self.site.position(self.group, self.name), (3, ""))
+        self.source.leave(self.group, member)
+        until("the group has moved", lambda: attempt() == 0)
+
+    def setUp(self):
+        super().setUp()
+        self.group = self.name + "-readers"
+        self.fill()
+        self.source.commit(self.group, self.name, 3)
+
+    def test_joins_of_both_protocols_wait(self):
+        client = Reader(self.site.servers, seconds=0)
+        self.addCleanup(client.close)
+        body = (compact(self.group) + compact("member") + pack("ibbi", 0, 0, 0, 60_000) +
+                few([compact(self.name)]) + b"\0\0\1")
+        classic = (text(self.group) + pack("ii", 300_000, 300_000) + text("") + text("consumer") +
+                   listed([text("range") + pack("i", 0)]))
+
+        def ask(*request):
+            return client.ask_coordinator(self.group, GROUP_KEY, request, "i")[0]
+
+        self.waits_until_the_source_is_empty(lambda: ask(68, 1, body), lambda: ask(11, 2, classic))
+        self.assertEqual(self.site.position(self.group, self.name), (3, ""))
+
+    def test_a_commit_in_a_transaction_waits(self):
+        job = self.site.producer(self.name + "-job")
+        self.assertEqual(job.add_group(self.group), 0)
+        hasty = self.site.adopt(job)
+        hasty.seconds = 0
+        self.waits_until_the_source_is_empty(lambda: hasty.commit_offset(self.group, self.name, 7))
+        self.assertEqual(job.commit(), 0)
+        until("the group has the marker", lambda: self.site.committed.group_offset(
+            self.group, self.name)[0] != UNSTABLE_OFFSET_COMMIT)
+        self.source.commit(self.group, self.name, 5)
+        self.site.wait_copied(self.name)
+        self.assertEqual(self.site.committed.group_offset(self.group, self.name), (0, 7))
+
+
+class Commands(Pair):
+    def test_missing_decodes_and_names_what_an_open_transaction_hides(self):
+        registry = MockRegistry()
+        self.addCleanup(registry.close)
+        self.site.environment["no_proxy"] = "*"
+        schema = registry.add("names", json.dumps({"type": "string"}))
+        self.fill()
+        self.follow()
+        self.operate("cutover", "--fence", "none")
+        self.source.write(self.name, [struct.pack(">bI", 0, schema["id"]) + b"\x06ann"])
+        job = self.source.producer(self.name + "-job")
+        self.assertEqual(job.send(self.name, [b"aborted"]), 0)
+        self.source.write(self.name, [b"acknowledged"])
+
+        def missing(*words, code):
+            return self.site.lnc("mirror", "missing", self.name, self.name, "--decode",
+                                 "--registry", registry.url, *words, code=code)
+
+        # A slow machine may end the command at an earlier time-out, which has the same exit code.
+        told = until("missing names the transaction", lambda: (
+            "from offset 11 on" in (told := missing("--timeout", "2s", code=UNAVAILABLE)).errors and
+            told))
+        self.assertEqual(told.text, '"ann"\n')
+        self.assertEqual(job.abort(), 0)
+        self.source.wait_stable(self.name)
+        self.assertEqual(missing(code=0).text, '"ann"\nacknowledged\n')
+        registry.status = 401
+        self.assertEqual(missing(code=4).text, "")
+
+    def test_a_failed_cut_over_does_not_hide_why_the_copy_waits(self):
+        self.fill()
+        self.follow()
+        self.site.refused("mirror", "cutover", self.name, self.name)
+        self.source.kill()
+        try:
+            status = self.site.wait_topic(self.name, self.name,
+                                          lambda each: each["trouble"]["cause"] == "unreachable")
+            self.assertEqual(status["row"]["trouble"]["cause"], "no_fence")
+            self.assertIn("the last operation failed with no_fence",
+                          self.site.lnc("mirror", "status", self.name).text)
+        finally:
+            self.source.start()
+
+    def test_batches_above_the_limits_of_the_site_arrive(self):
+        small = Site()
+        self.addCleanup(small.kill)
+        small.cluster[1].env |= {"LANCE_MIRROR_FETCH_BYTES": "65536",
+                                 "LANCE_NETWORK_MAX_FRAME_BYTES": "262144"}
+        self.source.create(self.name, 2, {"max.message.bytes": "4000000"})
+        for partition in (0, 1):
+            for size in (10, 100_000, 10, 3_000_000):
+                self.source.write(self.name, [os.urandom(size)], partition)
+        small.start().follow(self.name, self.source, self.name)
+        small.wait_copied(self.name)
+        row = small.operate("cutover", self.name, self.name, "--fence", "none")["row"]
+        self.assertEqual([each["fork"] for each in row["partitions"]], [4, 4])
+        for partition in (0, 1):
+            self.assertEqual(require_same(self.source, small, self.name, partition), 4)
+
+
+class ThreeNodes(harness.Test):
+    """The source has three nodes. Each one also has a port at which it is the only broker."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.source, cls.site = Site(3, secure=True), Site()
+        cls.alone = [f"127.0.0.1:{port}" for port in clusters.free_ports(3)]
+        for node, address in zip(cls.source.cluster, cls.alone, strict=True):
+            node.env |= {"LANCE_KAFKA_BIND": address, "LANCE_KAFKA_ALONE": address}
+        for each in (cls.source, cls.site):
+            cls.addClassCleanup(each.kill)
+            each.start()
+        cls.source.cluster.wait_internal_leaders()
+
+    def send_by_lwp(self, node, topic):
+        with node.client(timeout=HANG_SECONDS) as client:
+            self.assertTrue(auth_test.authenticate(client, self.source.token)[0])
+            for each in client.list():
+                if each["name"] == topic:
+                    return client.ingest(struct.pack("<BI", 1, 3) + b"lwp", each["id"])
+        return None
+
+    def test_the_fence_holds_at_each_node_for_both_protocols(self):
+        """The topic has one replica, so two of the nodes pass their batches on."""
+        self.source.create(topic := "fenced", replicas=1)
+        writers = []
+        for node in self.source.cluster:
+            def is_stored(node=node):
+                with contextlib.suppress(lwp.Refused):
+                    return self.send_by_lwp(node, topic) is not None
+                return False
+
+            until("the node takes a batch of LWP", is_stored)
+            writers.append(Producer(self.source.servers, None, connect=self.source.connect,
+                                    seconds=HANG_SECONDS))
+            self.addCleanup(writers[-1].close)
+            writers[-1].start().node = node.client_address
+            self.source.write(topic, [b"kafka"], producer=writers[-1])
+        self.site.follow("fenced", self.source, topic)
+        self.site.wait_copied("fenced")
+        fork = self.site.operate("cutover", "fenced", topic)["row"]["partitions"][0]["fork"]
+
+        for node, writer in zip(self.source.cluster, writers, strict=True):
+            self.assertEqual(writer.produce(topic, [b"late"], attributes=0), TOPIC_REFUSED)
+            self.assert_refused("NOT_AUTHORIZED", self.send_by_lwp, node, topic)
+        self.assertEqual(self.source.end(topic), fork)
+        self.assertGreaterEqual(require_same(self.source, self.site, topic), 6)
+
+    def test_a_source_behind_one_address_is_cut_over_without_a_fence(self):
+        self.source.create(topic := "alone", 3, replicas=1)
+        groups = [f"alone-{number}" for number in range(8)]
+        for partition in range(3):
+            self.source.write(topic, numbered(0, 10), partition)
+        for offset, group in enumerate(groups):
+            self.source.commit(group, topic, offset)
+        job = self.source.producer("alone-job")
+        self.assertEqual((job.send(topic, [b"committed"]), job.commit()), (0, 0))
+        self.source.wait_stable(topic)
+        outside = Endpoint(self.alone[1])
+        outside.token = self.source.token
+        self.site.follow("alone", outside, topic, "--groups", "alone-*")
+        self.site.wait_copied("alone")
+        self.assertEqual([self.site.position(each, topic)[0] for each in groups], list(range(8)))
+
+        self.assertRegex(self.site.refused("mirror", "cutover", "alone", topic),
+                         "one address.*--fence none")
+        self.assertNotIn(fence(topic), self.source.acls())
+        row = self.site.operate("cutover", "alone", topic, "--fence", "none")["row"]
+        self.assertEqual([each["fork"] for each in row["partitions"]], [12, 10, 10])
+        for partition in range(3):
+            require_same(self.source, self.site, topic, partition)
+        self.assertEqual(self.site.adopt(job).commit(), 0)
+
+    def test_a_password_goes_only_to_the_brokers_that_the_node_names(self):
+        self.source.create(topic := "bound")
+        login = {"mechanism": "SCRAM-SHA-256", "user": ROOT, "password": self.source.token}
+        words = ("mirror", "create", "bound", "--from", self.source.servers, "--credentials",
+                 "bound", "--topics", topic, "--dry-run")
+        self.site.save_credentials("bound", brokers=self.alone[0], **login)
+        self.assertIn("does not list this address", self.site.refused(*words))
+        self.site.save_credentials("bound", brokers="127.0.0.*", **login)
+        until("the dry run finds the topic", lambda: topic in self.site.lnc(*words).text.split())
+
+        unlisted = Site(targets="[mirror]\n")
+        self.addCleanup(unlisted.kill)
+        unlisted.save_credentials("bound", **login)
+        self.assertIn("the key brokers in bound.toml", unlisted.start().refused(*words))
+
+
+if __name__ == "__main__":
+    harness.main()
