@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(lance VERSION 0.5.0 LANGUAGES C CXX)
+project(lance VERSION 0.6.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -27,6 +27,8 @@ option(LANCE_PROGRAMS "Build lance and lnc, the system tests and the benchmarks"
 option(LANCE_TESTS "Build the unit tests, and for them the libraries of the server" ${LANCE_PROGRAMS})
 option(LANCE_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(LANCE_FUZZER "Instrument everything for libFuzzer and link it into tests/fuzz (clang)" OFF)
+option(LANCE_PLANTS "Compile the planted bugs of runtime/plant.hpp in; never for production" OFF)
+set(LANCE_PLANT 0 CACHE STRING "The planted bug that is active from the start")
 option(LANCE_PRECOMPILE "Precompile the headers of other libraries (clang)" OFF)
 set(LANCE_SANITIZE "" CACHE STRING "Sanitizers for every target, e.g. address,undefined")
 if(LANCE_PROGRAMS OR LANCE_TESTS)
@@ -72,11 +74,6 @@ if(LANCE_SERVER)
   # Only tests and benchmarks need these: without them the programs are built all the same.
   find_package(Catch2 QUIET) # version 2 or 3
   find_package(benchmark QUIET)
-  foreach(library Catch2 benchmark)
-    if(NOT ${library}_FOUND)
-      message(NOTICE "${library} is missing: what needs it is not built. ./dev setup installs it.")
-    endif()
-  endforeach()
 
   # Debian ships neither a CMake package nor a .pc file for CAF.
   find_path(CAF_INCLUDE_DIR caf/config.hpp REQUIRED)
@@ -122,8 +119,6 @@ if(LANCE_SANITIZE)
   set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1 -fno-omit-frame-pointer")
   add_compile_options(-fsanitize=${LANCE_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${LANCE_SANITIZE})
-  # Nothing of them is shipped: the simulator's bugs to be switched on (runtime/plant.hpp) may be in.
-  add_compile_definitions(LANCE_PLANTS=1)
   # The vptr check opens a pipe to see whether memory can be read: where descriptors run out, which
   # a broker must survive and a test provokes, it takes every object for a broken one. Checks of every
   # single pointer take a third of the build; AddressSanitizer finds what they find but for misaligned
@@ -144,6 +139,9 @@ if(LANCE_SANITIZE)
     add_compile_definitions(__SANITIZE_THREAD__=1)
   endif()
 endif()
+if(LANCE_PLANTS OR LANCE_SANITIZE)
+  add_compile_definitions(LANCE_PLANTS=1 $<$<BOOL:${LANCE_PLANT}>:LANCE_PLANT=${LANCE_PLANT}>)
+endif()
 if(LANCE_PRECOMPILE)
   include(tests/precompiled_headers.cmake)
 endif()
@@ -151,22 +149,23 @@ if(LANCE_FUZZER)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
-# Makes the units of a unity build from the files of one room each, 14 at most. A change to one file
-# or to a room's header then compiles little else.
-function(lance_units_by_room target)
+# Makes the units of a unity build from the files of one room each, `most` at most. A change to one
+# file or to a room's header then compiles little else.
+function(lance_units_by_room target most)
   set(rooms ${ARGN})
-  list(TRANSFORM rooms REPLACE "/.*" "")
+  list(TRANSFORM rooms REPLACE "[^/]+$" "")
   list(REMOVE_DUPLICATES rooms)
-  foreach(room ${rooms})
+  foreach(room IN LISTS rooms)
     set(files ${ARGN})
-    list(FILTER files INCLUDE REGEX "^${room}/")
+    list(FILTER files INCLUDE REGEX "^${room}[^/]+$")
     list(LENGTH files count)
-    math(EXPR units "(${count} + 13) / 14")
+    math(EXPR units "(${count} + ${most} - 1) / ${most}")
+    string(MAKE_C_IDENTIFIER "${room}" group)
     set(number 0)
     foreach(file ${files})
       math(EXPR unit "${number} * ${units} / ${count}")
       math(EXPR number "${number} + 1")
-      set_source_files_properties(${file} PROPERTIES UNITY_GROUP ${room}_${unit})
+      set_source_files_properties(${file} PROPERTIES UNITY_GROUP ${group}${unit})
     endforeach()
   endforeach()
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
@@ -174,9 +173,9 @@ endfunction()
 
 # One target per folder, named after it: lance_library(wire PUBLIC lance::runtime PRIVATE PkgConfig::LZ4).
 # It links only what the table in docs/architecture.md allows the folder to see. WITHOUT names files
-# that another target has. BY_ROOM is for a folder whose rooms are large.
+# that another target has. BY_ROOM is for a folder whose rooms are large, and gives the files of a unit.
 function(lance_library name)
-  cmake_parse_arguments(arg "BY_ROOM" "" "PUBLIC;PRIVATE;WITHOUT" ${ARGN})
+  cmake_parse_arguments(arg "" "BY_ROOM" "PUBLIC;PRIVATE;WITHOUT" ${ARGN})
   # The folder and its rooms; programs and what has a CMakeLists.txt of its own are no part of it.
   file(GLOB sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}"
     "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/*/*.cpp")
@@ -191,7 +190,7 @@ function(lance_library name)
     target_link_libraries(lance_${name} PUBLIC ${arg_PUBLIC} PRIVATE ${arg_PRIVATE})
     target_link_libraries(lance_${name} PUBLIC lance_strict)
     if(arg_BY_ROOM)
-      lance_units_by_room(lance_${name} ${sources})
+      lance_units_by_room(lance_${name} ${arg_BY_ROOM} ${sources})
     endif()
   endif()
   if(NOT name STREQUAL "client") # lance::client is what other programs link: client/package
@@ -215,14 +214,16 @@ if(LANCE_SERVER)
     target_compile_options(lance_${library} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-fno-semantic-interposition>)
   endforeach()
 endif()
+# The default target has only the programs and the client library. The targets unit_tests,
+# system_programs and benchmarks build the rest.
 if(LANCE_TESTS)
   enable_testing()
   if(Catch2_FOUND)
-    add_subdirectory(tests)
+    add_subdirectory(tests EXCLUDE_FROM_ALL)
   endif()
 endif()
 if(LANCE_PROGRAMS AND benchmark_FOUND)
-  add_subdirectory(bench)
+  add_subdirectory(bench EXCLUDE_FROM_ALL)
 endif()
 if(NOT LANCE_SANITIZE)
   add_subdirectory(client/package)

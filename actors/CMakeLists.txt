@@ -1,4 +1,4 @@
-lance_library(actors BY_ROOM
+lance_library(actors BY_ROOM 14
   PUBLIC lance::runtime lance::wire lance::storage lance::cluster lance::config lance_client
     lance::kafka_client caf::core caf::io
   PRIVATE lance::schemas nlohmann_json::nlohmann_json prometheus-cpp::core PkgConfig::RE2

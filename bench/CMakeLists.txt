@@ -1,4 +1,6 @@
 set(CMAKE_UNITY_BUILD ON)
+add_custom_target(benchmarks)
+add_dependencies(benchmarks lance_load lance_floor)
 
 # Micro benches: one program per *_bench.cpp.
 file(GLOB bench_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*_bench.cpp")
@@ -6,6 +8,7 @@ foreach(source ${bench_sources})
   get_filename_component(name "${source}" NAME_WE)
   add_executable(${name} "${source}")
   target_link_libraries(${name} PRIVATE lance::storage benchmark::benchmark)
+  add_dependencies(benchmarks ${name})
 endforeach()
 
 # The load on a running broker and the machine's own limits beside it; run.py calls both.

@@ -1,7 +1,7 @@
 file(GLOB schema_sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" schemas/*.cpp)
 file(GLOB kafka_sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" kafka/*.cpp)
-lance_library(client WITHOUT ${schema_sources} ${kafka_sources} PUBLIC lance::base lance::wire
-  PRIVATE nlohmann_json::nlohmann_json)
+lance_library(client BY_ROOM 20 WITHOUT ${schema_sources} ${kafka_sources}
+  PUBLIC lance::base lance::wire PRIVATE nlohmann_json::nlohmann_json)
 target_compile_definitions(lance_client PRIVATE LANCE_VERSION="${PROJECT_VERSION}")
 if(NOT LANCE_SERVER)
   return()

@@ -1,1 +1,1 @@
-lance_library(cluster PUBLIC lance::storage)
+lance_library(cluster BY_ROOM 33 PUBLIC lance::storage)

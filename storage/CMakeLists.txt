@@ -1,1 +1,1 @@
-lance_library(storage PUBLIC lance::runtime lance::wire)
+lance_library(storage BY_ROOM 25 PUBLIC lance::runtime lance::wire)

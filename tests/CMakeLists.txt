@@ -27,15 +27,36 @@ target_link_libraries(lance_count_allocations PRIVATE lance_strict)
 # Any test that runs so long hangs. No measure of speed: slow machines are ten times slower than ours.
 set(LANCE_HANG_SECONDS 600)
 
-# The target unit_tests builds the programs of all tests with the label "unit". `./dev test` runs
-# those under sanitizers, so other builds make them only on request.
+# In the release build, optimising test code takes longer than it saves. The product that the tests
+# link stays optimised.
+function(lance_unoptimized target)
+  if(CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT LANCE_PLANTS AND NOT LANCE_SANITIZE)
+    target_compile_options(${target} PRIVATE -O0 -g0)
+  endif()
+endfunction()
+
+# The target unit_tests builds the programs of all tests with the label "unit".
 add_custom_target(unit_tests)
 function(lance_unit_program target)
   add_dependencies(unit_tests ${target})
-  if(NOT LANCE_SANITIZE)
-    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
-  endif()
+  lance_unoptimized(${target})
 endfunction()
+
+# lance_python_test(<name> <file> LABELS <label>... [ARGS <word>...] [ALONE])
+# ALONE: the test judges memory or time, and must not share the machine with another test.
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+function(lance_python_test name file)
+  cmake_parse_arguments(arg "ALONE" "" "LABELS;ARGS" ${ARGN})
+  if(arg_ALONE)
+    list(APPEND arg_LABELS alone)
+  endif()
+  add_test(NAME "${name}"
+    COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/${file}" ${arg_ARGS})
+  set_tests_properties("${name}" PROPERTIES LABELS "${arg_LABELS}" RUN_SERIAL "${arg_ALONE}"
+    TIMEOUT ${LANCE_HANG_SECONDS} SKIP_RETURN_CODE 77 ENVIRONMENT
+    "PYTHONPATH=${PROJECT_SOURCE_DIR};PYTHONPYCACHEPREFIX=${CMAKE_BINARY_DIR}/pycache;PYTHONUNBUFFERED=1")
+endfunction()
+
 add_subdirectory(sim)
 
 # Makes a test of ctest from each test case of a program. Catch2 2 passes when a name matches nothing,
@@ -61,7 +82,7 @@ function(lance_test_files into folder pattern)
 endfunction()
 
 # Makes a test of ctest from all cases in each file of a program. Under AddressSanitizer the start and
-# the end of a process take longer than most cases, so `./dev test` runs these tests in their place.
+# the end of a process take longer than most cases, so these tests run in their place.
 function(lance_tests_by_file folder)
   list(TRANSFORM ARGN REPLACE "^.*/|\\.cpp$" "" OUTPUT_VARIABLE stems)
   list(REMOVE_DUPLICATES stems)
@@ -77,26 +98,11 @@ function(lance_test folder)
   add_executable(test_${folder} ${sources})
   target_link_libraries(test_${folder} PRIVATE lance_catch_main lance_${folder} ${ARGN})
   lance_unit_program(test_${folder})
-  if(NOT LANCE_SANITIZE)
-    target_compile_options(test_${folder} PRIVATE -O1) # optimising them takes longer than they run
-  endif()
   lance_discover_tests(${folder} unit ${lance_test_spec})
   if(LANCE_SANITIZE MATCHES "address")
     lance_tests_by_file(${folder} ${sources})
   endif()
 endfunction()
-
-# Some tests do less under a sanitizer: they count no allocations, or flip fewer bits. Their files
-# are therefore also a program that the other builds always make.
-if(NOT LANCE_SANITIZE)
-  lance_test_files(unsanitized . "allocations\\.hpp|__SANITIZE_ADDRESS__")
-  add_executable(test_unsanitized ${unsanitized})
-  set_target_properties(test_unsanitized PROPERTIES UNITY_BUILD OFF)
-  target_compile_options(test_unsanitized PRIVATE -O1)
-  target_link_libraries(test_unsanitized PRIVATE lance_catch_main lance::actors lance_sim_disk
-    lance_count_allocations)
-  lance_discover_tests(unsanitized optimized)
-endif()
 
 lance_test(runtime lance_count_allocations)
 lance_test(client lance::cli)

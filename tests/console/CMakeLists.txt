@@ -2,7 +2,6 @@
 if(NOT TARGET lance OR NOT TARGET lnc)
   return()
 endif()
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
 file(GLOB programs CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *_test.py)
 list(REMOVE_ITEM programs calm_test.py daily_test.py java_schemas_test.py nights_test.py tour_test.py)

@@ -3,7 +3,6 @@
 if(NOT TARGET lance OR NOT TARGET lnc)
   return()
 endif()
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
 # The file system that forgets; without libfuse3 the tests that need it report a skip.
 pkg_check_modules(FUSE IMPORTED_TARGET fuse3>=3.12)
@@ -25,14 +24,7 @@ set_target_properties(shifted_clock PROPERTIES PREFIX ""
 # lance_fault_test(<words of the name> SCRIPT <file> [ARGS <class>...])
 function(lance_fault_test name)
   cmake_parse_arguments(arg "" "SCRIPT" "ARGS" ${ARGN})
-  add_test(NAME "fault: ${name}"
-    COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/${arg_SCRIPT}" "${CMAKE_BINARY_DIR}"
-      ${arg_ARGS})
-  set_tests_properties("fault: ${name}" PROPERTIES
-    LABELS fault
-    TIMEOUT ${LANCE_HANG_SECONDS}
-    SKIP_RETURN_CODE 77
-    ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;PYTHONUNBUFFERED=1")
+  lance_python_test("fault: ${name}" ${arg_SCRIPT} LABELS fault ARGS "${CMAKE_BINARY_DIR}" ${arg_ARGS})
 endfunction()
 
 lance_fault_test("the file system that forgets" SCRIPT dropfs_test.py)

@@ -96,13 +96,8 @@ set_tests_properties("fuzz: the guard, good" PROPERTIES FAIL_REGULAR_EXPRESSION 
 set_tests_properties("fuzz: the guard, wrong" PROPERTIES
   PASS_REGULAR_EXPRESSION "assertion failed: .*${last_words} 5 bytes")
 
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
-add_test(NAME "fuzz: the campaign" COMMAND Python3::Interpreter -B
-  "${CMAKE_CURRENT_SOURCE_DIR}/campaign_test.py")
-set_tests_properties("fuzz: the campaign" PROPERTIES LABELS fuzz TIMEOUT ${LANCE_HANG_SECONDS})
+lance_python_test("fuzz: the campaign" campaign_test.py LABELS fuzz)
 if(TARGET lance AND TARGET lnc)
-  add_test(NAME "fuzz: session" COMMAND Python3::Interpreter -B
-    "${CMAKE_CURRENT_SOURCE_DIR}/session_fuzz.py" "${CMAKE_BINARY_DIR}" --sessions 300)
-  set_tests_properties("fuzz: session" PROPERTIES LABELS "system;fuzz" TIMEOUT ${LANCE_HANG_SECONDS}
-    ENVIRONMENT "PYTHONUNBUFFERED=1")
+  lance_python_test("fuzz: session" session_fuzz.py LABELS system fuzz
+    ARGS "${CMAKE_BINARY_DIR}" --sessions 300)
 endif()

@@ -1,6 +1,5 @@
 # The manifests, and processes that get what pods get. `ctest -L system`.
 if(COMMAND lance_system_test)
-  find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
   lance_system_test("kubernetes manifests" SCRIPT manifests_test.py)
   lance_system_test("kubernetes chart" SCRIPT chart_test.py)
   lance_system_test("kubernetes jobs" SCRIPT jobs_test.py)

@@ -5,33 +5,14 @@ target_link_libraries(lance_sim_disk PUBLIC lance::runtime lance_strict)
 # A member of a replicated log without disk and network, for the stories of tests/cluster too.
 add_library(lance_model_cluster STATIC model_member.cpp "${CMAKE_SOURCE_DIR}/tests/cluster/story.cpp")
 target_link_libraries(lance_model_cluster PUBLIC lance::cluster lance_strict)
+lance_unoptimized(lance_model_cluster)
 
-# The simulator. Storage, cluster and the client's cores are built once more for it, with bugs that
-# can be switched on: nothing of that is in what is shipped. Under sanitizers all has them.
-if(LANCE_SANITIZE)
-  add_library(lance_planted INTERFACE)
-  target_link_libraries(lance_planted INTERFACE lance::cluster lance_client)
-else()
-  file(GLOB planted_sources CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/storage/*/*.cpp"
-    "${CMAKE_SOURCE_DIR}/cluster/*/*.cpp")
-  add_library(lance_planted STATIC ${planted_sources}
-    "${CMAKE_SOURCE_DIR}/client/producer/accumulator.cpp"
-    "${CMAKE_SOURCE_DIR}/client/producer/partition_outages.cpp"
-    "${CMAKE_SOURCE_DIR}/client/net/failure.cpp"
-    "${CMAKE_SOURCE_DIR}/client/records/record.cpp"
-    "${CMAKE_SOURCE_DIR}/client/producer/send_window.cpp")
-  target_compile_definitions(lance_planted PUBLIC LANCE_PLANTS=1)
-  target_link_libraries(lance_planted PUBLIC lance::runtime lance::wire lance_strict)
-  set(LANCE_PLANT 0 CACHE STRING "The planted bug (runtime/plant.hpp) the simulator begins with")
-  if(LANCE_PLANT)
-    target_compile_definitions(lance_planted PUBLIC LANCE_PLANT=${LANCE_PLANT})
-  endif()
-endif()
-
+# The simulators link the product's own libraries. Those have planted bugs only in the preset
+# `planted` and under sanitizers.
 add_executable(lance_sim main.cpp world.cpp sim_client.cpp sim_log.cpp sim_node.cpp sim_reader.cpp
   sim_wal.cpp checkers/deliveries.cpp checkers/log_history.cpp checkers/reads.cpp
   checkers/retention.cpp checkers/wal_files.cpp)
-target_link_libraries(lance_sim PRIVATE lance_planted lance_sim_disk)
+target_link_libraries(lance_sim PRIVATE lance::cluster lance_client lance_sim_disk)
 
 # The simulated cluster, likewise.
 add_executable(lance_cluster_sim cluster_main.cpp cluster_world.cpp cluster_inputs.cpp
@@ -39,54 +20,60 @@ add_executable(lance_cluster_sim cluster_main.cpp cluster_world.cpp cluster_inpu
   real_member.cpp sim_journal.cpp sim_wal.cpp journal_requests.cpp checkers/forming.cpp
   checkers/replication.cpp checkers/wal_files.cpp
   "${CMAKE_SOURCE_DIR}/actors/metadata/journal.cpp")
-target_link_libraries(lance_cluster_sim PRIVATE lance_planted lance_sim_disk)
+target_link_libraries(lance_cluster_sim PRIVATE lance::cluster lance_sim_disk)
 
 # And simulated consumer groups.
 add_executable(lance_group_sim group_main.cpp group_world.cpp)
-target_link_libraries(lance_group_sim PRIVATE lance_planted)
+target_link_libraries(lance_group_sim PRIVATE lance::cluster)
 
 # The simulators of transactions, of compaction and of failovers have folders of their own.
 file(GLOB transaction_sim_sources CONFIGURE_DEPENDS transactions/*.cpp)
 add_executable(lance_transaction_sim seed_runner.cpp ${transaction_sim_sources})
-target_link_libraries(lance_transaction_sim PRIVATE lance_planted lance_sim_disk)
+target_link_libraries(lance_transaction_sim PRIVATE lance::cluster lance_sim_disk)
 
 file(GLOB compaction_sim_sources CONFIGURE_DEPENDS compaction/*.cpp)
 add_executable(lance_compaction_sim seed_runner.cpp sim_wal.cpp ${compaction_sim_sources})
-target_link_libraries(lance_compaction_sim PRIVATE lance_planted lance_sim_disk)
+target_link_libraries(lance_compaction_sim PRIVATE lance::cluster lance_sim_disk)
 
 file(GLOB failover_sim_sources CONFIGURE_DEPENDS failover/*.cpp)
 add_executable(lance_failover_sim seed_runner.cpp ${failover_sim_sources}
   "${CMAKE_SOURCE_DIR}/actors/groups/confirmed_reads.cpp")
-target_link_libraries(lance_failover_sim PRIVATE lance_planted)
+target_link_libraries(lance_failover_sim PRIVATE lance::cluster)
 
 file(GLOB gap_sim_sources CONFIGURE_DEPENDS gaps/*.cpp)
 add_executable(lance_gap_sim seed_runner.cpp ${gap_sim_sources})
-target_link_libraries(lance_gap_sim PRIVATE lance_planted)
+target_link_libraries(lance_gap_sim PRIVATE lance::cluster)
 
 file(GLOB mirror_sim_sources CONFIGURE_DEPENDS mirror/*.cpp)
 add_executable(lance_mirror_sim seed_runner.cpp ${mirror_sim_sources})
-target_link_libraries(lance_mirror_sim PRIVATE lance_planted)
+target_link_libraries(lance_mirror_sim PRIVATE lance::cluster)
 
 # Tiered storage borrows the passes and the payloads of the compaction simulator.
 file(GLOB remote_sim_sources CONFIGURE_DEPENDS remote/*.cpp)
 add_executable(lance_remote_sim seed_runner.cpp ${remote_sim_sources} compaction/ledger.cpp
   compaction/pass_driver.cpp compaction/payloads.cpp compaction/replica_reads.cpp)
-target_link_libraries(lance_remote_sim PRIVATE lance_planted lance_sim_disk)
+target_link_libraries(lance_remote_sim PRIVATE lance::cluster lance_sim_disk)
 
 # lance_sim_test(<words of the name> <cost> <program> <argument>...): tests that cost more start first.
-# The forms under a sanitizer are unit tests; the longer ones need an optimised build.
 add_custom_target(simulators)
 function(lance_sim_test name cost program)
   add_dependencies(simulators ${program})
   add_test(NAME "sim: ${name}" COMMAND ${program} ${ARGN})
-  set(label optimized)
-  if(LANCE_SANITIZE)
-    set(label unit)
-    lance_unit_program(${program})
-  endif()
-  set_tests_properties("sim: ${name}" PROPERTIES LABELS ${label} TIMEOUT ${LANCE_HANG_SECONDS}
+  lance_unit_program(${program})
+  set_tests_properties("sim: ${name}" PROPERTIES LABELS "unit;sim" TIMEOUT ${LANCE_HANG_SECONDS}
     COST ${cost})
 endfunction()
+
+# The switch works: a build with plants has the bug that it was given, and a normal one has none.
+if(NOT LANCE_PLANTS AND NOT LANCE_SANITIZE)
+  foreach(kind planted normal)
+    add_executable(plant_${kind} plant_check.cpp)
+    target_compile_definitions(plant_${kind} PRIVATE LANCE_PLANT=3)
+    target_link_libraries(plant_${kind} PRIVATE lance_strict)
+    lance_sim_test("plants in a ${kind} build" 1 plant_${kind} ${kind})
+  endforeach()
+  target_compile_definitions(plant_planted PRIVATE LANCE_PLANTS=1)
+endif()
 
 # These are short forms of ./dev sim. They have one thread, so ThreadSanitizer has nothing to judge.
 if(LANCE_SANITIZE MATCHES "thread")
@@ -101,6 +88,18 @@ elseif(LANCE_SANITIZE) # a hundred times slower
   lance_sim_test("a few gaps" 100 lance_gap_sim --seeds 50)
   lance_sim_test("a few mirrors" 100 lance_mirror_sim --seeds 10)
   lance_sim_test("a few buckets" 100 lance_remote_sim --seeds 12)
+  return()
+elseif(NOT LANCE_PLANTS) # The simulators' own code is not optimised.
+  lance_sim_test("a few seeds" 100 lance_sim --seeds 10)
+  lance_sim_test("brief histories" 100 lance_sim --brief --seeds 100)
+  lance_sim_test("clusters" 100 lance_cluster_sim --seeds 50)
+  lance_sim_test("consumer groups" 100 lance_group_sim --seeds 200)
+  lance_sim_test("transactions" 100 lance_transaction_sim --seeds 400)
+  lance_sim_test("compaction" 100 lance_compaction_sim --seeds 90)
+  lance_sim_test("failovers" 100 lance_failover_sim --seeds 200)
+  lance_sim_test("gaps" 100 lance_gap_sim --seeds 1000)
+  lance_sim_test("mirrors" 100 lance_mirror_sim --seeds 200)
+  lance_sim_test("tiered storage" 100 lance_remote_sim --seeds 90)
   return()
 endif()
 # The first 60 seeds never keep a deferred batch, which the run demands at least once.
@@ -119,12 +118,3 @@ lance_sim_test("gaps, and their planted bugs are found" 50 lance_gap_sim)
 lance_sim_test("mirrors, and their planted bugs are found" 50 lance_mirror_sim)
 lance_sim_test("tiered storage, and its planted bugs are found" 50 lance_remote_sim)
 lance_sim_test("planted bugs of replication are found" 100 lance_cluster_sim --plants)
-
-# That the switch switches: a build with plants has the bug it was told, a normal one has none.
-foreach(kind planted normal)
-  add_executable(plant_${kind} plant_check.cpp)
-  target_compile_definitions(plant_${kind} PRIVATE LANCE_PLANT=3)
-  target_link_libraries(plant_${kind} PRIVATE lance_strict)
-  lance_sim_test("plants in a ${kind} build" 1 plant_${kind} ${kind})
-endforeach()
-target_compile_definitions(plant_planted PRIVATE LANCE_PLANTS=1)

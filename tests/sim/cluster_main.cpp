@@ -290,7 +290,7 @@ std::string found_with(plant which, std::uint64_t seed, bool disks) {
   if (child == 0) {
     std::signal(SIGABRT, SIG_DFL);
     (void)!std::freopen("/dev/null", "w", stderr);
-    lance::runtime::planted_now = which;
+    lance::sim::select_plant(which);
     const auto one = run_cluster({.seed = seed, .disks = disks});
     (void)!::write(ends[1], one.violation.data(), one.violation.size());
     ::_exit(0);
@@ -397,7 +397,7 @@ int main(int count, char** words) {
   lance::runtime::configure_log(given->trace ? lance::runtime::log_level::info
                                              : lance::runtime::log_level::off,
                                 lance::runtime::log_format::text);
-  lance::runtime::planted_now = static_cast<plant>(given->plant);
+  lance::sim::select_plant(static_cast<plant>(given->plant));
   if (given->one)
     return run_one(*given) ? 0 : 1;
   bool good = given->seeds == 0 || (same_again(given->first) && run_many(*given));

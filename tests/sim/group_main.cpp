@@ -72,7 +72,7 @@ bool run_planted() {
   constexpr auto end = static_cast<std::size_t>(lance::runtime::first_transaction_plant);
   std::size_t found = 0;
   for (auto i = first; i < end; ++i) {
-    lance::runtime::planted_now = static_cast<plant>(i);
+    lance::sim::select_plant(static_cast<plant>(i));
     std::uint64_t seed = 0;
     std::string how;
     while (seed < seeds_per_plant && how.empty())
@@ -81,7 +81,7 @@ bool run_planted() {
                 how.empty() ? "NOBODY" : how.c_str());
     found += how.empty() ? 0 : 1;
   }
-  lance::runtime::planted_now = plant::none;
+  lance::sim::select_plant(plant::none);
   std::printf("%zu of %zu planted bugs found\n", found, end - first);
   return found == end - first;
 }

@@ -213,7 +213,7 @@ std::string found_with(plant which, std::uint64_t seed, history_length length) {
   if (child == 0) {
     std::signal(SIGABRT, SIG_DFL);
     (void)!std::freopen("/dev/null", "w", stderr);
-    lance::runtime::planted_now = which;
+    lance::sim::select_plant(which);
     const auto one = run_seed(seed, length);
     (void)!::write(ends[1], one.violation.data(), one.violation.size());
     ::_exit(0);
@@ -301,10 +301,9 @@ int main(int count, char** words) {
     length_flag = " --brief";
   std::signal(SIGABRT, tell_seed);
   lance::runtime::configure_log(lance::runtime::log_level::off, lance::runtime::log_format::text);
-  if (lance::runtime::planted_now != plant::none)
-    std::printf(
-        "this build has the bug %s\n",
-        std::string{plant_names.at(static_cast<std::size_t>(lance::runtime::planted_now))}.c_str());
+  for (std::size_t bug = 1; bug < plant_names.size(); ++bug)
+    if (lance::runtime::planted(static_cast<plant>(bug)))
+      std::printf("this build has the bug %s\n", std::string{plant_names[bug]}.c_str());
   if (given->one)
     return run_one(*given) ? 0 : 1;
   bool good = given->seeds == 0 || (same_again(given->first, given->length) && run_many(*given));

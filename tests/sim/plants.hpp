@@ -3,6 +3,8 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdio>
+#include <cstdlib>
 #include <string_view>
 
 #include "runtime/plant.hpp"
@@ -184,5 +186,17 @@ inline constexpr std::array<std::string_view, plant_kinds> plant_names{
 };
 
 static_assert(!plant_names.back().empty(), "every plant has a name");
+
+/// Switches a bug on, and the previous one off. A build without plants exits with 2.
+inline void select_plant(runtime::plant which) {
+#ifdef LANCE_PLANTS
+  runtime::planted_now = which;
+#else
+  if (which != runtime::plant::none) {
+    std::fputs("this build has no planted bugs: use ./dev sim\n", stderr);
+    std::exit(2);
+  }
+#endif
+}
 
 } // namespace lance::sim

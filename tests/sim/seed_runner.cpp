@@ -64,7 +64,7 @@ bool seed_runner::run_plants() const {
     return true;
   std::size_t found = 0;
   for (auto bug = first; bug < end; ++bug) {
-    runtime::planted_now = static_cast<runtime::plant>(bug);
+    select_plant(static_cast<runtime::plant>(bug));
     std::uint64_t seed = 0;
     std::string violation;
     while (seed < seeds_per_plant && violation.empty())
@@ -73,7 +73,7 @@ bool seed_runner::run_plants() const {
                 violation.empty() ? "NOT FOUND" : violation.c_str());
     found += violation.empty() ? 0 : 1;
   }
-  runtime::planted_now = runtime::plant::none;
+  select_plant(runtime::plant::none);
   std::printf("%zu of %zu planted bugs found\n", found, end - first);
   return found == end - first;
 }

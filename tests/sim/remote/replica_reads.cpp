@@ -2,6 +2,7 @@
 // judges each record that it gets, and each one that it passes over.
 #include <algorithm>
 
+#include "runtime/plant.hpp"
 #include "storage/log/remote_part.hpp"
 #include "tests/sim/compaction/payloads.hpp"
 #include "tests/sim/compaction/replica_reads.hpp"
