@@ -108,6 +108,9 @@ struct metadata_options {
   std::uint32_t group_logs = 1; ///< that groups are spread over, where none has come yet
   /// Told when the journal takes no entries any more, or does again.
   std::function<void(bool writable)> journal_writable = [](bool) {};
+  /// Receives the node's position in `__meta`, before and after entries are applied.
+  std::function<void(byte_offset committed, byte_offset applied)> report_position =
+      [](byte_offset, byte_offset) {};
   /// This node has memory for so many replicas of partitions.
   std::uint64_t partitions_max = cluster::placements_max;
   /// The function hears every second how many replicas this node has, whether a version in

@@ -136,6 +136,8 @@ void metadata_actor::cluster_part::read_on() {
 }
 
 void metadata_actor::cluster_part::read(read_reply& reply) {
+  if (reply.done)
+    actor_.options_.report_position(reply.end, journal_.position());
   const auto any = apply_entries(actor_.journal_, reply, actor_.clock_.steady_ns());
   if (!any)
     return refuse_entry(any.error().code);
@@ -211,6 +213,7 @@ void metadata_actor::cluster_part::follow_up() {
   actor_.mirrors_->publish();
   leader_.work();
   publish();
+  actor_.options_.report_position(journal_.position(), journal_.position());
   serve_waiting();
 }
 

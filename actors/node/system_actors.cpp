@@ -272,6 +272,11 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
   options.journal_writable = [&state = with_.state](bool writable) {
     state.journal_writable = writable;
   };
+  options.report_position = [&state = with_.state](byte_offset committed, byte_offset applied) {
+    state.metadata_committed =
+        std::max({state.metadata_committed.load(), committed.value, applied.value});
+    state.metadata_applied = applied.value;
+  };
   options.tees.reach = reach;
   options.tees.token_file = values.tee.token_file;
   options.tees.clients_are_here = config::on_loopback(values.network.bind) && !values.auth.enabled;

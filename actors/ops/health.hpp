@@ -36,6 +36,11 @@ struct health {
   std::atomic<std::uint64_t> logs_recovered{0};
   std::atomic<std::uint64_t> logs_to_recover{0};
 
+  /// End of `__meta` that the node knows as committed. It rises before the entries are applied.
+  std::atomic<std::uint64_t> metadata_committed{0};
+  /// End of the entries that the node has applied, and has sent to its lanes.
+  std::atomic<std::uint64_t> metadata_applied{0};
+
   /// What the probes call data_plane_ready.
   [[nodiscard]] bool data_plane() const noexcept {
     return data_plane_ready && journal_writable && disk_answers;

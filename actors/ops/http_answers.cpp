@@ -53,10 +53,12 @@ http_answer summary(const health& state) {
                 {"startup_complete", started}});
 }
 
-http_answer info(const http_providers& providers) {
+http_answer info(const health& state, const http_providers& providers) {
   json body{{"version", providers.version},
             {"build", providers.build},
-            {"uptime_secs", providers.uptime_secs()}};
+            {"uptime_secs", providers.uptime_secs()},
+            {"metadata_applied_offset", state.metadata_applied.load()},
+            {"metadata_committed_offset", state.metadata_committed.load()}};
   if (!providers.commit.empty())
     body["commit"] = providers.commit;
   return reply(200, body);
@@ -173,7 +175,7 @@ constexpr http_route http_routes[] = {
     {"/health", as_probe, [](auto& c) { return summary(*c.state); }},
     {"/", on_health_port | by_options, [](auto& c) { return ready(*c.state); }},
     {"*", on_health_port | by_options, [](auto& c) { return ready(*c.state); }},
-    {"/admin/info", on_health_port | by_get, [](auto& c) { return info(c.providers); }},
+    {"/admin/info", on_health_port | by_get, [](auto& c) { return info(*c.state, c.providers); }},
     {"/admin/config", on_health_port | by_get | by_post,
      [](auto& c) { return configuration(c.request, c.providers); }},
     {"/admin/ready", on_health_port | by_post | by_delete,

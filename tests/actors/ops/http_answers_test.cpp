@@ -113,8 +113,11 @@ TEST_CASE("the operator's switch") {
 
 TEST_CASE("information, configuration and metrics") {
   health state;
+  state.metadata_applied = 300;
+  state.metadata_committed = 420;
   check(get(state, "/admin/info"), 200,
-        R"({"version":"0.1.0","build":"abc release","uptime_secs":77})");
+        R"({"version":"0.1.0","build":"abc release","uptime_secs":77,)"
+        R"("metadata_applied_offset":300,"metadata_committed_offset":420})");
   check(get(state, "/admin/config"), 200,
         R"({"status":"ok","note":"effective values with their origin",)"
         R"("config":"[node]\nid = 1\n"})");

@@ -14,6 +14,7 @@ import socket
 import time
 
 from tests.system.lib import harness, lwp
+from tests.system.lib.waiting import wait_for
 
 META = 0xFFFF_FFFF  # the log of topics and nodes
 FIRST_INTERNAL_LOG = 0xFFFF_0000  # The logs of consumer groups have the ids from here on.
@@ -199,6 +200,22 @@ class Cluster:
         if not harness.wait_until(
                 lambda: all("event=formats_raised" in node.log() for node in self), seconds):
             raise AssertionError("the new cluster does not raise its format level")
+
+    def barrier(self, numbers=None):
+        """Waits until these nodes, or all that run, have applied each change of the metadata that
+        one of them knows as committed: topics, settings, placements, users, ACLs, quotas, tees,
+        mirrors and the format level. It does not wait for elections or for replicas. Leave out
+        nodes that are paused, cut off, or older than 0.6.0."""
+        nodes = [self.nodes[number] for number in numbers] if numbers else self.running()
+
+        def offsets(kind):
+            return {node.number: json.loads(node.http("/admin/info")[2])[f"metadata_{kind}_offset"]
+                    for node in nodes}
+
+        committed = max(offsets("committed").values())
+        wait_for(lambda: offsets("applied"), lambda applied: min(applied.values()) >= committed,
+                 what=f"all nodes have applied the metadata up to {committed}")
+        return self
 
     def kill(self, numbers=None):
         for number in numbers or self.nodes:

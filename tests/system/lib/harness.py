@@ -24,6 +24,7 @@ import unittest
 
 from tests import ROOT
 from tests.system.lib import evidence, lwp
+from tests.system.lib.waiting import Timeout, wait_for
 
 START_SECONDS = 30.0
 STOP_SECONDS = 35.0  # the drain limit of 25 s and some
@@ -95,18 +96,16 @@ def program_for_all(name):
 
 def wait_until(condition, seconds=10.0, every=0.02):
     """The condition's first true value, else its last one. `seconds`: that it takes at most on a
-    usual machine; slow ones get more."""
+    usual machine; slow ones get more. Only for the files of tests/checks/older_files.txt."""
     return wait_up_to(condition, SLOWEST * seconds, every)
 
 
 def wait_up_to(condition, seconds, every=0.02):
     """The same for what may well not come true: the time is taken as it is."""
-    deadline = time.monotonic() + seconds
-    while True:
-        value = condition()
-        if value or time.monotonic() > deadline:
-            return value
-        time.sleep(every)
+    try:
+        return wait_for(condition, seconds=seconds, every=every)
+    except Timeout as timeout:
+        return timeout.last
 
 
 class StartFailed(Exception):
@@ -273,7 +272,9 @@ class Broker:
 
     def wait_metric(self, name, at_least, seconds=5.0, **labels):
         """Waits until a metric has grown to a value (they are refreshed every second)."""
-        return wait_until(lambda: self.metrics().value(name, **labels) >= at_least, seconds, 0.1)
+        wait_for(lambda: self.metrics().value(name, **labels), lambda value: value >= at_least,
+                 what=f"{name} is at least {at_least}", seconds=SLOWEST * seconds)
+        return True
 
     def connections(self):
         """Counts the established connections of clients. The kernel knows at once, unlike a gauge."""
