@@ -8,6 +8,6 @@
 namespace lance::runtime {
 
 inline constexpr std::uint32_t oldest_formats = 1;
-inline constexpr std::uint32_t newest_formats = 5;
+inline constexpr std::uint32_t newest_formats = 6;
 
 } // namespace lance::runtime

@@ -4,7 +4,7 @@
 #include <array>
 #include <charconv>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/remote_settings.hpp"
 

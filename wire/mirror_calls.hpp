@@ -12,6 +12,7 @@
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
 #include "wire/byte_layout.hpp"
+#include "wire/imported_transaction.hpp"
 #include "wire/mirror_commands.hpp"
 #include "wire/topic_settings.hpp"
 
@@ -192,20 +193,6 @@ struct mirror_groups_state {
   std::vector<std::string> own{};    ///< These groups of the request are own.
   std::vector<std::string> wanted{}; ///< A client lately joined or committed in these, and waits.
   static void layout(auto& self, auto& io) { io.all(self.own, self.wanted); }
-};
-
-/// ImportTransaction (6C) goes to the coordinator of the id, and has an empty answer. The
-/// coordinator ignores it if a producer has initialized the id in this cluster.
-struct imported_transaction {
-  std::string id{}; ///< The sender has shortened a long id, as for a client.
-  std::int64_t producer = -1;
-  std::int16_t epoch = -1;
-  bool ended = false; ///< Otherwise the producer has no transaction with this epoch.
-  bool committed = false;
-  std::int32_t timeout_ms = 0;
-  static void layout(auto& self, auto& io) {
-    io.all(self.id, self.producer, self.epoch, self.ended, self.committed, self.timeout_ms);
-  }
 };
 
 } // namespace lance::wire

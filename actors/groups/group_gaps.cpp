@@ -4,8 +4,8 @@
 
 #include "actors/groups/group_log.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

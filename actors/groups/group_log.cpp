@@ -5,8 +5,8 @@
 #include "actors/groups/consumer_protocol.hpp"
 #include "actors/groups/group_answers.hpp"
 #include "cluster/groups/group_sizes.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

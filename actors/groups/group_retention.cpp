@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "actors/groups/group_log.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

@@ -5,7 +5,7 @@
 #include "actors/groups/group_actor.hpp"
 #include "cluster/groups/group_sizes.hpp"
 #include "cluster/transactions/transaction_host.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

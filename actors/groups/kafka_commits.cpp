@@ -5,7 +5,7 @@
 #include "actors/groups/group_log.hpp"
 #include "actors/groups/kafka_messages.hpp"
 #include "cluster/groups/group_sizes.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

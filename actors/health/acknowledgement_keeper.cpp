@@ -4,8 +4,8 @@
 
 #include "actors/clients/change_authors.hpp"
 #include "client/records/units.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/disk/paths.hpp"
 #include "storage/disk/small_files.hpp"
 

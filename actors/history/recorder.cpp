@@ -12,8 +12,8 @@
 #include "actors/net/own_node.hpp"
 #include "client/admin/node_reports.hpp"
 #include "runtime/background_thread.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/byte_layout.hpp"
 
 namespace lance::actors::history {

@@ -10,7 +10,7 @@
 #include "actors/kafka/access_requests.hpp"
 #include "actors/kafka/acl_rules.hpp"
 #include "actors/kafka/handlers.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors::kafka {
 

@@ -8,7 +8,7 @@
 #include "actors/kafka/request_context.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/topic_ids.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors::kafka {
 

@@ -7,7 +7,7 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/topic_ids.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/group_commands.hpp"
 
 namespace lance::actors::kafka {

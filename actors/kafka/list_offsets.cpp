@@ -10,7 +10,7 @@
 #include "actors/kafka/locate.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/time_lookup.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/mirror_calls.hpp"
 
 namespace lance::actors::kafka {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/error_reply.hpp"
 
 namespace lance::actors::kafka {

@@ -11,7 +11,7 @@
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/topic_commands.hpp"
 #include "actors/kafka/transactional_ids.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/fetch_partitions.hpp"

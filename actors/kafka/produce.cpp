@@ -9,7 +9,7 @@
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/net/batch_timestamps.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/frame.hpp"
 #include "wire/transaction_commands.hpp"
 

@@ -1,8 +1,8 @@
 #include "actors/kafka/request_context.hpp"
 
 #include "actors/kafka/transactional_ids.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/formats_in_use.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors::kafka {
 

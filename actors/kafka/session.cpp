@@ -14,8 +14,8 @@
 #include "cluster/security/quota.hpp"
 #include "runtime/block_cache.hpp"
 #include "runtime/check.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/error_reply.hpp"
 
 namespace lance::actors::kafka {

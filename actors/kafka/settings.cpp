@@ -6,7 +6,7 @@
 
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/topic_commands.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors::kafka {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/format/batch_header.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/kafka/expander.hpp"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/topic_names.hpp"
 
 namespace lance::actors::kafka {

@@ -5,7 +5,7 @@
 #include <span>
 #include <unordered_set>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/kept_groups.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/kafka/transactional_ids.hpp"
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/secret.hpp"
 #include "wire/group_commands.hpp"
 #include "wire/transaction_commands.hpp"

@@ -6,7 +6,7 @@
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/transactional_ids.hpp"
 #include "actors/messages/group_logs.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/transaction_commands.hpp"
 
 namespace lance::actors::kafka {

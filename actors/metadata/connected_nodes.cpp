@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

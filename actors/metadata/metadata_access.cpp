@@ -6,7 +6,7 @@
 
 #include "actors/auth/gate.hpp"
 #include "actors/metadata/metadata_actor.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/access_commands.hpp"
 
 namespace lance::actors {

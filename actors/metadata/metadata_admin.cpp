@@ -10,7 +10,7 @@
 #include "actors/metadata/metadata_bucket.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/metadata/duties.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/saved_text.hpp"
 #include "wire/cluster_commands.hpp"
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "actors/remote/remote_service.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

@@ -5,8 +5,8 @@
 
 #include "actors/messages/group_logs.hpp"
 #include "cluster/health/wording.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/compaction_settings.hpp"
 

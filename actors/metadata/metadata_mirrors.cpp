@@ -11,8 +11,8 @@
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/mirror/mirrors_shapes.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

@@ -1,6 +1,6 @@
 // The leader of `__meta` stores the throttles of moves, also on a node that runs alone.
 #include "actors/metadata/metadata_admin.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/node/data_dir.hpp"
 
 namespace lance::actors {

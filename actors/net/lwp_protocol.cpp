@@ -12,7 +12,7 @@
 #include "actors/net/batch_timestamps.hpp"
 #include "actors/net/partitions_body.hpp"
 #include "runtime/check.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/disk/options.hpp"
 #include "wire/error_reply.hpp"
 

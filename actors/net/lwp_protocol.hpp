@@ -12,7 +12,10 @@
 #include "actors/net/frame_assembler.hpp"
 #include "actors/net/protocol.hpp"
 #include "runtime/formats_in_use.hpp"
-#include "wire/mirror_rows.hpp"
+
+namespace lance::wire {
+struct mirror_topic;
+}
 
 namespace lance::actors {
 

@@ -145,7 +145,7 @@ bool bucket_restore::write_internal_logs() {
 
 bool bucket_restore::open_directory() {
   const storage::node_identity fresh{
-      self_, {}, to_text(new_directory_uuid(false)), 0, runtime::remote_level};
+      self_, {}, to_text(new_directory_uuid(runtime::newest_formats)), 0, runtime::newest_formats};
   auto opened = storage::data_dir::open(*files_, path_, fresh, problem_);
   if (!opened)
     return false;
@@ -163,9 +163,8 @@ bool bucket_restore::fill() {
   if (!run_course(true) || !write_internal_logs())
     return false;
   // The uuid's version decides whether subjects are users, so a new uuid keeps the cluster's age.
-  const bool was_new =
-      runtime::level_of_directory(version_of(found_.report.cluster)) >= runtime::principals_level;
-  return written(home_->set_identity(to_text(new_directory_uuid(!was_new)))) &&
+  const auto age = runtime::level_of_directory(version_of(found_.report.cluster));
+  return written(home_->set_identity(to_text(new_directory_uuid(age)))) &&
          written(files_->remove(mark_path())) && written(files_->sync_directory(path_));
 }
 

@@ -264,9 +264,8 @@ result<std::string> left_node::decide() {
   if (const auto known = read_identity(); !known)
     return tl::unexpected{known.error()};
   const auto previous = notes_ ? notes_->cluster : uuid_of(identity_.cluster_uuid).value_or(uuid{});
-  const bool was_new = std::min(runtime::level_of_directory(version_of(previous)),
-                                identity_.formats) >= runtime::principals_level;
-  auto name = to_text(new_directory_uuid(!was_new));
+  const auto age = std::min(runtime::level_of_directory(version_of(previous)), identity_.formats);
+  auto name = to_text(new_directory_uuid(age));
   if (const auto written = storage::write_file_atomically(door_, path, as_bytes(name)); !written)
     return fails(written, path + " cannot be written");
   return name;

@@ -122,13 +122,12 @@ std::uint64_t find_set_back_ms(storage::disk& files, const storage::data_dir& di
 
 } // namespace
 
-uuid new_directory_uuid(bool has_data) {
-  constexpr unsigned version_of_oldest_build = 4;
+uuid new_directory_uuid(std::uint32_t level) {
   std::random_device source;
   std::array<std::byte, 16> chance;
   for (auto& each : chance)
     each = static_cast<std::byte>(source());
-  return make_uuid(chance, has_data ? version_of_oldest_build : runtime::directory_uuid_version);
+  return make_uuid(chance, runtime::uuid_version_of_level(level));
 }
 
 node_disk::node_disk() : files(storage::make_posix_disk({})) {}
@@ -149,7 +148,9 @@ result<> node_disk::open(const config::config& values, const storage::options& c
   storage::node_identity fresh;
   fresh.id = node_id{static_cast<std::uint16_t>(values.node.id)};
   const auto topics = files->list(storage::layout::join(path, storage::layout::segments_name));
-  fresh.node_uuid = to_text(new_directory_uuid(topics && !topics->empty()));
+  const bool has_data = topics && !topics->empty(); // Any build may have written it.
+  fresh.node_uuid =
+      to_text(new_directory_uuid(has_data ? runtime::oldest_formats : runtime::newest_formats));
   // A cluster that others have begun says itself what its nodes may write.
   fresh.formats = config::names_others(values) ? runtime::oldest_formats : runtime::newest_formats;
   auto opened = storage::data_dir::open(*files, path, fresh, explanation);

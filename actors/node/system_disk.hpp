@@ -20,10 +20,9 @@
 
 namespace lance::actors {
 
-/// Returns a random identity for a data directory. Its version tells which build made the
-/// directory, and so whether consumer groups expire. Any build may have written data that is there
-/// already, so with `has_data` the version is that of the oldest one.
-[[nodiscard]] uuid new_directory_uuid(bool has_data);
+/// Returns a random identity for a data directory or a cluster. Its version records `level`, the
+/// newest format level of the build that began the data. Defaults that changed later depend on it.
+[[nodiscard]] uuid new_directory_uuid(std::uint32_t level);
 
 struct node_disk {
   node_disk();

@@ -7,7 +7,7 @@
 #include "actors/clients/report_service.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/peers/forward_actor.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/byte_layout.hpp"
 #include "wire/error_reply.hpp"
 

@@ -8,8 +8,8 @@
 #include "actors/shard/ingestion_actor.hpp"
 #include "cluster/mirror/fetch_course.hpp"
 #include "cluster/mirror/mirror_frames.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

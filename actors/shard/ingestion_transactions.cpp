@@ -6,8 +6,8 @@
 #include "actors/messages/replies.hpp"
 #include "actors/shard/active_producers.hpp"
 #include "actors/shard/ingestion_actor.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "actors/shard/shard_context.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

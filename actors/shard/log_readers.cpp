@@ -9,8 +9,8 @@
 #include "actors/shard/log_upkeep.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/check.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/log/remote_part.hpp"
 
 namespace lance::actors {

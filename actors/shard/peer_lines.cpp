@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 

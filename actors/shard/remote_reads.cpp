@@ -10,6 +10,7 @@
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_tiering.hpp"
 #include "actors/shard/shard_context.hpp"
+#include "runtime/plant.hpp"
 #include "storage/log/remote_part.hpp"
 
 namespace lance::actors {

@@ -7,6 +7,7 @@
 #include "actors/transactions/transaction_listing.hpp"
 #include "runtime/log.hpp"
 #include "wire/group_commands.hpp"
+#include "wire/mirror_calls.hpp"
 
 namespace lance::actors {
 

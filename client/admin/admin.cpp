@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "client/net/known_cluster.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/error_reply.hpp"
 
 namespace lance::client {

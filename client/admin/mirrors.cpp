@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::client {
 

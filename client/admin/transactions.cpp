@@ -4,7 +4,7 @@
 #include <iterator>
 #include <tuple>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/group_commands.hpp"
 
 namespace lance::client {

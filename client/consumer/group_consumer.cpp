@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::client {
 

@@ -9,7 +9,7 @@
 #include "client/admin/transactions.hpp"
 #include "client/health/mirror_problems.hpp"
 #include "client/records/units.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::client {
 

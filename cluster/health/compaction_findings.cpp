@@ -5,7 +5,7 @@
 
 #include "cluster/health/cluster_view.hpp"
 #include "cluster/health/wording.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::cluster {
 

@@ -7,7 +7,7 @@
 #include "cluster/health/impaired_nodes.hpp"
 #include "cluster/health/recovery_advice.hpp"
 #include "cluster/health/wording.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/topic_names.hpp"
 

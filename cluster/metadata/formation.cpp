@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "runtime/formats.hpp"
+
 namespace lance::cluster {
 
 formation::formation(node_id self, const uuid& own, std::span<const node_id> expected) {
@@ -12,10 +14,7 @@ formation::formation(node_id self, const uuid& own, std::span<const node_id> exp
 
 void formation::met(node_id node, const uuid& identity, const uuid& of_cluster,
                     std::uint32_t formats) {
-  if (formats < runtime::principals_level)
-    older_builds_.insert(node);
-  else
-    older_builds_.erase(node);
+  build_levels_[node] = formats;
   if (!is_nil(of_cluster) && is_nil(joined_))
     joined_ = of_cluster;
   if (!is_nil(of_cluster) && of_cluster == joined_)
@@ -31,18 +30,19 @@ std::optional<uuid> formation::outcome() const {
   if (!is_nil(joined_))
     return joined_;
   std::vector<uuid> all;
-  bool is_new = true;
+  auto level = runtime::newest_formats;
   for (const auto& [node, identity] : nodes_) {
     if (is_nil(identity))
       return std::nullopt;
     all.push_back(identity);
-    is_new = is_new && !older_builds_.contains(node) &&
-             runtime::level_of_directory(version_of(identity)) >= runtime::principals_level;
+    level = std::min(level, runtime::level_of_directory(version_of(identity)));
+    if (const auto build = build_levels_.find(node); build != build_levels_.end())
+      level = std::min(level, build->second);
   }
   // An older build may run on a directory of this one. That founder derives the uuid with the old
   // version, and so must all others, or they would form two clusters.
-  constexpr unsigned new_cluster_version = 11;
-  return is_new ? combine(all, new_cluster_version) : combine(all);
+  return level >= runtime::principals_level ? combine(all, runtime::uuid_version_of_level(level))
+                                            : combine(all);
 }
 
 std::optional<std::vector<node_id>> formation::founders(bool patient) const {

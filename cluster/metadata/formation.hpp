@@ -13,7 +13,7 @@
 #include <span>
 #include <vector>
 
-#include "runtime/formats.hpp"
+#include "runtime/format_range.hpp"
 #include "runtime/types.hpp"
 #include "runtime/uuid.hpp"
 
@@ -32,8 +32,9 @@ class formation {
   void met(node_id node, const uuid& identity, const uuid& of_cluster,
            std::uint32_t formats = runtime::newest_formats);
 
-  /// Returns this node's cluster from now on, or nothing while the node has to wait. The uuid has
-  /// version 11 if no build below format level 5 has made a founder's directory, or runs a founder.
+  /// Returns this node's cluster from now on, or nothing while the node has to wait. The uuid's
+  /// version is that of the oldest build that has made a founder's directory or runs a founder; it
+  /// is 8 for all builds below format level 5.
   [[nodiscard]] std::optional<uuid> outcome() const;
   /// The first voters of the cluster's internal logs, ascending: every node, if this one has formed
   /// the cluster with them; else those that were met in it, so that a joining node does not count
@@ -51,7 +52,7 @@ class formation {
   uuid joined_{};
   std::set<node_id> in_it_; ///< that were met in the cluster
   std::set<node_id> met_without_cluster_;
-  std::set<node_id> older_builds_; ///< Each node here last ran a build below format level 5.
+  std::map<node_id, std::uint32_t> build_levels_; ///< Newest level of each node's last build.
 };
 
 } // namespace lance::cluster

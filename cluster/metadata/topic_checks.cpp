@@ -5,7 +5,7 @@
 #include "cluster/metadata/compaction_switch.hpp"
 #include "cluster/metadata/duties.hpp"
 #include "cluster/metadata/placement.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/known_settings.hpp"
 #include "wire/remote_settings.hpp"

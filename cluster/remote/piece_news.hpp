@@ -8,7 +8,6 @@
 #include <map>
 #include <optional>
 
-#include "runtime/plant.hpp"
 #include "storage/remote/remote_row.hpp"
 
 namespace lance::cluster {
@@ -42,15 +41,7 @@ class piece_failures {
 
   /// Returns the error for a read that lacks a piece of the object, or nothing while it may come.
   /// The error is never offset_out_of_range, at which a consumer would give up its position.
-  [[nodiscard]] std::optional<errc> refusal(const storage::segment_key& object) const {
-    const auto found = failed_.find(object);
-    if (found == failed_.end())
-      return std::nullopt;
-    if (found->second.state == piece_state::missing &&
-        runtime::planted(runtime::plant::remote_missing_is_deleted))
-      return errc::offset_out_of_range;
-    return errc::not_here;
-  }
+  [[nodiscard]] std::optional<errc> refusal(const storage::segment_key& object) const;
 
  private:
   /// The loader answers each repeated wish for such a piece, so a failure that lasts is renewed.

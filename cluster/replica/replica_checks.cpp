@@ -4,8 +4,8 @@
 
 #include "cluster/replica/replica.hpp"
 #include "cluster/replica/replica_compaction.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/recovery/producer_recovery.hpp"
 
 namespace lance::cluster {

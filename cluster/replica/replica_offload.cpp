@@ -5,8 +5,8 @@
 
 #include "cluster/replica/replica.hpp"
 #include "cluster/replica/replica_compaction.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/log/remote_part.hpp"
 
 namespace lance::cluster {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cluster/entries/words.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/saved_text.hpp"
 #include "wire/identity.hpp"
 

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "cluster/entries/entry_layout.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::cluster {
 

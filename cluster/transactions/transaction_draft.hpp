@@ -15,7 +15,7 @@
 
 #include "cluster/transactions/transaction.hpp"
 #include "cluster/transactions/transaction_host.hpp"
-#include "wire/mirror_calls.hpp"
+#include "wire/imported_transaction.hpp"
 
 namespace lance::cluster {
 

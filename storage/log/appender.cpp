@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "runtime/check.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/plant.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::storage {
 

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "runtime/check.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/disk/zeros.hpp"
 #include "storage/format/layout.hpp"
 #include "wire/checksum.hpp"

@@ -12,7 +12,8 @@ import sys
 
 # folder -> what of ours it may include: whole folders, or single headers.
 VOCABULARY = ["runtime/result.hpp", "runtime/check.hpp", "runtime/types.hpp", "runtime/bytes.hpp",
-              "runtime/format_range.hpp", "runtime/formats.hpp", "runtime/fnv.hpp"]
+              "runtime/format_range.hpp", "runtime/formats.hpp", "runtime/released_formats.hpp",
+              "runtime/fnv.hpp"]
 OURS = {
     "runtime": ["runtime/"],
     "wire": ["wire/", *VOCABULARY],

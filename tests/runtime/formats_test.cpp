@@ -14,7 +14,10 @@ TEST_CASE("formats: the directories of each release keep the level of that relea
   CHECK(runtime::level_of_directory(8) == 2);  // ab4d1c9
   CHECK(runtime::level_of_directory(9) == 3);  // 7cc3a4d
   CHECK(runtime::level_of_directory(10) == 4); // 2b7aa40
-  CHECK(runtime::level_of_directory(11) == 5);
+  CHECK(runtime::level_of_directory(11) == 5); // 76962d8
+  CHECK(runtime::level_of_directory(12) == 6);
+  for (auto level = runtime::oldest_formats; level <= runtime::newest_formats; ++level)
+    CHECK(runtime::level_of_directory(runtime::uuid_version_of_level(level)) == level);
 }
 
 // A new level needs a new uuid version, and a case in level_of_directory() for the previous one.

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/known_settings.hpp"
 
 namespace lance::wire {

@@ -4,7 +4,7 @@
 #include <array>
 #include <tuple>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/kafka/error_code.hpp"
 
 namespace lance::wire::kafka {

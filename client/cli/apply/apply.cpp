@@ -18,7 +18,7 @@
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/acl_warning.hpp"
 #include "client/cli/output/retention_notice.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/saved_text.hpp"
 #include "runtime/scram.hpp"
 #include "runtime/user_file.hpp"

@@ -31,7 +31,7 @@
 #include "client/cli/servers/payload_limit.hpp"
 #include "client/cli/servers/policy_difference.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
 
 namespace lance::client::cli {

@@ -15,7 +15,7 @@
 #include "client/cli/output/cluster_text.hpp"
 #include "client/cli/output/progress.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 
 namespace lance::client::cli {
 

@@ -18,7 +18,7 @@
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/waiting.hpp"
 #include "client/cli/servers/cluster_look.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
 
 namespace lance::client::cli {

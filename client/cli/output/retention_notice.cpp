@@ -4,7 +4,7 @@
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/topic_text.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/remote_settings.hpp"
 

@@ -12,7 +12,7 @@
 #include <catch2/catch.hpp>
 
 #include "actors/groups/consumer_protocol.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "tests/actors/groups/kafka_requests.hpp"
 
 using namespace lance;

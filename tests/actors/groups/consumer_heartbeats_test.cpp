@@ -7,7 +7,7 @@
 
 #include "actors/groups/consumer_members.hpp"
 #include "actors/messages/topic_ids.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "tests/actors/groups/kafka_requests.hpp"
 
 using namespace lance;

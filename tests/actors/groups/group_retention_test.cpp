@@ -1,6 +1,6 @@
 #include <catch2/catch.hpp>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "tests/actors/groups/group_node.hpp"
 
 namespace lance::actors::testing {

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "tests/actors/groups/group_node.hpp"
 #include "wire/fetch_partitions.hpp"
 

@@ -8,7 +8,7 @@
 
 #include "actors/kafka/request_table.hpp"
 #include "actors/kafka/response_errors.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "tests/actors/kafka/kafka_bench.hpp"
 #include "tests/wire/random.hpp"
 #include "wire/batch_commands.hpp"

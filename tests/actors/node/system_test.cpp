@@ -20,7 +20,7 @@
 
 #include "actors/node/dev_node.hpp"
 #include "actors/node/ready_file.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "runtime/types.hpp"
 #include "storage/node/data_dir.hpp"
 #include "tests/runtime/allocations.hpp"

@@ -2,8 +2,8 @@
 
 #include <catch2/catch.hpp>
 
-#include "runtime/formats.hpp"
 #include "runtime/metrics.hpp"
+#include "runtime/released_formats.hpp"
 #include "tests/cluster/health/clusters.hpp"
 
 namespace lance::cluster {

@@ -51,6 +51,19 @@ TEST_CASE("a node that was wiped while others waited counts as what it is now") 
   CHECK(one.outcome() == other.outcome());
 }
 
+TEST_CASE("formation: a founder of 0.5.0 and the newer ones derive the same uuid") {
+  const std::array all{make_uuid(directory(1), 12), make_uuid(directory(2), 12),
+                       make_uuid(directory(3), 12)};
+  formation one{node_id{1}, all[0], everybody};
+  one.met(node_id{2}, all[1], {}, 6);
+  one.met(node_id{3}, all[2], {}, 5);
+  CHECK(one.outcome() == combine(all, 11));
+  one.met(node_id{3}, all[2], {}, 6);
+  CHECK(one.outcome() == combine(all, 12));
+  one.met(node_id{3}, make_uuid(directory(3), 11), {}, 6);
+  CHECK(version_of(one.outcome().value()) == 11);
+}
+
 TEST_CASE("formation: the uuid has version 11 only if no older build is among the founders") {
   const auto made_by = [](unsigned version, int number) {
     return make_uuid(directory(number), version);

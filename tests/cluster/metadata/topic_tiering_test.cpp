@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/metadata/topic_checks.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/remote_settings.hpp"
 
 namespace lance::cluster::tiering_test {

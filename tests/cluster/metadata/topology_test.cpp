@@ -8,7 +8,7 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/entries/entry.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "tests/cluster/nodes.hpp"
 #include "tests/cluster/raw_bytes.hpp"
 #include "tests/wire/random.hpp"

@@ -7,7 +7,7 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/mirror/mirror_rules.hpp"
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/log/appender.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/marker_batch.hpp"

@@ -4,7 +4,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "tests/storage/bench_of_log.hpp"
 
 using namespace lance;

@@ -1,7 +1,7 @@
 // The tests make compacted files themselves, so they choose the gaps and need no keys.
 #include <map>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "storage/compaction/compacted_writer.hpp"
 #include "storage/format/fence_note.hpp"
 #include "storage/integrity/compacted_check.hpp"

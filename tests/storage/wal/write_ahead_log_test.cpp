@@ -6,7 +6,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "tests/storage/bench_of_wal.hpp"
 
 using namespace lance;
