@@ -6,9 +6,10 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.mix import model
-from tests.mix.stage import (INCOMPLETE, UNAVAILABLE, NotYet, Site, Stage, Topic, require, step,
-                             until)
+from tests.mix.stage import (INCOMPLETE, RETRYING, UNAVAILABLE, NotYet, Site, Stage, Topic, require,
+                             step)
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 ONE_NODE = ("--replicas", 1, "--mode", "L1")
 DOUBT = "the state may lack"  # A backup says so if the markers of a commit are late.
@@ -44,7 +45,7 @@ def back_up(stage: Stage, beside: Callable[[], None] = lambda: None) -> int:
         beside()
     if not is_complete(first.result()):
         stage.note(f"  the backup is repeated after {first.result()}")
-        until("a backup is complete", repeat)
+        wait_for(repeat, what="a backup is complete", **RETRYING)
     stage.verify_positions()  # Before the backup, this would wait for the markers in its place.
     return moment
 

@@ -2,8 +2,10 @@
 
 import time
 
+from tests.kafka import raw_transactions as kafka
 from tests.mix import model
-from tests.mix.stage import HANG_SECONDS, INPUT, Stage, kafka, require, step, succeed, until
+from tests.mix.stage import HANG_SECONDS, INPUT, RETRYING, Stage, require, step, succeed
+from tests.system.lib.waiting import wait_for
 
 KEYS = 25  # Most records have one of so many keys, so that compaction has work.
 
@@ -81,9 +83,12 @@ def produce_with_lnc(stage: Stage) -> None:
               stdin=b"".join(b"%s:%s\n" % pair for pair in pairs))
     reader = kafka.Reader(stage.servers, committed=False, seconds=HANG_SECONDS)
     first = max(log.end, stage.start_of(log.topic, log.partition))  # Markers may have been deleted.
-    ends = until(f"{log} has the records of lnc", lambda: [
-        offset + 1 for offset, *pair in reader.keyed_records(log.topic, log.partition, first, 4)
-        if tuple(pair) == pairs[-1]])
+
+    def find_ends() -> list[int]:
+        records = reader.keyed_records(log.topic, log.partition, first, 4)
+        return [offset + 1 for offset, *pair in records if tuple(pair) == pairs[-1]]
+
+    ends = wait_for(find_ends, what=f"{log} has the records of lnc", **RETRYING)
     reader.close()
     note_batch(stage, log, ends[0] - len(pairs), pairs,
                stage.history.end(model.Transaction(), True), sent_at)

@@ -4,10 +4,12 @@ import contextlib
 import os
 import time
 
+from tests.kafka import raw_transactions as kafka
 from tests.mix import backup_steps, model, node_steps
 from tests.mix.client_steps import new_pairs, note_batch
-from tests.mix.stage import (FOR_EVER, HANG_SECONDS, NOT_FOUND, NotYet, Site, Stage, Topic, kafka,
-                             require, step, succeed, until)
+from tests.mix.stage import (FOR_EVER, HANG_SECONDS, NOT_FOUND, RETRYING, NotYet, Site, Stage,
+                             Topic, require, step, succeed)
+from tests.system.lib.waiting import wait_for
 
 FAILED = node_steps.FAILED
 PATIENCE = ("--timeout", f"{HANG_SECONDS // 3}s")
@@ -22,7 +24,7 @@ def follow(site: Site, link: str, source: Site, topic: str) -> None:
             raise NotYet(made)
         return True
 
-    until(f"the link {link} exists", attempt)
+    wait_for(attempt, what=f"the link {link} exists", **RETRYING)
 
 
 def wait_copied(site: Site, link: str, topic: Topic) -> None:
@@ -40,12 +42,12 @@ def wait_copied(site: Site, link: str, topic: Topic) -> None:
                             codes=(0, FAILED))
         raise NotYet(waited)
 
-    until(f"{link} has copied {topic.name}", attempt)
+    wait_for(attempt, what=f"{link} has copied {topic.name}", **RETRYING)
 
 
 def verify(site: Site, log: model.Log) -> None:
-    until(f"the mirror of {log} begins at {log.start}",
-          lambda: site.start_of(log.topic, log.partition) >= log.start)
+    wait_for(lambda: site.start_of(log.topic, log.partition), lambda start: start >= log.start,
+             what=f"the mirror of {log} begins at {log.start}", **RETRYING)
     site.wait_stable(log.topic, log.partition, log.stable_end())
     require(f"the mirror of {log}", model.confirmed(
         lambda: log.judge(site.view(log.topic, log.partition), time.time())))

@@ -10,7 +10,8 @@ import os
 import pathlib
 import time
 
-from tests.mix.stage import FINALS, Stage, harness
+from tests.mix.stage import FINALS, Stage
+from tests.system.lib import harness
 
 for module in sorted(pathlib.Path(__file__).parent.glob("*_steps.py")):
     importlib.import_module(f"tests.mix.{module.stem}")

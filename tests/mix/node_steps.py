@@ -3,7 +3,8 @@
 import json
 
 from tests.mix import model
-from tests.mix.stage import UNAVAILABLE, NotYet, Stage, final, step, until
+from tests.mix.stage import RETRYING, UNAVAILABLE, NotYet, Stage, final, step
+from tests.system.lib.waiting import wait_for
 
 CLUSTER = range(3, 10)
 WITH_A_FREE_NODE = range(4, 10)
@@ -29,7 +30,7 @@ def wait_replicated(stage: Stage) -> None:
                 raise NotYet(log)
         return bool(logs)
 
-    until("each log has its replicas", attempt)
+    wait_for(attempt, what="each log has its replicas", **RETRYING)
 
 
 def wait_dispensable(stage: Stage, number: int) -> None:
@@ -60,7 +61,7 @@ def lead(stage: Stage, logs: list[model.Log], place: int) -> None:
             raise NotYet(list(waiting), refusals)
         return True
 
-    until(f"the replicas at place {place} lead", attempt)
+    wait_for(attempt, what=f"the replicas at place {place} lead", **RETRYING)
 
 
 @step(1)
@@ -92,7 +93,8 @@ def empty_disk(stage: Stage) -> None:
     stage.meanwhile()
     stage.lance.start([number])
     stage.meanwhile()
-    until(f"the cluster notices the new disk of node {number}", lambda: replacements() > before)
+    wait_for(replacements, lambda count: count > before,
+             what=f"the cluster notices the new disk of node {number}", **RETRYING)
     wait_replicated(stage)
 
 

@@ -7,8 +7,9 @@ import os
 import time
 
 from tests.mix.backup_steps import verify_copy
-from tests.mix.stage import HANG_SECONDS, INPUT, NotYet, Site, Stage, Topic, final, step, until
+from tests.mix.stage import HANG_SECONDS, INPUT, RETRYING, NotYet, Site, Stage, Topic, final, step
 from tests.system.lib import harness, s3_proxy
+from tests.system.lib.waiting import wait_for
 
 
 def rows(stage: Stage, topic: Topic) -> list[dict]:
@@ -25,7 +26,7 @@ def wait_for_all_records(stage: Stage, topic: Topic, member: str) -> None:
             raise NotYet(found)
         return True
 
-    until(f"{member} of {topic.name} is its end", attempt)
+    wait_for(attempt, what=f"{member} of {topic.name} is its end", **RETRYING)
 
 
 def end_transactions(stage: Stage) -> None:
@@ -67,14 +68,15 @@ def end_tiering(stage: Stage) -> None:
     topic = stage.any_topic(lambda each: each.tiered and not each.expires)
     end_transactions(stage)
     wait_for_all_records(stage, topic, "local_first_record")
-    until(f"no replica has a closed segment of {topic.name}", lambda: not any(
-        glob.glob(os.path.join(node.data_dir, "segments", topic.name, "*", "*-*.lnc"))
-        for node in stage.cluster))
+    closed = os.path.join("segments", topic.name, "*", "*-*.lnc")
+    wait_for(lambda: [glob.glob(closed, root_dir=node.data_dir) for node in stage.cluster],
+             lambda paths: not any(paths),
+             what=f"no replica has a closed segment of {topic.name}", **RETRYING)
     stage.insist("topic", "set", topic.name, "--setting=remote.storage.enable=false",
                  "--setting=remote.log.delete.on.disable=true")
     for log in topic.logs:
-        until(f"{log} begins at {log.end}",
-              lambda log=log: stage.start_of(log.topic, log.partition) >= log.end)
+        wait_for(lambda log=log: stage.start_of(log.topic, log.partition) >= log.end,
+                 what=f"{log} begins at {log.end}", **RETRYING)
         log.start = log.end
     stage.insist("topic", "set", topic.name, "--setting=remote.storage.enable=true")
 
@@ -92,7 +94,7 @@ def wait_state_stored(stage: Stage) -> None:
             raise NotYet(reports)
         return True
 
-    until("the bucket has the state", attempt)
+    wait_for(attempt, what="the bucket has the state", **RETRYING)
 
 
 def restore(site: Site, *flags: str) -> harness.Outcome:
@@ -123,7 +125,7 @@ def wait_restorable(stage: Stage, site: Site, topics: list[Topic]) -> None:
                 raise NotYet(row)
         return True
 
-    until("the bucket has each start and each compacted part", attempt)
+    wait_for(attempt, what="the bucket has each start and each compacted part", **RETRYING)
 
 
 @step(1)
@@ -171,4 +173,4 @@ def deleted_topics_leave_the_bucket(stage: Stage) -> None:
             raise NotYet(orphans)
         return True
 
-    until("the bucket has only objects of living logs", attempt)
+    wait_for(attempt, what="the bucket has only objects of living logs", **RETRYING)

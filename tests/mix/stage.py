@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from tests.kafka import brokers, raw_transactions as kafka, topic_requests
 from tests.mix import model
 from tests.system.lib import evidence, harness, s3_proxy, s3_server
+from tests.system.lib.waiting import wait_for
 
 HANG_SECONDS = 240  # A condition that stays false for so long is a hang, on any machine.
 UNAVAILABLE, NOT_FOUND, INCOMPLETE = 5, 3, 6  # lnc ends with these exit codes.
@@ -44,7 +45,6 @@ TOPICS = {
 }
 INPUT = "input"  # The jobs commit offsets in this topic, which no step changes.
 
-T = typing.TypeVar("T")
 Play = Callable[["Stage"], None]
 
 
@@ -109,22 +109,12 @@ class Job:
         self.transaction: model.Transaction | None = None
 
 
-def until(what: str, attempt: Callable[[], T]) -> T:
-    """Returns the first true result. A lost connection and NotYet count as false ones."""
-    deadline = time.monotonic() + HANG_SECONDS
-    while True:
-        try:
-            if last := attempt():
-                return last
-        except (OSError, NotYet) as error:
-            last = error
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited in vain until {what}: {last}")
-        time.sleep(0.1)
-
-
 class NotYet(Exception):
-    """An attempt of until() raises this exception to say why it has failed."""
+    """A probe of wait_for() raises this exception to say why it has failed."""
+
+
+# Options of wait_for() for the steps. A lost connection is retried, because steps stop nodes.
+RETRYING = {"seconds": HANG_SECONDS, "every": 0.1, "retry_on": (OSError, NotYet)}
 
 
 def require(what: str, findings: list[model.Finding]) -> None:
@@ -171,7 +161,7 @@ class Site:
                 raise NotYet(outcome)
             return outcome
 
-        return until(f"lnc {' '.join(map(str, words))} succeeds", attempt)
+        return wait_for(attempt, what=f"lnc {' '.join(map(str, words))} succeeds", **RETRYING)
 
     def create_topic(self, name: str, partitions: int, settings: dict[str, str]) -> None:
         replicas = min(3, len(self.cluster.nodes))
@@ -186,23 +176,23 @@ class Site:
                 raise AssertionError(f"CreateTopics of {name} failed with {error}: {message}")
             return True
 
-        until(f"{name} is created", attempt)
+        wait_for(attempt, what=f"{name} is created", **RETRYING)
 
     def delete_topic(self, name: str) -> None:
         """Returns when no node knows the topic. Until then a node may take records for it."""
         self.insist("topic", "delete", name, "--yes", codes=(0, NOT_FOUND))
         for node in self.cluster.running():
             client = kafka.Client(node.client_address)
-            until(f"node {node.number} forgets {name}",
-                  lambda client=client: client.find_leader(name)[0] == kafka.UNKNOWN_TOPIC)
+            wait_for(lambda client=client: client.find_leader(name)[0], equals=kafka.UNKNOWN_TOPIC,
+                     what=f"node {node.number} forgets {name}", **RETRYING)
             client.close()
 
     def start_of(self, topic: str, partition: int) -> int:
         return self.reader.end(topic, partition, EARLIEST)
 
     def wait_stable(self, topic: str, partition: int, end: int) -> None:
-        until(f"committed readers of {topic}/{partition} reach {end}",
-              lambda: self.reader.end(topic, partition) >= end)
+        wait_for(lambda: self.reader.end(topic, partition), lambda offset: offset >= end,
+                 what=f"committed readers of {topic}/{partition} reach {end}", **RETRYING)
 
     def view(self, topic: str, partition: int) -> model.View:
         """Reads a partition as a committed consumer does. Retention may move its start."""
@@ -216,7 +206,7 @@ class Site:
                 raise
             return model.View(max(start, self.start_of(topic, partition)), end, records)
 
-        return until(f"{topic}/{partition} is read", attempt)
+        return wait_for(attempt, what=f"{topic}/{partition} is read", **RETRYING)
 
     def consumed(self, log: model.Log) -> list[model.Seen]:
         """Reads with lnc. Retention or the removal of tombstones may overtake the reader."""
@@ -236,7 +226,7 @@ class Site:
             succeed(f"OffsetFetch of {group}", error)
             return (offset,)
 
-        return until(f"{group} has a stable offset", attempt)[0]
+        return wait_for(attempt, what=f"{group} has a stable offset", **RETRYING)[0]
 
     def require_settings(self, name: str, original: Topic) -> None:
         """Requires that the topic `name` reads back the settings that its original was given. Each
@@ -252,8 +242,9 @@ class Site:
             return True
 
         for node in self.cluster.running():
-            until(f"{name} has the settings {original.settings} on node {node.number}",
-                  functools.partial(attempt, node.client_address))
+            wait_for(functools.partial(attempt, node.client_address),
+                     what=f"{name} has the settings {original.settings} on node {node.number}",
+                     **RETRYING)
 
     def reports(self) -> list[dict]:
         """Returns what the nodes that answer say of the bucket."""
@@ -261,14 +252,15 @@ class Site:
         return [node["report"] for each in told for node in each["nodes"] if "report" in node]
 
     def wait_standing(self, standing: str) -> None:
-        until(f"each node is {standing} to its bucket", lambda: [
-            each["standing"] for each in self.reports()] == [standing] * len(self.cluster.nodes))
+        wait_for(lambda: [each["standing"] for each in self.reports()],
+                 equals=[standing] * len(self.cluster.nodes),
+                 what=f"each node is {standing} to its bucket", **RETRYING)
 
     def wait_markers(self) -> None:
         """Waits until each transaction that has ended has its markers, also behind an open one."""
-        until("all markers are stored", lambda: not any(
-            each["state"] in ("committing", "aborting")
-            for each in self.insist("transaction", "list").json_lines()))
+        wait_for(lambda: not any(each["state"] in ("committing", "aborting")
+                                 for each in self.insist("transaction", "list").json_lines()),
+                 what="all markers are stored", **RETRYING)
 
 
 class Stage(Site):

@@ -1,12 +1,13 @@
 """These steps copy topics with tees, which then run beside all other steps."""
 
+import contextlib
 import itertools
 import re
 import time
 
 from tests.mix import model
-from tests.mix.stage import UNAVAILABLE, NotYet, Stage, Tee, Topic, final, require, step, until
-from tests.system.lib import harness
+from tests.mix.stage import RETRYING, UNAVAILABLE, NotYet, Stage, Tee, Topic, final, require, step
+from tests.system.lib.waiting import Timeout, wait_for
 
 TEES_MAX = 3
 
@@ -34,7 +35,8 @@ def verify(stage: Stage, topic: Topic, tee: Tee) -> None:
             return log.judge_tee(records, tee.firsts[log.partition], now, warnings)
 
         # Another thread writes a node's log, so the warning may follow the records that it excuses.
-        harness.wait_until(lambda: all(each.kind != "order" for each in judge()), every=0.1)
+        with contextlib.suppress(Timeout):  # require() then lists the findings.
+            wait_for(lambda: all(each.kind != "order" for each in judge()), every=0.1)
         found = judge()
         require(f"the target {tee.target} of {log}",
                 [each for each in found if each.kind != "behind"])
@@ -45,7 +47,8 @@ def verify(stage: Stage, topic: Topic, tee: Tee) -> None:
     if tee.paused:
         set_paused(stage, tee, False)
     for log in topic.logs:
-        until(f"{tee.target} has the records of {log}", lambda log=log: has_arrived(log))
+        wait_for(lambda log=log: has_arrived(log), what=f"{tee.target} has the records of {log}",
+                 **RETRYING)
 
 
 @step(2)
@@ -68,7 +71,8 @@ def create_tee(stage: Stage) -> None:
         return Tee(target, [ids[log.partition] for log in topic.logs],
                    [log.start for log in topic.logs])
 
-    topic.tees.append(tee := until(f"{topic.name} has a new tee", attempt))
+    tee = wait_for(attempt, what=f"{topic.name} has a new tee", **RETRYING)
+    topic.tees.append(tee)
     stage.note(f"  {topic.name}: {tee}")
     stage.require_settings(tee.target, topic)
 

@@ -2,8 +2,11 @@
 
 import collections
 
+from tests.kafka.raw import listed, text
+from tests.kafka.raw_line import pack
 from tests.mix import model
-from tests.mix.stage import NotYet, Stage, final, kafka, step, succeed, until
+from tests.mix.stage import RETRYING, NotYet, Stage, final, step, succeed
+from tests.system.lib.waiting import wait_for
 
 DELETE_RECORDS = 21
 OFFSET_OUT_OF_RANGE = 1
@@ -16,8 +19,8 @@ def delete_records(stage: Stage) -> None:
     offsets = [*(offset for offset in log.records if offset >= log.start), log.end]
     offset = offsets[-1] if stage.random.random() < 0.15 else stage.random.choice(offsets)
     stage.note(f"  {log} before {offset}")
-    partitions = kafka.listed([kafka.pack("iq", log.partition, offset)])
-    body = kafka.listed([kafka.text(log.topic) + partitions]) + kafka.pack("i", 20_000)
+    partitions = listed([pack("iq", log.partition, offset)])
+    body = listed([text(log.topic) + partitions]) + pack("i", 20_000)
 
     def attempt() -> bool:
         error, _ = stage.reader.ask_leader(log.topic, log.partition, (DELETE_RECORDS, 1, body),
@@ -27,7 +30,7 @@ def delete_records(stage: Stage) -> None:
         succeed(f"DeleteRecords of {log}", error)
         return True
 
-    until(f"{log} begins at {offset}", attempt)
+    wait_for(attempt, what=f"{log} begins at {offset}", **RETRYING)
     log.start = offset
 
 
@@ -57,7 +60,7 @@ def wait_compacted(stage: Stage, log: model.Log) -> None:
             raise NotYet(f"these keys have several records: {repeated}")
         return True
 
-    until(f"{log} is compacted", attempt)
+    wait_for(attempt, what=f"{log} is compacted", **RETRYING)
 
 
 @step(1)
@@ -73,7 +76,7 @@ def await_compaction(stage: Stage) -> None:
 def compaction_and_retention_end(stage: Stage) -> None:
     for log in stage.logs():
         if log.max_age:
-            until(f"retention has emptied {log}",
-                  lambda log=log: not stage.view(log.topic, log.partition).records)
+            wait_for(lambda log=log: not stage.view(log.topic, log.partition).records,
+                     what=f"retention has emptied {log}", **RETRYING)
         elif log.compacted:
             wait_compacted(stage, log)

@@ -8,10 +8,10 @@ import pathlib
 from tests.kafka import raw
 from tests.kafka.raw_line import TOPIC, Line, after, pack
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 from tests.system.upgrade import released_data_test
 
-SECONDS = 20
 NO_GRACE = "[retention]\ngrace_s = 0\n"
 EAGER = ("--setting", "max.compaction.lag.ms=100")
 FAILED, USAGE, REFUSED = 1, 2, 4
@@ -47,10 +47,6 @@ class Operator(harness.Test):
     def count(self, topic):
         return len(self.lnc("--json", "consume", "-t", topic).lines())
 
-    def eventually(self, wanted, ask, *arguments):
-        if not harness.wait_until(lambda: ask(*arguments) == wanted, SECONDS, 0.1):
-            self.assertEqual(ask(*arguments), wanted)
-
     def ask_kafka(self, *request):
         line = Line(self.broker.address())
         self.addCleanup(line.close)
@@ -68,8 +64,8 @@ class Switch(Operator):
         self.start()
         self.assertIn("keeps newest per key", self.lnc("topic", "create", "t", "--compact", *EAGER).text)
         self.write("t")
-        self.eventually(1, self.count, "t")
-        self.eventually(["clean"], self.states, "t")
+        wait_for(lambda: self.count("t"), equals=1)
+        wait_for(lambda: self.states("t"), equals=["clean"])
         self.assertRegex(self.lnc("topic", "describe", "t").text, r"last pass +20.*, removed \d+ record")
         self.assertLess(self.lnc("--json", "topic", "list").json_lines()[0]["bytes"],
                         self.described("t")["partitions"][0]["end"])
@@ -79,7 +75,7 @@ class Switch(Operator):
         self.assertIn("nothing was changed", self.lnc("topic", "set", "--all", "--compact").errors)
         self.broker.restart()
         self.servers = self.broker.ready["lwp"]
-        self.eventually(["off"], self.states, "t")
+        wait_for(lambda: self.states("t"), equals=["off"])
         self.assertEqual((self.count("t"), self.findings("compaction_off")), (1001, []))
 
     def test_a_topic_with_records_waits_for_the_grace(self):
@@ -90,7 +86,7 @@ class Switch(Operator):
         self.assertIn("all values but the newest of each key in topic 'old'", warning)
         self.lnc("topic", "create", "new", "--setting", "cleanup.policy=compact", *EAGER)
         self.write("new")
-        self.eventually(1, self.count, "new")
+        wait_for(lambda: self.count("new"), equals=1)
         self.assertEqual((self.states("old"), self.count("old")), (["grace"], 1000))
         self.lnc(*warning.split("this keeps them: lnc ")[1].split())
         self.assertEqual(self.states("old"), [None])
@@ -99,11 +95,11 @@ class Switch(Operator):
         self.start()
         self.lnc("topic", "create", "t", "--compact")
         self.write("t")
-        self.eventually(["open_segment"], self.states, "t")
+        wait_for(lambda: self.states("t"), equals=["open_segment"])
         self.lnc("topic", "set", "t", "--setting", "segment.ms=1", "--setting", "min.compaction.lag.ms=3600000")
-        self.eventually(["min_lag"], self.states, "t")
+        wait_for(lambda: self.states("t"), equals=["min_lag"])
         self.lnc("topic", "set", "t", "--setting", "min.compaction.lag.ms=")
-        self.eventually(1, self.count, "t")
+        wait_for(lambda: self.count("t"), equals=1)
 
     def test_kafka_clients_switch_it_by_the_policy(self):
         self.start()
@@ -156,21 +152,21 @@ class EarlierVersion(Operator):
         advice = r"shop.table \([\d.]+ KiB\), later \(0 B\)\n.*lnc topic set --all --compact"
         self.assertRegex(self.lnc("cluster", "upgrade", "--finish").errors, advice)
         self.alter_configs("shop.table", {"cleanup.policy": "compact", "max.compaction.lag.ms": "100"})
-        self.eventually([["shop.table", "later"]], self.findings, "compaction_off")
+        wait_for(lambda: self.findings("compaction_off"), equals=[["shop.table", "later"]])
         self.assertRegex(self.lnc("cluster", "health").text, advice)
         self.assertEqual((self.states("shop.table"), self.count("shop.table")), ([None, None], 1500))
 
         changed = self.lnc("--json", "topic", "set", "--all", "--compact").json_lines()
         self.assertEqual([each["name"] for each in changed], ["shop.table", "later"])
-        self.eventually(40, self.count, "shop.table")
-        self.eventually([], self.findings, "compaction_off")
+        wait_for(lambda: self.count("shop.table"), equals=40)
+        wait_for(lambda: self.findings("compaction_off"), equals=[])
 
     def test_its_backups_keep_everything(self):
         backup = os.path.join(harness.temp_dir(), "backup")
         self.lnc("backup", backup)
         self.start()
         self.lnc("restore", backup)
-        self.eventually([["shop.table"]], self.findings, "compaction_off")
+        wait_for(lambda: self.findings("compaction_off"), equals=[["shop.table"]])
         self.assertEqual((self.states("shop.table"), self.count("shop.table")), ([None, None], 1500))
 
 
@@ -180,28 +176,30 @@ class Nodes(Operator):
             self.servers = cluster.servers
             cluster.wait_healthy()
             self.lnc("topic", "create", "spread", "--compact", "--partitions", "3", "--replicas", "1")
+            cluster.barrier()
             for partition in "012":
                 self.write("spread", "--partition", partition)
-            self.eventually(["open_segment"] * 3, self.states, "spread")
+            wait_for(lambda: self.states("spread"), equals=["open_segment"] * 3)
             self.lnc("topic", "delete", "spread", "--yes")
             self.lnc("topic", "create", "t", "--compact")
+            cluster.barrier()
             self.block_and_release(cluster)
             cluster.kill([3])
-            self.eventually([["t/0"]], self.findings, "tombstones_held")
+            wait_for(lambda: self.findings("tombstones_held"), equals=[["t/0"]])
 
     def block_and_release(self, cluster):
         """Lets the passes of t fail on a node that has to report them to the cluster's leader."""
         self.write("t")
         node = cluster[cluster.status()["leader_id"] % 3 + 1]
         directory = os.path.join(node.data_dir, "segments", "t", "0")
-        self.eventually(True, os.path.isdir, directory)
+        wait_for(lambda: os.path.isdir(directory))
         obstacle = pathlib.Path(directory, "compacted")
         obstacle.touch()
         self.lnc("topic", "set", "t", *EAGER)
-        self.eventually([["t/0"]], self.findings, "compaction_blocked")
+        wait_for(lambda: self.findings("compaction_blocked"), equals=[["t/0"]])
         self.assertIn(f"node {node.number} cannot compact t/0", self.lnc("cluster", "health", code=FAILED).text)
         obstacle.unlink()
-        self.eventually([], self.findings, "compaction_blocked")
+        wait_for(lambda: self.findings("compaction_blocked"), equals=[])
 
 
 class Rights(auth_test.Auth):

@@ -7,6 +7,7 @@ import shutil
 
 from tests.system.lib import harness
 from tests.system.lib.keyed_topic import NO_GRACE, KeyedTopic
+from tests.system.lib.waiting import wait_for
 
 
 def segment(*words):
@@ -27,9 +28,8 @@ class Files(harness.Test):
         self.topic.write([(b"a", b"1"), (b"b", b"1")])
         self.topic.write([(b"a", b"2")])
         self.topic.wait_clean()
-        self.assertTrue(harness.wait_until(
-            lambda: len(self.broker.segments(".cmp")) == 1
-            and not any("/users/" in each for each in self.broker.segments())))
+        wait_for(lambda: len(self.broker.segments(".cmp")) == 1
+                 and not any("/users/" in each for each in self.broker.segments()))
         self.file = pathlib.Path(self.broker.segments(".cmp")[0])
         self.folder, self.log = self.file.parent, self.file.parent.parent
         for path in self.file, self.folder:

@@ -60,6 +60,7 @@ class OneNode(harness.Test):
         self.name = self.id().rsplit(".", 1)[1]
         self.topic = KeyedTopic(self.broker, self.name).create({
             "cleanup.policy": "compact,delete", "max.compaction.lag.ms": 3_600_000})
+        self.broker.cluster.barrier()
         addresses = [node.client_address for node in self.broker.cluster]
         self.readers = [self.closing(Reader(each, node=each)) for each in addresses]
         self.clients = [self.closing(lwp.Client(each)) for each in addresses]

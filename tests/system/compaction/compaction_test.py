@@ -13,7 +13,8 @@ from tests.kafka.raw import listed, text
 from tests.kafka.raw_line import pack
 from tests.system.lib import harness
 from tests.system.lib.harness import MIB
-from tests.system.lib.keyed_topic import NO_GRACE, SECONDS, KeyedTopic
+from tests.system.lib.keyed_topic import NO_GRACE, KeyedTopic
+from tests.system.lib.waiting import wait_for
 from tests.system.storage import disk_watermark_test
 from tests.system.storage.disk_full_test import mount_small_disk
 
@@ -31,17 +32,13 @@ def metric(node, name):
 
 
 class Compaction(harness.Test):
-    def eventually(self, wanted, ask):
-        if not harness.wait_until(lambda: ask() == wanted, SECONDS, 0.05):
-            self.assertEqual(ask(), wanted)
-
     def wait_state(self, topic, state):
-        self.eventually(state, lambda: topic.status().get("state"))
+        wait_for(lambda: topic.status().get("state"), equals=state, every=0.05)
 
     def assert_compacted(self, topic, partition=0):
         """Waits until exactly the newest record of each key is left, with its offset."""
         newest = sorted({record[1]: record for record in topic.written[partition]}.values())
-        self.eventually(newest, lambda: topic.records(partition))
+        wait_for(lambda: topic.records(partition), equals=newest)
 
     def write_mebibytes(self, topic, count):
         """Writes values of 100 KB under one key."""
@@ -71,14 +68,14 @@ class Compaction(harness.Test):
         self.assertIn(b"a secret", stored())
         request = listed([text(topic.name) + listed([pack("iq", 0, 2)])]) + pack("i", 20_000)
         self.assertEqual(reader.ask_leader(topic.name, 0, (21, 0, request), "iisiiq")[0], 0)
-        self.eventually(False, lambda: b"a secret" in stored())
+        wait_for(lambda: b"a secret" not in stored())
         self.assertEqual(topic.records(offset=2), topic.written[0][2:])
         topic.set({}, "--max-age", "1s")
-        self.eventually(4, lambda: reader.end(topic.name, timestamp=-2))
-        self.eventually(False, lambda: b"the newest" in stored())
+        wait_for(lambda: reader.end(topic.name, timestamp=-2), equals=4)
+        wait_for(lambda: b"the newest" not in stored())
         topic.set({}, "--max-age", "0")
         topic.write(version(1, 1) + version(2, 1))
-        self.eventually(topic.written[0][-1:], lambda: topic.records(offset=4))
+        wait_for(lambda: topic.records(offset=4), equals=topic.written[0][-1:])
 
 
 class OneNode(Compaction):
@@ -103,13 +100,13 @@ class OneNode(Compaction):
         for partition in range(20):
             self.assert_compacted(topic, partition)
         self.assertEqual(self.compaction_threads(), 1)
-        self.eventually([20, 100, 0, 0], lambda: [metric(self.broker, name) for name in (
-            "passes_total", "removed_records_total", "dirty_bytes", "queued_partitions")])
+        names = ("passes_total", "removed_records_total", "dirty_bytes", "queued_partitions")
+        wait_for(lambda: [metric(self.broker, name) for name in names], equals=[20, 100, 0, 0])
         self.assertGreater(metric(self.broker, "read_bytes_total"), metric(self.broker, "written_bytes_total"))
         self.assertGreater(metric(self.broker, "written_bytes_total"), 0)
         self.assert_logged("event=compaction_finished .* removed_records=5 ", self.broker)
         self.assertEqual(self.broker.lnc("produce", "-t", "many", stdin=b"no key\n").code, 0)
-        self.eventually(1, lambda: metric(self.broker, "keyless_records"))
+        wait_for(lambda: metric(self.broker, "keyless_records"), equals=1)
 
     def test_segments_end_by_size_and_by_age(self):
         self.start()
@@ -119,7 +116,7 @@ class OneNode(Compaction):
         topic.wait_clean(end=10)
         self.wait_state(topic, "open_segment")
         topic.set({"segment.ms": 100})
-        self.eventually([39], lambda: [offset for offset, _, _ in topic.records()])
+        wait_for(lambda: [offset for offset, _, _ in topic.records()], equals=[39])
 
     def test_more_keys_than_the_key_map_holds_take_several_passes(self):
         self.start(LANCE_COMPACTION_KEY_MAP_BYTES="4KiB")
@@ -149,9 +146,9 @@ class OneNode(Compaction):
         for topic, state in ((deleted, "running"), (switched, "queued")):
             topic.write(version(1) + version(2))
             self.wait_state(topic, state)
-        self.eventually(1, lambda: metric(self.broker, "queued_partitions"))
+        wait_for(lambda: metric(self.broker, "queued_partitions"), equals=1)
         self.assertEqual(self.broker.lnc("topic", "delete", "deleted", "--yes").code, 0)
-        self.eventually([], lambda: glob.glob(f"{self.broker.data_dir}/segments/deleted/*"))
+        wait_for(lambda: glob.glob(f"{self.broker.data_dir}/segments/deleted/*"), equals=[])
         self.wait_state(switched, "running")
         kept.write(version(1) + version(2))
         switched.set({"cleanup.policy": "delete"})
@@ -200,24 +197,24 @@ class ThreeNodes(Compaction):
             return reader.find_leader(topic.name)
 
         reader = self.reader(topic)
-        self.eventually((0, self.cluster[number].client_address), leader)
+        wait_for(leader, equals=(0, self.cluster[number].client_address), every=0.05)
 
     def test_a_follower_that_returns_revives_no_deleted_key(self):
         self.start()
         topic = KeyedTopic(self.lance, "users").create({"delete.retention.ms": 0})
         self.lead(topic, 1)
         topic.write(version(1))
-        self.eventually(True, lambda: all(node.segments(".cmp") for node in self.cluster))
+        wait_for(lambda: all(node.segments(".cmp") for node in self.cluster))
         self.cluster.kill([3])
         topic.write([(b"key 99", None), *version(2, 50)])
         topic.wait_clean()
-        self.eventually(3, lambda: topic.status().get("absent_replica"))
+        wait_for(lambda: topic.status().get("absent_replica"), equals=3)
         self.assertIn((100, b"key 99", None), topic.records())
         self.cluster.start([3])
         for number in (3, 2, 1):
             self.lead(topic, number)
             self.assertEqual(topic.table(), topic.expected())
-            self.eventually(99, lambda: len(topic.records()))
+            wait_for(lambda: len(topic.records()), equals=99)
 
     def test_an_idle_topic_rests_and_deletions_reach_every_replica(self):
         def activity():
@@ -233,7 +230,7 @@ class ThreeNodes(Compaction):
         topic = KeyedTopic(self.lance, "idle").create({"delete.retention.ms": 0})
         topic.write(version(1) + [(b"key 0", None)])
         self.assert_compacted(topic)
-        self.eventually(True, rests)
+        wait_for(rests)
         self.check_deletions(KeyedTopic(self.lance, "both"), self.cluster)
 
     def test_compaction_frees_disks_that_are_all_full(self):
@@ -247,9 +244,10 @@ class ThreeNodes(Compaction):
             with open(f"{disk}/filler", "wb") as filler:
                 os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - 64 * MIB)
         for node in self.cluster:
-            self.assertTrue(node.wait_metric("lance_disk_watermark", READ_ONLY))
+            node.wait_metric("lance_disk_watermark", READ_ONLY)
         topic.set({"min.compaction.lag.ms": 0})
-        self.eventually([399] * 3, lambda: [metric(node, "removed_records_total") for node in self.cluster])
+        wait_for(lambda: [metric(node, "removed_records_total") for node in self.cluster],
+                 equals=[399] * 3)
 
 
 class FullDisk(Compaction, disk_watermark_test.DiskTest):
@@ -265,13 +263,14 @@ class FullDisk(Compaction, disk_watermark_test.DiskTest):
         self.broker.restart()  # The log gives back the space that it has allocated ahead.
         self.fill_to(8 * MIB)
         self.wait_state(topic, "disk_space")
-        self.eventually(1, lambda: metric(self.broker, "blocked_partitions"))
+        wait_for(lambda: metric(self.broker, "blocked_partitions"), equals=1)
         self.wait_watermark(READ_ONLY)
         os.truncate(self.filler, os.path.getsize(self.filler) - 16 * MIB)
-        self.eventually(True, lambda: self.broker.metrics().value("lance_disk_watermark") < READ_ONLY)
+        wait_for(lambda: self.broker.metrics().value("lance_disk_watermark"),
+                 lambda level: level < READ_ONLY)
         topic.write(version(1, 1))
-        self.eventually([999, 1000], lambda: [offset for offset, _, _ in topic.records()])
-        self.eventually(0, lambda: metric(self.broker, "blocked_partitions"))
+        wait_for(lambda: [offset for offset, _, _ in topic.records()], equals=[999, 1000])
+        wait_for(lambda: metric(self.broker, "blocked_partitions"), equals=0)
 
 
 if __name__ == "__main__":

@@ -9,8 +9,10 @@ import socket
 import struct
 import subprocess
 
+from tests.kafka import raw_transactions
 from tests.system.lib import harness
-from tests.system.lib.keyed_topic import EAGER, NO_GRACE, KeyedTopic, raw_transactions, table_of
+from tests.system.lib.keyed_topic import EAGER, NO_GRACE, KeyedTopic, table_of
+from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import released_data_test
 
 SECONDS = 30
@@ -71,7 +73,7 @@ class Tools(harness.Test):
         self.lnc("produce", "-t", "t", "--key", key, "--tombstone")
         self.produce("z")
         self.compact(NO_TOMBSTONES)
-        self.eventually(False, lambda: key.encode() in [each[1] for each in self.topic.records()])
+        wait_for(lambda: key.encode() not in [each[1] for each in self.topic.records()])
 
     def consumed(self, *words, topic="t", **options):
         outcome = self.lnc("--json", "consume", "-t", topic, *words, **options)
@@ -80,10 +82,6 @@ class Tools(harness.Test):
 
     def member(self, group, *words, **options):
         return self.consumed("--group", group, "--commit", *words, **options)
-
-    def eventually(self, wanted, ask):
-        harness.wait_until(lambda: ask() == wanted, SECONDS, 0.1)
-        self.assertEqual(ask(), wanted)
 
 
 def survivors_from(number):
@@ -127,7 +125,7 @@ class Reading(Tools):
         self.produce("z")
         self.produce("z")
         self.compact(NO_TOMBSTONES)
-        self.eventually([1, 4], lambda: [each[0] for each in self.topic.records()])
+        wait_for(lambda: [each[0] for each in self.topic.records()], equals=[1, 4])
         self.assertEqual(self.member("timely"), [(4, "z", "1")])
         self.assertEqual(self.member("new"), [(1, "b", "1"), (4, "z", "1")])
         late = self.lnc("consume", "-t", "t", "--group", "late", code=6)
@@ -143,7 +141,7 @@ class Reading(Tools):
         self.produce("aab")
         self.compact()
         self.lnc("tee", "create", "t", "--to", f"lance://{older.ready['lwp']}/late")
-        self.eventually(True, lambda: "upgrade --finish" in self.lnc("tee", "list").text)
+        wait_for(lambda: "upgrade --finish" in self.lnc("tee", "list").text)
         self.lnc("cluster", "upgrade", "--finish", at=older)
         self.assertEqual(consumer.communicate(timeout=SECONDS)[0], b"1\n1\n")
 
@@ -251,7 +249,7 @@ class Copying(Tools):
         KeyedTopic(self.broker, "unused").create()
         self.lnc("topic", "create", "written")
         KeyedTopic(self.broker, "written").transact([(b"a", b"1")], True)
-        self.eventually(1, lambda: len(self.consumed(topic="written")))
+        wait_for(lambda: len(self.consumed(topic="written")), equals=1)
         self.backup()
         for topic, cause in (("t", "compacted topics"), ("unused", "compacted topics"), ("written", "transactions")):
             self.assertRegex(self.lnc("restore", self.directory, "--topic", topic, at=older, code=1).errors,
@@ -275,8 +273,8 @@ class Tees(Tools):
         self.lnc("tee", "create", "t", "--to", "copy")
         self.lnc("tee", "create", "t", "--to", "some", "--filter", "h")
         self.lnc("tee", "create", "t", "--to", f"tcp://127.0.0.1:{sink.getsockname()[1]}?answers=no")
-        self.eventually(SURVIVORS, lambda: self.consumed(topic="copy"))
-        self.eventually([(0, "h", "1")], lambda: self.consumed(topic="some"))
+        wait_for(lambda: self.consumed(topic="copy"), equals=SURVIVORS)
+        wait_for(lambda: self.consumed(topic="some"), equals=[(0, "h", "1")])
         with sink.accept()[0] as connection, connection.makefile() as lines:
             connection.settimeout(SECONDS)
             self.assertEqual([json.loads(lines.readline())["record"] for _ in SURVIVORS],
@@ -286,14 +284,14 @@ class Tees(Tools):
     def test_a_paused_tee_keeps_numbers_and_reports_a_missed_tombstone(self):
         self.produce("a")
         self.lnc("tee", "create", "t", "--to", "copy")
-        self.eventually(True, lambda: self.json("tee", "list")[0]["offset"] > 0)
+        wait_for(lambda: self.json("tee", "list")[0]["offset"] > 0)
         self.lnc("tee", "pause", "1")
         self.assert_logged("tee_stopped", self.broker)
         self.erase("a")
         self.lnc("tee", "resume", "1")
-        self.eventually([(0, "a", "1"), (2, "z", "1")], lambda: self.consumed(topic="copy"))
+        wait_for(lambda: self.consumed(topic="copy"), equals=[(0, "a", "1"), (2, "z", "1")])
         self.assert_logged("tee_tombstones_missed", self.broker)
-        self.eventually(True, lambda: "may keep deleted keys" in self.lnc("tee", "list").text)
+        wait_for(lambda: "may keep deleted keys" in self.lnc("tee", "list").text)
 
     def test_a_tee_that_repeats_fewer_batches_loses_none(self):
         self.broker.kill()
@@ -302,11 +300,12 @@ class Tees(Tools):
         self.lnc("tee", "create", "t", "--to", "copy")
         for key in "aaab":
             self.produce(key)
-        self.eventually(4, lambda: len(self.consumed(topic="copy")))
+        wait_for(lambda: len(self.consumed(topic="copy")), equals=4)
         self.compact()
         self.broker.crash()
         self.produce("c")
-        self.eventually({"a": "1", "b": "1", "c": "1"}, lambda: table_of(self.consumed(topic="copy")))
+        wait_for(lambda: table_of(self.consumed(topic="copy")),
+                 equals={"a": "1", "b": "1", "c": "1"})
 
 
 if __name__ == "__main__":

@@ -8,8 +8,9 @@ import struct
 from tests.kafka import raw, tools
 from tests.system.groups import gaps_test
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
-SECONDS = harness.SLOWEST * gaps_test.SECONDS  # The clients' calls take this time as it is.
+SECONDS = gaps_test.SECONDS
 
 
 def setUpModule():
@@ -58,7 +59,7 @@ class Members(gaps_test.GapsTest):
                     ends[each.partition()] = each.offset()
             return len(ends) == partitions
 
-        self.assertTrue(harness.wait_until(is_at_end, gaps_test.SECONDS), ends)
+        wait_for(is_at_end, seconds=SECONDS, every=0.02, show=lambda: ends)
         return member, ends, len(records)
 
     def commit_and_leave(self, member, ends):
@@ -83,8 +84,9 @@ class Members(gaps_test.GapsTest):
     def await_lags(self, groups, records):
         lines = [f'lance_consumer_group_total_lag_records{{group="{each}"}} {records}\n'
                  for each in groups]
-        self.wait_for(lambda: all(each in self.broker.http("/metrics/groups", name="metrics")[2]
-                                  for each in lines), True)
+        wait_for(lambda: all(each in self.broker.http("/metrics/groups", name="metrics")[2]
+                             for each in lines),
+                 seconds=SECONDS, every=1)
 
     def warnings_on_page(self, group):
         page = json.loads(self.broker.http("/api/group?name=" + group)[2])
@@ -112,10 +114,10 @@ class Members(gaps_test.GapsTest):
         self.assertEqual(self.consume_with_lwp("native", "latest"), 21)
         self.assertEqual(self.consume("late", "latest", partitions=3), 1)
 
-        self.wait_for(lambda: len(self.warnings_on_page("late")), 1)
+        wait_for(lambda: len(self.warnings_on_page("late")), equals=1, seconds=SECONDS, every=1)
         self.assertIn("It has missed 20 records.", self.warnings_on_page("late")[0])
         jumped = [(0, 20, "latest")]
-        self.wait_for(lambda: self.gaps("modern"), jumped)
+        wait_for(lambda: self.gaps("modern"), equals=jumped, seconds=SECONDS, every=1)
         self.assertEqual({each: self.gaps(each) for each in groups},
                          {"early": [], "modern": jumped, "native": [], "late": jumped})
 
@@ -138,8 +140,10 @@ class Members(gaps_test.GapsTest):
         self.assertEqual(self.consume("modern", "earliest", protocol="consumer"), 70)
         self.assertEqual(self.consume_with_lwp("native", "latest"), 70)
         self.assertEqual(self.consume("late", "latest"), 0)
-        self.wait_for(lambda: {each: self.gaps(each) for each in expected}, expected)
-        self.wait_for(lambda: ["90 records" in each for each in self.warnings_on_page("late")], [True])
+        wait_for(lambda: {each: self.gaps(each) for each in expected}, equals=expected,
+                 seconds=SECONDS, every=1)
+        wait_for(lambda: ["90 records" in each for each in self.warnings_on_page("late")],
+                 equals=[True], seconds=SECONDS, every=1)
         self.assertEqual({each: self.gaps(each) for each in expected}, expected)
 
 

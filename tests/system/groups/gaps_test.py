@@ -8,8 +8,10 @@ import struct
 
 from tests.kafka import raw
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
-SECONDS = 40  # A forecast needs 10 s of lag, a trend of 14 s, and a few looks of 5 s.
+# A forecast needs 10 s of lag, a trend of 14 s, and a few looks of 5 s.
+SECONDS = harness.SLOWEST * 40
 QUICK = "[retention]\ninterval_s = 1\ngrace_s = 0\n"
 DEFAULT_LIMIT = "max_bytes = 4194304\n"
 DELETE_RECORDS = 21
@@ -20,11 +22,6 @@ class GapsTest(harness.Test):
         told = harness.lnc(*words, server=self.servers(), **options)
         self.assertEqual(told.code, 0, told)
         return told
-
-    def wait_for(self, look, expected):
-        seen = []
-        harness.wait_until(lambda: seen.append(look()) or seen[-1] == expected, SECONDS, 1)
-        self.assertEqual(seen[-1], expected)
 
     def begin(self):
         """The group `billing` stands at record 10 of 100."""
@@ -47,9 +44,8 @@ class GapsTest(harness.Test):
         return [each for each in json.loads(told.text)["problems"] if each["kind"] == kind]
 
     def await_problem(self, kind):
-        found = harness.wait_until(lambda: self.problems(kind), SECONDS, 1)
-        self.assertTrue(found, kind)
-        return found[0]
+        return wait_for(lambda: self.problems(kind), what=f"health has {kind}", seconds=SECONDS,
+                        every=1)[0]
 
 
 class OneNode(GapsTest):
@@ -73,20 +69,21 @@ class OneNode(GapsTest):
         deleted.take("i")
         self.assertEqual(deleted.one_partition("iqh"), (0, 30, 0))
         expected = [(10, 20, "reset"), (20, 30, "delete_records")]
-        self.wait_for(self.gaps, expected)
+        wait_for(self.gaps, equals=expected, seconds=SECONDS, every=1)
         self.assertIn("up to 10 records", self.await_problem("group_missed_records")["cause"])
         self.assert_logged("event=group_records_missed group=billing records=10", self.broker)
 
         self.lnc("topic", "set", "orders", "--max-age", "1s")
         expected.append((30, 100, "retention"))
-        self.wait_for(self.gaps, expected)
+        wait_for(self.gaps, equals=expected, seconds=SECONDS, every=1)
         self.broker.kill()
         self.broker.start()
-        self.wait_for(self.gaps, expected)
-        self.wait_for(lambda: 'lance_consumer_group_missed_records{group="billing"} 90\n'
-                      in self.broker.http("/metrics/groups", name="metrics")[2], True)
-        self.wait_for(lambda: json.loads(self.broker.http("/api/group?name=billing")[2])
-                      .get("missed_records"), 90)
+        wait_for(self.gaps, equals=expected, seconds=SECONDS, every=1)
+        wait_for(lambda: self.broker.http("/metrics/groups", name="metrics")[2],
+                 lambda page: 'lance_consumer_group_missed_records{group="billing"} 90\n' in page,
+                 seconds=SECONDS, every=1)
+        wait_for(lambda: json.loads(self.broker.http("/api/group?name=billing")[2]),
+                 lambda group: group.get("missed_records") == 90, seconds=SECONDS, every=1)
 
     def test_health_warns_before_retention_overtakes_and_its_command_helps(self):
         # The backlog grows by a little with each look, and stays far below the node's limit.
@@ -97,14 +94,14 @@ class OneNode(GapsTest):
             self.lnc("produce", "-t", "orders", stdin=b"x" * 1023 + b"\n")
             return self.problems("group_near_retention")
 
-        self.wait_for(lambda: bool(grows()), True)
+        wait_for(grows, seconds=SECONDS, every=1)
         self.assertEqual(self.gaps(), [])
-        self.wait_for(lambda: '"group_near_retention"'
-                      in self.broker.http("/api/group?name=billing")[2], True)
+        wait_for(lambda: '"group_near_retention"' in self.broker.http("/api/group?name=billing")[2],
+                 seconds=SECONDS, every=1)
         command = self.await_problem("group_near_retention")["commands"][0]["command"]
         self.assertIn("--keep-for audit --keep-for billing", command)
         self.lnc(*shlex.split(command)[1:])
-        self.wait_for(grows, [])
+        wait_for(grows, equals=[], seconds=SECONDS, every=1)
 
 
 class ThreeNodes(GapsTest):
@@ -119,7 +116,7 @@ class ThreeNodes(GapsTest):
         self.lnc("group", "reset", "billing", "-t", "orders", "--to", "record:20")
         group = self.lnc("--json", "group", "describe", "billing").json_lines()[0]
         self.cluster[group["coordinator"]].kill()
-        self.wait_for(self.gaps, [(10, 20, "reset")])
+        wait_for(self.gaps, equals=[(10, 20, "reset")], seconds=SECONDS, every=1)
 
 
 if __name__ == "__main__":

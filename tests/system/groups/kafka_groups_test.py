@@ -8,8 +8,10 @@ import struct
 
 from tests.kafka import raw, tools
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 from tests.system.storage import disk_watermark_test
+from tests.system.storage.disk_full_test import mount_small_disk
 
 SECONDS = 60.0
 
@@ -53,13 +55,11 @@ class Clients(harness.Test):
             message = consumer.poll(0.1)
             return [message] if message is not None and not message.error() else None
 
-        found = harness.wait_until(polled, SECONDS)
-        self.assertTrue(found)
-        return found[0]
+        return wait_for(polled, seconds=harness.SLOWEST * SECONDS, every=0.02)[0]
 
     def commit(self, group, topic, offset):
-        self.assertTrue(harness.wait_until(
-            lambda: raw.commit(self.address, group, topic, offset, -1) == 0, SECONDS))
+        wait_for(lambda: raw.commit(self.address, group, topic, offset, -1), equals=0,
+                 seconds=harness.SLOWEST * SECONDS, every=0.02)
 
 
 class Commits(Clients):
@@ -183,8 +183,7 @@ class Patterns(Clients):
                 member.poll(0.1)
                 return sorted(each.topic for each in member.assignment())
 
-            harness.wait_until(lambda: assigned() == list(topics), SECONDS)
-            self.assertEqual(assigned(), list(topics))
+            wait_for(assigned, equals=list(topics), seconds=harness.SLOWEST * SECONDS, every=0.02)
             group = json.loads(administer("--json", "group", "describe", "g"))
             self.assertEqual(group["members"][0]["topics"], list(topics))
 
@@ -196,15 +195,15 @@ class Patterns(Clients):
 class FullDisk(Clients):
     def test_a_new_group_reads_and_commits_the_backlog(self):
         root = harness.temp_dir()
-        disk = disk_watermark_test.mount_small_disk(root, self.addCleanup, disk_watermark_test.DISK)
+        disk = mount_small_disk(root, self.addCleanup, disk_watermark_test.DISK)
         self.start(config=disk_watermark_test.config(warn=0.2, stop_writes=0.3, ballast_mib=0),
                    root=root, data_dir=os.path.join(disk, "data"))
         self.produce("t", 10)
         facts = os.statvfs(disk)
         with open(os.path.join(disk, "filler"), "wb") as file:
             os.posix_fallocate(file.fileno(), 0, facts.f_bavail * facts.f_frsize // 3)
-        self.assertTrue(harness.wait_until(
-            lambda: self.broker.metrics().value("lance_disk_watermark") == 2, SECONDS, 0.1))
+        wait_for(lambda: self.broker.metrics().value("lance_disk_watermark"), equals=2,
+                 seconds=harness.SLOWEST * SECONDS)
         member = self.consumer("new")
         member.subscribe(["t"])
         member.commit(self.first_record(member), asynchronous=False)

@@ -1,16 +1,17 @@
 """Small batches for many partitions at once, which is the load that uses the write-ahead log, and a
 check that all acknowledged ones are there."""
 
+import contextlib
 import glob
 import itertools
 import os
 import random
 import re
 import threading
-import time
 import zlib
 
 from tests.system.lib import harness, lwp, selftelling
+from tests.system.lib.waiting import Timeout, wait_for
 
 GROUPS = "lance_wal_groups_total"
 SIZES = (10, 100, 100, 300, 1000, 5000)
@@ -31,8 +32,7 @@ def replayed_logs(node: harness.Broker) -> int:
         return str(node.log().rpartition("\n--- ")[2])
 
     # A thread of the node writes its log, and this event follows that of the replay.
-    if not harness.wait_until(lambda: "event=serving" in last_start()):
-        raise AssertionError(f"the node does not serve:\n{node.log_tail()}")
+    wait_for(lambda: "event=serving" in last_start(), what="the node serves", show=node.log_tail)
     return sum(map(int, _REPLAYED.findall(last_start())))
 
 
@@ -109,14 +109,16 @@ class BusyTopic:
                           for at, node in enumerate(self.nodes)]
         for producer in self.producers:
             producer.start()
-        harness.wait_until(lambda: self.least() >= 3 or
-                           not all(each.is_alive() for each in self.producers), SECONDS, 0.05)
+        with contextlib.suppress(Timeout):  # The failure below ends the producers first.
+            wait_for(lambda: self.least() >= 3 or
+                     not all(each.is_alive() for each in self.producers),
+                     seconds=harness.SLOWEST * SECONDS, every=0.05)
         if self.least() < 3:
             self.end()
             raise AssertionError(f"some partitions acknowledge nothing: {self.tally}")
         for node, groups in zip(self.nodes, before, strict=True):
-            if through_wal and not node.wait_metric(GROUPS, groups + len(self.logs), SECONDS):
-                raise AssertionError(f"the write-ahead log is not in use:\n{node.log_tail()}")
+            if through_wal:
+                node.wait_metric(GROUPS, groups + len(self.logs), SECONDS)
 
     def least(self) -> int:
         """Returns the fewest batches that a partition has acknowledged to the running producers."""
@@ -141,14 +143,10 @@ class BusyTopic:
     def verify(self, whole: bool = False) -> None:
         """Checks the new batches of each log, and with `whole` also the earlier ones. A log that
         still opens or elects its leader is asked again, which no lost batch survives."""
-        deadline = time.monotonic() + SECONDS
         with self.rng.choice(self.nodes).client() as client:
             for log in self.logs:
-                while problem := self.check(client, log, whole):
-                    if time.monotonic() > deadline:
-                        raise AssertionError(f"log {log}: {problem}")
-                    time.sleep(0.1)
-                deadline = time.monotonic() + SECONDS
+                wait_for(lambda log=log: self.check(client, log, whole), equals="",
+                         what=f"log {log} is complete", every=0.1)
 
     def check(self, client: lwp.Client, log: int, whole: bool) -> str:
         """Returns what is missing, or nothing."""

@@ -9,6 +9,7 @@ from tests.kafka.differ.records import batch
 from tests.kafka.raw import listed, text
 from tests.kafka.raw_line import pack
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 TOPIC = "sink"
 SECONDS = 120.0
@@ -43,11 +44,13 @@ class Job:
 
         records = batch([b"x"], time.time_ns() // 1_000_000, attributes=kafka.TRANSACTIONAL,
                         producer=(producer.producer_id, producer.epoch, 0))
-        deadline = time.monotonic() + SECONDS
         waiting = list(range(self.partitions))
-        while waiting := self._produce(producer, records, waiting):
-            self.test.assertLess(time.monotonic(), deadline, f"{producer.id} cannot write")
-            time.sleep(0.02)
+
+        def produce_remaining() -> list[int]:
+            waiting[:] = self._produce(producer, records, waiting)
+            return waiting
+
+        wait_for(produce_remaining, equals=[], what=f"{producer.id} has written", every=0.02)
         self.test.assertEqual(producer.commit(), 0, producer.id)
 
     def _produce(self, producer: kafka.Producer, records: bytes,

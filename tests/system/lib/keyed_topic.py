@@ -13,6 +13,7 @@ import itertools
 
 from tests.kafka import raw_transactions
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 NO_GRACE = "[retention]\ngrace_s = 0\n"
 # With these settings a pass follows each write at once.
@@ -100,5 +101,6 @@ class KeyedTopic:
     def wait_clean(self, partition=0, end=None, seconds=SECONDS):
         """Waits until the leader has compacted the records below `end`, by default all that were written."""
         end = self.written[partition][-1][0] + 1 if end is None else end
-        if not harness.wait_until(lambda: self.status(partition).get("clean_end", -1) >= end, seconds, 0.1):
-            raise AssertionError(f"{self.name}/{partition} is not clean up to {end}: {self.status(partition)}")
+        wait_for(lambda: self.status(partition), lambda status: status.get("clean_end", -1) >= end,
+                 what=f"{self.name}/{partition} is clean up to {end}",
+                 seconds=harness.SLOWEST * seconds, every=0.1)

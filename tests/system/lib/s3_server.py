@@ -21,6 +21,7 @@ from xml.etree import ElementTree
 
 from tests.kafka import tools
 from tests.system.lib import certificates, clusters, harness
+from tests.system.lib.waiting import wait_for
 
 KEY, SECRET = "lance-test", "lance-test-secret"
 BUCKET, PREFIX, REGION = "bucket", "cluster/", "us-east-1"
@@ -116,16 +117,16 @@ class Server:
                 env={"HOME": self.root, "AWS_EC2_METADATA_DISABLED": "true", **environment},
                 preexec_fn=lambda: _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0))
 
-        def has_bucket():
-            try:
-                return self.request("PUT", "")[0] in (200, 409)
-            except (OSError, http.client.HTTPException):
-                return False
-
-        if not harness.wait_until(lambda: self.process.poll() is not None or has_bucket(), 30,
-                                  0.1) or self.process.poll() is not None:
+        def log_tail():
             with open(self.log_path, encoding="utf-8", errors="replace") as log:
-                raise AssertionError(f"{self.kind} does not start:\n{log.read()[-2000:]}")
+                return log.read()[-2000:]
+
+        wait_for(
+            lambda: self.process.poll() is not None or self.request("PUT", "")[0] in (200, 409),
+            what=f"{self.kind} has the bucket", every=0.1,
+            retry_on=(OSError, http.client.HTTPException), show=log_tail)
+        if self.process.poll() is not None:
+            raise AssertionError(f"{self.kind} does not start:\n{log_tail()}")
         return self
 
     def kill(self):

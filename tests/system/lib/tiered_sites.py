@@ -18,10 +18,11 @@ import os
 import time
 
 from tests.kafka import mirror_sites
-from tests.kafka.mirror_sites import until
+from tests.kafka.mirror_sites import HANG_SECONDS
 from tests.kafka.raw_line import pack
 from tests.kafka.raw_transactions import compact_partition
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED = -2, -3, -4, -5
 OFFSET_OUT_OF_RANGE, INVALID_CONFIG, KAFKA_STORAGE_ERROR = 1, 40, 56
@@ -32,11 +33,6 @@ TIERED = {"remote.storage.enable": "true", "local.retention.ms": 1}
 # disk.warn, above which nodes offload early.
 QUICK = {"LANCE_RETENTION_INTERVAL_S": "1", "LANCE_RETENTION_GRACE_S": "0",
          "LANCE_REMOTE_STATE_S": "1", "LANCE_DISK_WARN": "0.98", "LANCE_DISK_STOP_WRITES": "0.99"}
-
-
-def eventually(what, look, expected):
-    """Waits until `look` returns the expected value."""
-    until(f"{what} is {expected!r}", lambda: look() == expected, look)
 
 
 class TieredSite(mirror_sites.Site):
@@ -63,7 +59,8 @@ class TieredSite(mirror_sites.Site):
             reports = self.reports()
             return [reports.get(number, {}).get("standing") for number in numbers]
 
-        eventually(f"the standing of {numbers}", standings, [standing] * len(numbers))
+        wait_for(standings, equals=[standing] * len(numbers),
+                 what=f"the standing of {numbers} is {standing}", seconds=HANG_SECONDS)
 
     def wait_state_stored(self):
         """Waits until the bucket has each change of topics, users and offsets that is committed now."""
@@ -75,7 +72,7 @@ class TieredSite(mirror_sites.Site):
             ages = [each["state_age_ms"] for each in reports.values() if "state_age_ms" in each]
             return len(reports) == len(self.cluster.running()) and ages and max(ages) + 1 < passed_ms
 
-        until("the state is stored", is_stored, self.reports)
+        wait_for(is_stored, what="the state is stored", seconds=HANG_SECONDS, show=self.reports)
 
     def restart(self):
         """Stops and starts one node after the other, which empties their caches."""
@@ -94,13 +91,14 @@ class TieredSite(mirror_sites.Site):
         def problems():
             return self.json("cluster", "health").get("problems", [])
 
-        return until(f"health has {kind}", lambda: next(
-            (each for each in problems() if each["kind"] == kind and fits(each)), None), problems)
+        return wait_for(
+            lambda: [each for each in problems() if each["kind"] == kind and fits(each)],
+            what=f"health has {kind}", seconds=HANG_SECONDS, show=problems)[0]
 
     def paste(self, command):
         """Runs a proposed command in a shell."""
         path = harness.bindir() + os.pathsep + os.environ["PATH"]
-        outcome = harness.run("sh", "-c", command, timeout=mirror_sites.HANG_SECONDS,
+        outcome = harness.run("sh", "-c", command, timeout=HANG_SECONDS,
                               env=self.environment | {"PATH": path, "LANCE_SERVER": self.servers})
         assert outcome.code == 0, f"{command}: {outcome}"
         return outcome
@@ -111,7 +109,8 @@ class TieredSite(mirror_sites.Site):
             self.lnc("cluster", "transfer", f"{topic}/{partition}", number, code=None)
             return self.committed.find_leader(topic, partition)[1] == self.cluster[number].client_address
 
-        until(f"node {number} leads {topic}/{partition}", leads)
+        wait_for(leads, what=f"node {number} leads {topic}/{partition}", seconds=HANG_SECONDS,
+                 every=0.2)
 
     def list_offset(self, topic, timestamp, partition=0):
         """Returns the timestamp and the offset that ListOffsets answers in version 9."""
@@ -125,7 +124,7 @@ class TieredSite(mirror_sites.Site):
         node = self.cluster[1]
         return harness.run(node.binary, "new-cluster", "--from-bucket", "--config", node.config_path,
                            "--data-dir", node.data_dir, *flags, env=node.env,
-                           timeout=mirror_sites.HANG_SECONDS)
+                           timeout=HANG_SECONDS)
 
 
 class TieredTopic:
@@ -191,29 +190,31 @@ class TieredTopic:
 
     def told(self, member, partition=0):
         """Returns a member of the status, which lacks it while the leader's answer is late."""
-        return until(f"the status of {self.name}/{partition} has {member}",
-                     lambda: member in (row := self.status(partition)) and row)[member]
+        return wait_for(lambda: self.status(partition), lambda row: member in row,
+                        what=f"the status of {self.name}/{partition} has {member}",
+                        seconds=HANG_SECONDS)[member]
 
-    def _wait_for(self, member, partition, end):
+    def _wait_offset(self, member, partition, end):
         end = self.site.end(self.name, partition) if end is None else end
-        until(f"{member} of {self.name}/{partition} is {end}",
-              lambda: (self.status(partition).get(member) or 0) >= end, lambda: self.status(partition))
+        wait_for(lambda: self.status(partition), lambda row: (row.get(member) or 0) >= end,
+                 what=f"{member} of {self.name}/{partition} is {end}", seconds=HANG_SECONDS,
+                 every=0.2)
         return self
 
     def wait_uploaded(self, partition=0, end=None):
         """Waits until the bucket has the records below `end`, by default all."""
-        return self._wait_for("uploaded_end_record", partition, end)
+        return self._wait_offset("uploaded_end_record", partition, end)
 
     def wait_offloaded(self, partition=0, end=None):
         """Waits until the leader has the records below `end`, by default all, only in the bucket."""
-        return self._wait_for("local_first_record", partition, end)
+        return self._wait_offset("local_first_record", partition, end)
 
     def wait_freed(self, *numbers):
         """Waits until these nodes, by default all that run, have no closed segment of partition 0."""
         self.wait_offloaded()
         for number in numbers or [node.number for node in self.site.cluster.running()]:
-            eventually(f"the size of {self.name} on node {number}",
-                       functools.partial(self.local_bytes, number), 0)
+            wait_for(functools.partial(self.local_bytes, number), equals=0,
+                     what=f"the size of {self.name} on node {number} is 0", seconds=HANG_SECONDS)
         return self
 
     def log(self, partition=0):
@@ -221,7 +222,8 @@ class TieredTopic:
         def described():
             return self.site.json("topic", "describe", self.name).get("partitions")
 
-        return until(f"{self.name} is described", described)[partition]["log_id"]
+        return wait_for(described, what=f"{self.name} is described",
+                        seconds=HANG_SECONDS)[partition]["log_id"]
 
     def folder(self, partition=0):
         """Returns the folder of the partition's objects, below the prefix."""

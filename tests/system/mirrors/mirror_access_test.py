@@ -7,10 +7,11 @@ import functools
 import os
 
 from tests.kafka import raw_line, subjects
-from tests.kafka.mirror_sites import ROOT, Site, fence, full_rights, until
+from tests.kafka.mirror_sites import HANG_SECONDS, ROOT, Site, fence, full_rights
 from tests.kafka.raw_line import CLUSTER, DENY, GROUP, PREFIXED, TOPIC, TRANSACTIONAL_ID, acl
 from tests.system.lib import harness
 from tests.system.lib.mirror_pair import Pair, numbered
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 REFUSED = 4  # lnc exits with this code.
@@ -98,8 +99,8 @@ class WithoutRules(harness.Test):
 
         self.assertEqual(links(), [("old", False, False)])
         site.grant(*full_rights(ROOT))
-        until("the rules count", lambda: site.lnc("mirror", "set", "old", "--users",
-                                                  code=None).code == 0)
+        wait_for(lambda: site.lnc("mirror", "set", "old", "--users", code=None).code, equals=0,
+                 what="the rules count", seconds=HANG_SECONDS, every=0.2)
         self.assertEqual(links(), [("old", True, False)])
 
 
@@ -141,7 +142,8 @@ class Rights(Pair):
             side.lnc("user", "set", user, "--from", "-", stdin=password + b"\n")
         self.follow("--users")
         for user, password in (("web", token), ("ann", "first"), ("bob", "ours")):
-            until(f"{user} logs in", functools.partial(self.logs_in, user, password))
+            wait_for(functools.partial(self.logs_in, user, password), what=f"{user} logs in",
+                     seconds=HANG_SECONDS, every=0.2)
         self.assertEqual([(each["identity"], each["ingest_bytes_per_s"]) for each in
                           self.site.lnc("--json", "quota", "list").json_lines()],
                          [("token:web", 5 * harness.MIB)])
@@ -150,8 +152,10 @@ class Rights(Pair):
             self.source.lnc("token", "revoke", user, "--cluster")
         self.source.lnc("user", "set", "ann", "--from", "-", stdin=b"second\n")
         self.site.wait_copied(self.name)
-        until("the token is revoked", lambda: not self.logs_in("web", token))
-        until("the new password holds", lambda: self.logs_in("ann", "second"))
+        wait_for(lambda: not self.logs_in("web", token), what="the token is revoked",
+                 seconds=HANG_SECONDS, every=0.2)
+        wait_for(lambda: self.logs_in("ann", "second"), what="the new password holds",
+                 seconds=HANG_SECONDS, every=0.2)
         self.assertTrue(self.logs_in("bob", "ours"))
 
     def test_only_an_administrator_changes_links(self):

@@ -3,20 +3,20 @@ and sources.
 
     mirror_edges_test.py <bindir> [TestClass[.test_name] ...]"""
 
-import contextlib
 import json
 import os
 import struct
 
 from tests.console.mock_registry import MockRegistry
 from tests.kafka.mirror_sites import (HANG_SECONDS, LOADING, NOT_READY, ROOT, TOPIC_REFUSED,
-                                      Endpoint, Site, fence, require_same, until)
+                                      Endpoint, Site, fence, require_same)
 from tests.kafka.raw import listed, text
 from tests.kafka.raw_line import few, pack
 from tests.kafka.raw_transactions import (GROUP_KEY, UNSTABLE_OFFSET_COMMIT, Producer, Reader,
                                           compact)
 from tests.system.lib import clusters, harness, lwp
 from tests.system.lib.mirror_pair import Pair, numbered
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 UNAVAILABLE = 5  # lnc exits with this code.
@@ -38,7 +38,7 @@ class Gate(Pair):
             self.assertEqual(each(), LOADING)
         self.assertEqual(self.site.position(self.group, self.name), (3, ""))
         self.source.leave(self.group, member)
-        until("the group has moved", lambda: attempt() == 0)
+        wait_for(attempt, equals=0, what="the group has moved", seconds=HANG_SECONDS, every=0.2)
 
     def setUp(self):
         super().setUp()
@@ -67,8 +67,9 @@ class Gate(Pair):
         hasty.seconds = 0
         self.waits_until_the_source_is_empty(lambda: hasty.commit_offset(self.group, self.name, 7))
         self.assertEqual(job.commit(), 0)
-        until("the group has the marker", lambda: self.site.committed.group_offset(
-            self.group, self.name)[0] != UNSTABLE_OFFSET_COMMIT)
+        wait_for(lambda: self.site.committed.group_offset(self.group, self.name)[0],
+                 lambda error: error != UNSTABLE_OFFSET_COMMIT,
+                 what="the group has the marker", seconds=HANG_SECONDS)
         self.source.commit(self.group, self.name, 5)
         self.site.wait_copied(self.name)
         self.assertEqual(self.site.committed.group_offset(self.group, self.name), (0, 7))
@@ -93,9 +94,9 @@ class Commands(Pair):
                                  "--registry", registry.url, *words, code=code)
 
         # A slow machine may end the command at an earlier time-out, which has the same exit code.
-        told = until("missing names the transaction", lambda: (
-            "from offset 11 on" in (told := missing("--timeout", "2s", code=UNAVAILABLE)).errors and
-            told))
+        told = wait_for(lambda: missing("--timeout", "2s", code=UNAVAILABLE),
+                        lambda outcome: "from offset 11 on" in outcome.errors,
+                        what="missing names the transaction", seconds=HANG_SECONDS)
         self.assertEqual(told.text, '"ann"\n')
         self.assertEqual(job.abort(), 0)
         self.source.wait_stable(self.name)
@@ -161,12 +162,9 @@ class ThreeNodes(harness.Test):
         self.source.create(topic := "fenced", replicas=1)
         writers = []
         for node in self.source.cluster:
-            def is_stored(node=node):
-                with contextlib.suppress(lwp.Refused):
-                    return self.send_by_lwp(node, topic) is not None
-                return False
-
-            until("the node takes a batch of LWP", is_stored)
+            wait_for(lambda node=node: self.send_by_lwp(node, topic) is not None,
+                     what="the node takes a batch of LWP", seconds=HANG_SECONDS, every=0.2,
+                     retry_on=lwp.Refused)
             writers.append(Producer(self.source.servers, None, connect=self.source.connect,
                                     seconds=HANG_SECONDS))
             self.addCleanup(writers[-1].close)
@@ -215,7 +213,8 @@ class ThreeNodes(harness.Test):
         self.site.save_credentials("bound", brokers=self.alone[0], **login)
         self.assertIn("does not list this address", self.site.refused(*words))
         self.site.save_credentials("bound", brokers="127.0.0.*", **login)
-        until("the dry run finds the topic", lambda: topic in self.site.lnc(*words).text.split())
+        wait_for(lambda: topic in self.site.lnc(*words).text.split(),
+                 what="the dry run finds the topic", seconds=HANG_SECONDS)
 
         unlisted = Site(targets="[mirror]\n")
         self.addCleanup(unlisted.kill)

@@ -11,8 +11,9 @@ import threading
 import time
 
 from tests.kafka import raw_line
-from tests.kafka.mirror_sites import TOPIC_REFUSED, Site, fence, require_same, until
+from tests.kafka.mirror_sites import HANG_SECONDS, TOPIC_REFUSED, Site, fence, require_same
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 TOPIC, PARTITIONS = "orders", 2
 CYCLES = int(os.environ.get("LANCE_CYCLES", "1"))
@@ -56,25 +57,23 @@ class Failover(harness.Test):
 
     def wait_for_writes(self, records):
         goals = {writer: len(writer.acknowledged) + records for writer in self.writers}
-        until("records are written",
-              lambda: all(len(writer.acknowledged) >= goal for writer, goal in goals.items()))
+        wait_for(lambda: all(len(writer.acknowledged) >= goal for writer, goal in goals.items()),
+                 what="records are written", seconds=HANG_SECONDS)
 
-    def wait_for_acl(self, entry, present):
-        """A node of the first site lists an ACL when it applies it."""
-        def all_agree():
-            for node in self.first.cluster:
-                with contextlib.closing(self.first.connect(node.client_address)) as line:
-                    if (entry in line.acls()) != present:
-                        return False
-            return True
-
-        until(f"each node {'has' if present else 'lacks'} {entry}", all_agree)
+    def nodes_with_acl(self, entry):
+        """Counts the nodes of the first site that list the ACL, and so have applied it."""
+        count = 0
+        for node in self.first.cluster:
+            with contextlib.closing(self.first.connect(node.client_address)) as line:
+                count += entry in line.acls()
+        return count
 
     def stop_the_copy(self):
         """The source denies the fetches. A frozen mirror would not do: a long freeze replaces its
         leaders, and their successors do not know up to which time the copy is complete."""
         self.first.grant(NO_READS)
-        self.wait_for_acl(NO_READS, present=True)
+        self.first.cluster.barrier()
+        self.assertEqual(self.nodes_with_acl(NO_READS), len(self.first.cluster.nodes))
         self.second.wait_topic("old", TOPIC, lambda status: all(
             each.get("trouble", {}).get("cause") == "not_authorized"
             for each in status["partitions"]))
@@ -130,10 +129,12 @@ class Failover(harness.Test):
 
     def count_the_loss(self):
         first = self.first.start()
-        self.wait_for_acl(fence(TOPIC), present=True)
+        wait_for(lambda: self.nodes_with_acl(fence(TOPIC)), equals=len(first.cluster.nodes),
+                 what="each node has the fence", seconds=HANG_SECONDS, every=0.2)
         self.assertEqual(first.refusal(TOPIC), TOPIC_REFUSED)
         first.revoke(NO_READS)
-        self.wait_for_acl(NO_READS, present=False)
+        first.cluster.barrier()
+        self.assertEqual(self.nodes_with_acl(NO_READS), 0)
         expected = []
         for writer in self.writers:
             first.wait_stable(TOPIC, writer.partition)
@@ -161,7 +162,8 @@ class Failover(harness.Test):
             self.assertEqual(first.records(TOPIC, writer.partition),
                              second.records(TOPIC, writer.partition))
             writer.producer = first.adopt(writer.producer)
-            until("the producer continues", lambda writer=writer: writer.write_one() == 0)
+            wait_for(writer.write_one, equals=0, what="the producer continues",
+                     seconds=HANG_SECONDS, every=0.2)
             self.assertEqual(writer.producer.offset, second.end(TOPIC, writer.partition))
 
 

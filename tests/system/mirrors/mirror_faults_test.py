@@ -187,7 +187,7 @@ class Away(Sites):
         site.wait_link("old", lambda each: each["facts"]["trouble"]["cause"] == "unreachable")
         site.wait_problem("mirror_source")
         self.assert_logged("event=mirror_source_failed", site.cluster[1])
-        self.assertTrue(site.cluster[1].wait_metric("lance_mirror_age_seconds", 2, link="old"))
+        site.cluster[1].wait_metric("lance_mirror_age_seconds", 2, link="old")
         self.assertEqual(site.values("orders"), numbered(0, 3))
 
         node = source.cluster[1]

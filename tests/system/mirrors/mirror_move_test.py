@@ -10,12 +10,12 @@ import re
 import threading
 
 from tests.kafka import raw
-from tests.kafka.mirror_sites import (HANG_SECONDS, NOT_STORED, TOPIC_REFUSED, fence, require_same,
-                                      until)
+from tests.kafka.mirror_sites import HANG_SECONDS, NOT_STORED, TOPIC_REFUSED, fence, require_same
 from tests.kafka.raw_transactions import (INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE,
                                           PRODUCER_FENCED)
 from tests.system.lib import harness
 from tests.system.lib.mirror_pair import Pair, numbered
+from tests.system.lib.waiting import wait_for
 from tests.system.manual import manual_test
 
 
@@ -56,7 +56,8 @@ class Move(Pair):
             trouble = self.site.wait_state(self.name, self.name, "following")["row"]["trouble"]
             return trouble["cause"] == cause and trouble
 
-        return until(f"a cut-over fails with {cause}", attempt, lambda: self.site.status(self.name))
+        return wait_for(attempt, what=f"a cut-over fails with {cause}", seconds=HANG_SECONDS,
+                        every=0.2, show=lambda: self.site.status(self.name))
 
 
 class Cutover(Move):
@@ -162,11 +163,11 @@ class Forward(Move):
         self.assertEqual(self.source.write(self.name, numbered(12, 2)), 12)
         self.assertEqual(self.site.write(self.name, numbered(10, 2), producer=repeater), 10)
         self.assert_same()
-        self.assertTrue(self.site.cluster[1].wait_metric("lance_mirror_forwarded_bytes_total", 1,
-                                                         link=self.name))
+        self.site.cluster[1].wait_metric("lance_mirror_forwarded_bytes_total", 1, link=self.name)
 
         self.assertEqual(self.operate("forward", "--undo")["row"]["state"], "following")
-        until("the node forwards no more", lambda: self.site.refusal(self.name) == NOT_STORED)
+        wait_for(lambda: self.site.refusal(self.name), equals=NOT_STORED,
+                 what="the node forwards no more", seconds=HANG_SECONDS, every=0.2)
         self.assert_same()
 
     def test_a_refusal_of_the_source_makes_the_client_wait(self):
@@ -184,7 +185,8 @@ class Forward(Move):
         self.operate("forward")
         with self.writing(self.site, 10) as offsets:
             fork = self.operate("cutover")["row"]["partitions"][0]["fork"]
-            until("records are stored here", lambda: offsets[-1] >= fork + 3)
+            wait_for(lambda: offsets[-1], lambda offset: offset >= fork + 3,
+                     what="records are stored here", seconds=HANG_SECONDS)
             self.assertEqual(self.source.end(self.name), fork)
             self.assertEqual(self.operate("return")["row"]["state"], "forwarding")
         self.assertEqual(offsets, list(range(10, 10 + len(offsets))))

@@ -8,12 +8,13 @@ import os
 import time
 
 from tests.kafka import raw, topic_requests
-from tests.kafka.mirror_sites import (BEYOND_THE_COPY, LOADING, NOT_READY, NOT_STORED, PATIENCE,
-                                      TOPIC_EXISTS, Site, require_same, until)
+from tests.kafka.mirror_sites import (BEYOND_THE_COPY, HANG_SECONDS, LOADING, NOT_READY, NOT_STORED,
+                                      PATIENCE, TOPIC_EXISTS, Site, require_same)
 from tests.kafka.raw_line import after, pack
 from tests.kafka.raw_transactions import GZIP
 from tests.system.lib import harness, keyed_topic
 from tests.system.lib.mirror_pair import Pair, numbered
+from tests.system.lib.waiting import wait_for
 
 EPOCH_MARGIN = 1 << 20
 DAY_MS = 86_400_000
@@ -119,8 +120,8 @@ class Records(Pair):
                          self.source.end(self.name))
 
         self.site.lnc("tee", "create", self.name, "--to", teed := "tee-" + self.name)
-        until("the tee has copied the records", lambda: self.site.records(teed) == expected,
-              lambda: self.site.records(teed))
+        wait_for(lambda: self.site.records(teed), equals=expected,
+                 what="the tee has copied the records", seconds=HANG_SECONDS)
 
     def test_the_start_follows_also_into_a_batch(self):
         self.fill()
@@ -137,10 +138,11 @@ class Records(Pair):
     def test_since_leaves_older_records_out(self):
         self.fill()
         since = int(time.time()) + 1
-        until("the clock has passed the time", lambda: time.time() > since + 0.01)
+        wait_for(time.time, lambda now: now > since + 0.01)
         self.source.write(self.name, numbered(10, 3))
         self.follow("--since", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(since)))
-        until("the copy begins at the time", lambda: self.site.start_of(self.name) == 10)
+        wait_for(lambda: self.site.start_of(self.name), equals=10,
+                 what="the copy begins at the time", seconds=HANG_SECONDS)
         self.assertEqual(self.site.values(self.name), numbered(10, 3))
 
     def test_a_rate_limits_the_copy_until_it_is_lifted(self):
@@ -303,7 +305,7 @@ class Topics(Pair):
         self.assertIn("following", self.site.lnc("topic", "describe", self.name).text)
         node = self.site.cluster[1]
         self.assert_metric(node, "lance_mirror_topics", 1, link=self.name, state="following")
-        self.assertTrue(node.wait_metric("lance_mirror_copied_bytes_total", 100, link=self.name))
+        node.wait_metric("lance_mirror_copied_bytes_total", 100, link=self.name)
         self.assert_metric(node, "lance_mirror_lag_records", 0, link=self.name)
         self.assertTrue(node.metrics().has("lance_mirror_age_seconds"))
         status, _, body = node.http("/api/mirrors")

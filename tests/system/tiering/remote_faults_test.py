@@ -7,13 +7,14 @@ import concurrent.futures
 import os
 
 from tests.console.api import Api
-from tests.kafka.mirror_sites import HANG_SECONDS, NOT_READY, until
+from tests.kafka.mirror_sites import HANG_SECONDS, NOT_READY
 from tests.kafka.raw import listed, text
 from tests.kafka.raw_line import pack
 from tests.kafka.raw_transactions import Reader, decode_batches
 from tests.system.lib import harness, s3_proxy, s3_server
 from tests.system.lib.tiered_sites import (EARLIEST, KAFKA_STORAGE_ERROR, TIERED, TieredSite,
-                                           TieredTopic, add_objects, eventually)
+                                           TieredTopic, add_objects)
+from tests.system.lib.waiting import wait_for
 from tests.system.storage.disk_full_test import mount_small_disk
 
 HEALTHY, DEGRADED, UNAVAILABLE = 0, 1, 5
@@ -37,8 +38,9 @@ class Faults(harness.Test):
         """Returns the leader's first answer to a fetch that cannot succeed: 0 or an error code."""
         reader = Reader(self.site.servers, seconds=0)
         self.addCleanup(reader.close)
-        fetched = until("a leader answers", lambda: (
-            each := reader.fetch(topic.name, 0, offset, 500)).error not in NOT_READY and each)
+        fetched = wait_for(lambda: reader.fetch(topic.name, 0, offset, 500),
+                           lambda each: each.error not in NOT_READY, what="a leader answers",
+                           seconds=HANG_SECONDS)
         reader.close()
         self.assertEqual(fetched.batches, [])
         self.assertIn(fetched.error, (0, KAFKA_STORAGE_ERROR))
@@ -47,7 +49,8 @@ class Faults(harness.Test):
     def wait_requests(self, verb, below, count=1):
         """Waits for so many further requests."""
         wanted = self.proxy.count(verb, below) + count
-        until(f"the node sends {verb} {below}", lambda: self.proxy.count(verb, below) >= wanted)
+        wait_for(lambda: self.proxy.count(verb, below), lambda count: count >= wanted,
+                 what=f"the node sends {verb} {below}", seconds=HANG_SECONDS)
 
     def follow(self, problem):
         """Pastes the problem's command, and answers its question."""
@@ -56,7 +59,8 @@ class Faults(harness.Test):
 
     def wait_health(self, code):
         """Health leaves out the report of a node that stalls, so one answer proves nothing."""
-        eventually("the exit code of health", lambda: self.site.lnc("cluster", "health", code=None).code, code)
+        wait_for(lambda: self.site.lnc("cluster", "health", code=None).code, equals=code,
+                 seconds=HANG_SECONDS)
 
 
 class Outage(Faults):
@@ -83,15 +87,17 @@ class Outage(Faults):
         site.wait_state_stored()
         self.proxy.hang()
         topic.write(partition=1)
-        until("an upload hangs", lambda: site.metric("backlog_bytes") > 0)
+        wait_for(lambda: site.metric("backlog_bytes") > 0, what="an upload hangs",
+                 seconds=HANG_SECONDS)
         for words in ((), ("--partition", 0), ("--partition", 0, "--until", 100)):
             self.consume_gives_up(topic, *words)
 
         def goes_on(leader):
             for partition in (0, 1):
                 topic.write(partition=partition)
-            (remote_error, remote), (error, local) = until(
-                f"node {leader} answers", lambda: self.fetch_both(topic, leader))
+            (remote_error, remote), (error, local) = wait_for(
+                lambda: self.fetch_both(topic, leader), what=f"node {leader} answers",
+                seconds=HANG_SECONDS, every=0.2)
             self.first_answer(topic, 0)
             self.assertIn(remote_error, (0, KAFKA_STORAGE_ERROR))
             self.assertEqual((remote, error, local[0].first), ([], 0, 0))
@@ -121,9 +127,10 @@ class Outage(Faults):
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             export = pool.submit(site.lnc, "export", topic.name, "-o", harness.temp_dir() + "/file",
                                  "--timeout", f"{HANG_SECONDS}s", code=UNAVAILABLE)
-            until("the export waits for a piece", lambda: self.proxy.count("GET", "logs/") > 0)
+            wait_for(lambda: self.proxy.count("GET", "logs/") > 0,
+                     what="the export waits for a piece", seconds=HANG_SECONDS)
             site.trim(topic.name, 10)
-            eventually("the first record", lambda: topic.told("first_record"), 10)
+            wait_for(lambda: topic.told("first_record"), equals=10, seconds=HANG_SECONDS)
             self.proxy.heal()
         self.assertIn("retention deleted offset 0", export.result().errors)
 
@@ -145,18 +152,20 @@ class Refusal(Faults):
             return next((each for each in site.json("cluster", "health").get("problems", [])
                          if each["kind"] == "remote_store_fails" and "is full on" in each["cause"]), None)
 
-        problem = harness.wait_up_to(forecast, HANG_SECONDS, 1)
-        self.assertTrue(problem, site.json("cluster", "health"))
+        problem = wait_for(forecast, seconds=HANG_SECONDS, every=1,
+                           show=lambda: site.json("cluster", "health"))
         self.assertRegex(problem["cause"], r"AccessDenied.*records 10 to \d+ of orders/0.*"
                                            r"node 1 is full on 20\d\d-\d\d-\d\d")
-        until("the status has the store's answer", lambda: "AccessDenied" in site.lnc("remote", "status").text)
+        wait_for(lambda: "AccessDenied" in site.lnc("remote", "status").text,
+                 what="the status has the store's answer", seconds=HANG_SECONDS)
         doctor = harness.run(node.binary, "doctor", "--config", node.config_path, "--data-dir",
                              harness.temp_dir(), timeout=HANG_SECONDS)
         self.assertIn("AccessDenied", doctor.text)
         self.assertNotIn(s3_server.SECRET, node.log() + str(problem) + doctor.text)
 
         self.proxy.refuse(403, "AccessDenied", lambda each: each.verb == "GET" and is_segment(each))
-        eventually("the answer", lambda: self.first_answer(topic, 0), KAFKA_STORAGE_ERROR)
+        wait_for(lambda: self.first_answer(topic, 0), equals=KAFKA_STORAGE_ERROR,
+                 seconds=HANG_SECONDS, every=0.2)
         self.proxy.heal()
         topic.wait_freed().verify()
         site.wait_problem("remote_store_fails", present=False)
@@ -178,7 +187,8 @@ class Objects(Faults):
             disturb()
             end, puts = self.site.end("orders"), self.proxy.count("PUT", "logs/")
             self.topic.write()
-            until("the upload is repeated", lambda puts=puts: self.proxy.count("PUT", "logs/") >= puts + 2)
+            wait_for(lambda puts=puts: self.proxy.count("PUT", "logs/") >= puts + 2,
+                     what="the upload is repeated", seconds=HANG_SECONDS)
             self.assertEqual(self.topic.told("local_first_record"), end)
             self.proxy.heal()
             self.topic.wait_freed()
@@ -193,7 +203,8 @@ class Objects(Faults):
         content = store.get(key)
 
         def assert_unreadable(cause):
-            eventually("the answer", lambda: self.first_answer(topic, 15), KAFKA_STORAGE_ERROR)
+            wait_for(lambda: self.first_answer(topic, 15), equals=KAFKA_STORAGE_ERROR,
+                     seconds=HANG_SECONDS, every=0.2)
             # The first report lacks the name of the topic if the shard's answer is late.
             problem = site.problem("remote_unreadable", lambda each: (
                 cause in each["cause"] and "records 10 to 19 of orders/0" in each["cause"]))
@@ -230,7 +241,7 @@ class Objects(Faults):
         self.assertEqual((announces("orders"), announces("local")), (False, True))
         node.env["LANCE_RETENTION_GRACE_S"] = "0"
         site.restart()
-        eventually("the start of local", lambda: site.committed.end("local", 0, EARLIEST), 10)
+        wait_for(lambda: site.committed.end("local", 0, EARLIEST), equals=10, seconds=HANG_SECONDS)
 
         self.proxy.hang("GET")
         preview = Api(node).post("topic/set", name="orders", max_age="1d", dry_run=True)
@@ -239,11 +250,12 @@ class Objects(Faults):
         topic.verify()
 
         def has_tiered_topics():
-            return until("the node reports", site.reports)[1]["has_tiered_topics"]
+            return wait_for(site.reports, what="the node reports",
+                            seconds=HANG_SECONDS)[1]["has_tiered_topics"]
 
         self.assertTrue(has_tiered_topics())
         site.lnc("topic", "delete", "orders", "--yes")
-        eventually("has_tiered_topics", has_tiered_topics, False)
+        wait_for(has_tiered_topics, equals=False, seconds=HANG_SECONDS)
 
     def test_a_missing_owner_stops_all_changes_until_an_adoption(self):
         site, topic = self.site, self.topic.write().wait_freed()
@@ -255,13 +267,13 @@ class Objects(Faults):
         objects = self.store.objects("logs/")
         topic.write()
         site.lnc("topic", "delete", "dropped", "--yes")
-        until("the segment ends", lambda: topic.local_bytes(1))
+        wait_for(lambda: topic.local_bytes(1), what="the segment ends", seconds=HANG_SECONDS)
         self.wait_requests("GET", "owner", 3)
         self.assertEqual((self.store.objects("logs/"), self.store.objects("owner")), (objects, {}))
         topic.verify()
         self.follow(problem)
         topic.wait_freed().verify()
-        eventually("the deleted topic's folder", lambda: self.store.objects(folder), {})
+        wait_for(lambda: self.store.objects(folder), equals={}, seconds=HANG_SECONDS, every=0.2)
 
 
 if __name__ == "__main__":

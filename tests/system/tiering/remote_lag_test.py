@@ -2,8 +2,10 @@
 
     remote_lag_test.py <bindir>"""
 
+from tests.kafka.mirror_sites import HANG_SECONDS
 from tests.system.lib import harness, s3_proxy, s3_server
-from tests.system.lib.tiered_sites import TieredSite, TieredTopic, add_objects, eventually, until
+from tests.system.lib.tiered_sites import TieredSite, TieredTopic, add_objects
+from tests.system.lib.waiting import wait_for
 
 HOUR_MS = 3_600_000
 KEPT = {"remote.storage.enable": "true", "local.retention.ms": 24 * HOUR_MS, "segment.ms": 1000}
@@ -21,8 +23,8 @@ class LagAndLowDisk(harness.Test):
         return TieredTopic(self.site, name).create(KEPT | (settings or {}))
 
     def wait_closed(self, topic):
-        until(f"all nodes have a closed segment of {topic.name}",
-              lambda: all(topic.local_bytes(number) > 0 for number in (1, 2, 3)))
+        wait_for(lambda: all(topic.local_bytes(number) > 0 for number in (1, 2, 3)),
+                 what=f"all nodes have a closed segment of {topic.name}", seconds=HANG_SECONDS)
 
     def test_uploads_wait_for_the_lag_and_a_low_disk_only_for_the_objects(self):
         site, low = self.site, self.site.cluster[3]
@@ -38,9 +40,9 @@ class LagAndLowDisk(harness.Test):
         add_objects(2, prompt)
         self.assertEqual([self.store.objects(each.folder()) for each in (by_age, by_size)], [{}, {}])
         # Health sees only the backlog, so a segment that waits for its lag raises no alarm.
-        eventually("the backlog of each node", lambda: [
-            (each["backlog_segments"], each.get("oldest_waiting")) for each in site.reports().values()
-        ], [(0, None)] * 3)
+        wait_for(lambda: [(each["backlog_segments"], each.get("oldest_waiting"))
+                          for each in site.reports().values()],
+                 equals=[(0, None)] * 3, seconds=HANG_SECONDS)
 
         by_age.set({"remote.copy.lag.ms": 1000}).wait_uploaded()
         by_size.pour(1).wait_uploaded(end=10)
@@ -53,11 +55,12 @@ class LagAndLowDisk(harness.Test):
         site.disconnect()
         site.lead(by_size.name, 1)  # The leader waits for the lag, so its follower has to upload.
         for each in (prompt, by_age, by_size):
-            eventually(f"the size of {each.name} on node 3", lambda each=each: each.local_bytes(3), 0)
+            wait_for(lambda each=each: each.local_bytes(3), equals=0,
+                     what=f"the size of {each.name} on node 3 is 0", seconds=HANG_SECONDS)
         self.assertGreater(held.local_bytes(3), 0)
 
         self.proxy.heal()
-        eventually("the size of held on node 3", lambda: held.local_bytes(3), 0)
+        wait_for(lambda: held.local_bytes(3), equals=0, seconds=HANG_SECONDS)
         for each in (prompt, by_age, by_size, held):
             self.assertTrue(each.local_bytes(1) > 0 and each.local_bytes(2) > 0, each.name)
         for each in (by_size, held):

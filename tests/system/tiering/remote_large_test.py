@@ -17,12 +17,10 @@ import time
 
 from tests.fault import loop_disk
 from tests.kafka import raw_line, tools
-from tests.kafka.mirror_sites import HANG_SECONDS, UNKNOWN_TOPIC, until
+from tests.kafka.mirror_sites import HANG_SECONDS, UNKNOWN_TOPIC
 from tests.system.lib import harness, s3_server, tiered_sites
-from tests.system.lib.tiered_sites import eventually
+from tests.system.lib.waiting import wait_for
 from tests.system.storage import disk_full_test
-
-# The module tiered_sites has added the path of the next ones.
 
 TOPIC, PARTITIONS, RECORD_BYTES = "large", 4, 8192
 RECORDS = int(float(os.environ.get("LANCE_GIB", "5")) * (1 << 30)) // RECORD_BYTES // PARTITIONS
@@ -67,12 +65,12 @@ class Client:
     def count(self):
         return sum(self.history[-1][1]) - sum(self.firsts)
 
-    def wait(self, share=1.0):
+    def wait_done(self, share=1.0):
         """Returns when this share of the records is done. Only a standstill ends the wait."""
         while (before := self.count()) < share * (sum(self.ends) - sum(self.firsts)):
-            until(f"the client continues to {self.role}",
-                  lambda before=before: self.count() > before or not self.listener.is_alive(),
-                  lambda: self.history[-1][1])
+            wait_for(lambda before=before: self.count() > before or not self.listener.is_alive(),
+                     what=f"the client continues to {self.role}", seconds=HANG_SECONDS,
+                     show=lambda: self.history[-1][1])
             assert self.count() > before, f"the client to {self.role} has ended with {self.process.wait()}"
         if share == 1:
             assert self.process.wait(HANG_SECONDS) == 0
@@ -108,7 +106,8 @@ class Large(harness.Test):
         def health():
             return self.site.lnc("cluster", "health", "--stop", number, code=None)
 
-        until(f"node {number} is dispensable", lambda: health().code == 0, health)
+        wait_for(health, lambda outcome: outcome.code == 0, what=f"node {number} is dispensable",
+                 seconds=HANG_SECONDS, every=0.2)
         self.cluster.kill([number])
         if wipe:
             self.cluster.wipe(number)
@@ -132,11 +131,11 @@ class Large(harness.Test):
 
     def disturb(self, client, *faults):
         for number, fault in enumerate(self.random.sample(faults, len(faults)), 1):
-            client.wait(number / (len(faults) + 1))
+            client.wait_done(number / (len(faults) + 1))
             self.assertEqual(len(self.cluster.running()), 3, "a node has ended")
             self.say(f"{fault.__name__} after {client.count() * RECORD_BYTES >> 20} MiB")
             fault()
-        client.wait()
+        client.wait_done()
         self.say(f"the client has ended to {client.role} {client.count() * RECORD_BYTES >> 20} MiB")
 
     # -- the story --------------------------------------------------------------------------------
@@ -158,7 +157,8 @@ class Large(harness.Test):
         that the bucket must have."""
         firsts = [RECORDS] * PARTITIONS
         writer = Client(self, "write", firsts, [RECORDS + 1, *[1 << 40] * (PARTITIONS - 1)], rate=300)
-        until("the writer has begun", lambda: writer.count() > PARTITIONS)
+        wait_for(writer.count, lambda count: count > PARTITIONS, what="the writer has begun",
+                 seconds=HANG_SECONDS)
         time.sleep((1.5 + self.random.random()) * SEGMENT_SECONDS)
         lost_at = time.monotonic()
         self.site.kill()
@@ -204,7 +204,7 @@ class Large(harness.Test):
         positions = {"halfway": RECORDS // 2, "done": RECORDS}
         for group, offset in positions.items():
             self.site.commit(group, TOPIC, offset, "of " + group)
-        eventually("the objects of the deleted topic", lambda: self.store.objects(folder), {})
+        wait_for(lambda: self.store.objects(folder), equals={}, seconds=HANG_SECONDS, every=0.2)
         least = self.lose_the_cluster()
         self.restore()
 

@@ -9,10 +9,11 @@ import shutil
 import time
 
 from tests.kafka import raw_line
-from tests.kafka.mirror_sites import PATIENCE, until
+from tests.kafka.mirror_sites import HANG_SECONDS, PATIENCE
 from tests.system.lib import harness, s3_proxy, s3_server
 from tests.system.lib.keyed_topic import EAGER, table_of
-from tests.system.lib.tiered_sites import TIERED, TieredSite, TieredTopic, add_objects, eventually
+from tests.system.lib.tiered_sites import TIERED, TieredSite, TieredTopic, add_objects
+from tests.system.lib.waiting import wait_for
 
 READS = {"GET", "HEAD", "LIST"}
 ANN_READS = raw_line.acl("ann", "Read", raw_line.TOPIC, "orders")
@@ -43,9 +44,11 @@ class Clusters(harness.Test):
         """The cluster gets a closed segment, and then runs for three further intervals."""
         first, closed = len(site.proxy.requests), topic.local_bytes(1)
         topic.write()
-        until("the segment ends", lambda: topic.local_bytes(1) > closed)
+        wait_for(lambda: topic.local_bytes(1), lambda size: size > closed, what="the segment ends",
+                 seconds=HANG_SECONDS)
         reads = site.proxy.count("GET", "owner") + 3
-        until("the node reads the owner", lambda: site.proxy.count("GET", "owner") >= reads)
+        wait_for(lambda: site.proxy.count("GET", "owner"), lambda count: count >= reads,
+                 what="the node reads the owner", seconds=HANG_SECONDS)
         self.assertEqual([each for each in site.proxy.requests[first:] if each.verb not in READS], [])
         self.assertGreater(topic.local_bytes(1), closed)
 
@@ -62,7 +65,8 @@ class Restore(Clusters):
         self.assertEqual((aborted.send("orders", [b"no"], 1), aborted.abort()), (0, 0))
         old.write("prices", [b"1", b"1", b"2", b"1", None], keys=[b"a", b"b", b"a", b"c", b"c"])
         add_objects(3, orders, holey, dropped, plain)
-        until("a compacted part is stored", lambda: any("/compacted/" in key for key in self.store.objects()))
+        wait_for(lambda: any("/compacted/" in key for key in self.store.objects()),
+                 what="a compacted part is stored", seconds=HANG_SECONDS, every=0.2)
         old.write("prices", [b"1"], keys=[b"d"])
         orders.wait_uploaded(1)
 
@@ -72,7 +76,8 @@ class Restore(Clusters):
         first = next(iter(self.store.objects(orders.folder())))
         old.trim("orders", 15)
         orders.forget(15)
-        until("the first object goes", lambda: first not in self.store.objects())
+        wait_for(lambda: first not in self.store.objects(), what="the first object goes",
+                 seconds=HANG_SECONDS, every=0.2)
         holey.wait_freed()
         self.store.delete(next(key for key in self.store.objects(holey.folder())
                                if b"holey 15 " in self.store.get(key)))
@@ -99,9 +104,10 @@ class Restore(Clusters):
         *old_topics, dropped = self.fill(old.start())
         # The uploaded end of a compacted partition includes its compacted part, stored or not.
         old.wait_state_stored()
-        eventually("the end of prices in the bucket", lambda: [
-            each["end_record"] for each in json.loads(new.restore("--json").text)["partitions"]
-            if each["topic"] == "prices"], [6])
+        wait_for(lambda: [each["end_record"]
+                          for each in json.loads(new.restore("--json").text)["partitions"]
+                          if each["topic"] == "prices"],
+                 equals=[6], seconds=HANG_SECONDS, every=0.2)
         topics = orders, _, _ = [each.at(new) for each in old_topics]
 
         # The bucket gets a committed offset and an open transaction, but not their records.
@@ -142,12 +148,12 @@ class Restore(Clusters):
         self.assert_only_reads(old, old_topics[0])
         old_topics[0].verify()
         old.kill()
-        eventually("the deleted topic's folder", lambda: store.objects(folder), {})
+        wait_for(lambda: store.objects(folder), equals={}, seconds=HANG_SECONDS, every=0.2)
         kept = new.problem("remote_folders_kept")
         self.assertNotEqual(TieredTopic(new, "later").create().folder(), late)
         self.assertTrue(store.objects(late))
         new.paste(kept["commands"][0]["command"] + " --yes")
-        eventually("the folder that was given up", lambda: store.objects(late), {})
+        wait_for(lambda: store.objects(late), equals={}, seconds=HANG_SECONDS, every=0.2)
         new.wait_problem("remote_folders_kept", present=False)
 
         orders.wait_freed()
@@ -242,14 +248,16 @@ class Losses(Clusters):
         with_records = set(self.store.objects("logs/"))
         for topic in topics:
             site.lnc("topic", "delete-records", topic.name, "--partition", 0, "--before", 30, "--yes")
-        eventually("the objects of deleted records", lambda: with_records & set(self.store.objects("logs/")), set())
+        wait_for(lambda: with_records & set(self.store.objects("logs/")), equals=set(),
+                 seconds=HANG_SECONDS, every=0.2)
         renewed.write().wait_uploaded()
         cluster.kill([2, 4])
         cluster[3].launch()
         site.disconnect()
 
-        until("the loss is declared", lambda: site.lnc(
-            "cluster", "move", "moved/0", "3", "--lost", "2,4", code=None).code == 0)
+        wait_for(
+            lambda: site.lnc("cluster", "move", "moved/0", "3", "--lost", "2,4", code=None).code,
+            equals=0, what="the loss is declared", seconds=HANG_SECONDS, every=0.2)
         moved.at(site).write().wait_freed(3).verify()
 
         cluster.kill()

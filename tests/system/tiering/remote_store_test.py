@@ -6,6 +6,7 @@ import pathlib
 import subprocess
 
 from tests.system.lib import clusters, harness, s3_proxy, s3_server
+from tests.system.lib.waiting import wait_for
 
 CHECKS = ("bucket", "bucket_owner", "bucket_objects", "bucket_guards")
 CLUSTER = "0f8b0000-0000-4000-8000-000000000001"
@@ -152,7 +153,7 @@ class Dev(harness.Test):
                               stdout=subprocess.PIPE) as dev:
             try:
                 self.assertTrue(any(line.startswith("export ") for line in dev.stdout))
-                self.assertTrue(harness.wait_until((root / "new folder" / "owner").exists, 30))
+                wait_for((root / "new folder" / "owner").exists)
             finally:
                 dev.terminate()
         self.assertIn("owner", os.listdir(root / "new folder"))

@@ -12,11 +12,12 @@ import time
 from tests.console.api import Api
 from tests.kafka import mirror_sites, tools, topic_requests
 from tests.kafka.differ.records import batch
-from tests.kafka.mirror_sites import HANG_SECONDS, until
+from tests.kafka.mirror_sites import HANG_SECONDS
 from tests.system.lib import harness, s3_server
 from tests.system.lib.tiered_sites import (EARLIEST, EARLIEST_LOCAL, INVALID_CONFIG, LATEST_TIERED,
                                            MAX_TIMESTAMP, OFFSET_OUT_OF_RANGE, TIERED, TieredSite,
-                                           TieredTopic, add_objects, eventually)
+                                           TieredTopic, add_objects)
+from tests.system.lib.waiting import wait_for
 
 MIB = harness.MIB
 OFFSET_LOOKUP, BY_RECORD = 0x34, 2
@@ -48,8 +49,8 @@ class Shared(harness.Test):
             return (len(sizes) == status.get("remote_segments") and
                     0 <= sum(sizes) - status["remote_bytes"] <= TRAILER_BYTES_MAX * len(sizes))
 
-        until(f"{topic.name} has no other objects", agree,
-              lambda: (self.store.objects(topic.folder()), topic.status()))
+        wait_for(agree, what=f"{topic.name} has no other objects", seconds=HANG_SECONDS, every=0.2,
+                 show=lambda: (self.store.objects(topic.folder()), topic.status()))
 
 
 class Reads(Shared):
@@ -68,7 +69,7 @@ class Reads(Shared):
                 self.site.restart()
                 self.assertTrue(before[name])
                 self.assertEqual(read(), before[name])
-                self.assertTrue(self.node.wait_metric("lance_remote_loaded_pieces_total", 1))
+                self.node.wait_metric("lance_remote_loaded_pieces_total", 1)
 
     def console(self, topic, **query):
         """Returns the records of all pages."""
@@ -149,7 +150,8 @@ class Reads(Shared):
             self.assertEqual((long.send(topic.name, values), aborted.send(topic.name, [b"no"])), (0, 0))
             topic.note(long.offset, values)
             topic.write()
-            until("the segment ends", lambda closed=closed: topic.local_bytes(1) > closed)
+            wait_for(lambda closed=closed: topic.local_bytes(1) > closed, what="the segment ends",
+                     seconds=HANG_SECONDS)
         self.assertEqual(aborted.abort(), 0)
         add_objects(1, clock)
         self.assertEqual(topic.told("uploaded_end_record"), stable)
@@ -175,7 +177,7 @@ class Reads(Shared):
         topic.set(COPIED | {"local.retention.ms": -2}).write().wait_uploaded()
         topic.set({"segment.ms": ""}).write()
         for _ in range(2):
-            eventually("the answer", lambda: answers(topic), [0, 10, 19])
+            wait_for(lambda: answers(topic), equals=[0, 10, 19], seconds=HANG_SECONDS)
             topic.verify()
             self.site.kill()
             self.site.start()
@@ -183,7 +185,8 @@ class Reads(Shared):
     def test_a_full_topic_becomes_tiered_and_is_read_through_a_smaller_cache(self):
         topic = self.topic("full", {}).pour(40)
         data = pathlib.Path(self.node.data_dir)
-        segment = until("a segment is closed", lambda: sorted(data.glob("segments/full/0/*-*.lnc")))[0]
+        segment = wait_for(lambda: sorted(data.glob("segments/full/0/*-*.lnc")),
+                           what="a segment is closed", seconds=HANG_SECONDS)[0]
         content = segment.read_bytes()
         self.assertEqual(self.store.objects(topic.folder()), {})
         topic.set(TIERED).wait_freed()
@@ -199,7 +202,8 @@ class Reads(Shared):
                 return {each: each.stat().st_size for each in data.glob("remote-cache/**/*") if each.is_file()}
             return {}
 
-        sizes = until("two listings of the cache agree", lambda: (found := cached()) == cached() and found)
+        sizes = wait_for(lambda: (found := cached()) == cached() and found,
+                         what="two listings of the cache agree", seconds=HANG_SECONDS)
         self.assertLessEqual(sum(sizes.values()), CACHE_BYTES)
 
     def test_a_tee_a_mirror_and_a_backup_copy_the_remote_part(self):
@@ -211,7 +215,7 @@ class Reads(Shared):
         other.start()
 
         site.restart().lnc("tee", "create", "source", "--to", "teed")
-        eventually("the end of the copy", lambda: site.end("teed"), site.end("source"))
+        wait_for(lambda: site.end("teed"), equals=site.end("source"), seconds=HANG_SECONDS)
         topic.require(site.records("teed"))
 
         backup = os.path.join(harness.temp_dir(), "backup")
@@ -281,19 +285,23 @@ class OneNode(Shared):
         site.trim(trimmed.name, 15)
         ended.set({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
         site.lnc("topic", "delete", dropped.name, "--yes")
-        eventually("the rest", lambda: [key for each in gone for key in store.objects(each)],
-                   [gone[2] + "notes"])
-        until("retention deletes by size", lambda: site.start_of(sized.name) >= 64)
-        until("the first object goes", lambda: orphans[1] not in store.objects(trimmed.folder()))
+        wait_for(lambda: [key for each in gone for key in store.objects(each)],
+                 equals=[gone[2] + "notes"], seconds=HANG_SECONDS, every=0.2)
+        wait_for(lambda: site.start_of(sized.name), lambda start: start >= 64,
+                 what="retention deletes by size", seconds=HANG_SECONDS)
+        wait_for(lambda: orphans[1] not in store.objects(trimmed.folder()),
+                 what="the first object goes", seconds=HANG_SECONDS, every=0.2)
         aged.set({}, "--max-age", "1d")
 
         # A PUT that has timed out may arrive behind the sweep. The next leader lists all folders.
         for key in orphans:
             store.put(key, b"late")
         site.restart()
-        until("the orphans go", lambda: not set(orphans) & set(store.objects("logs/")))
+        wait_for(lambda: not set(orphans) & set(store.objects("logs/")), what="the orphans go",
+                 seconds=HANG_SECONDS, every=0.2)
         for each, start in ((aged, 30), (ended, 30), (trimmed, 15), (kept, 0)):
-            eventually(f"the start of {each.name}", lambda each=each: site.start_of(each.name), start)
+            wait_for(lambda each=each: site.start_of(each.name), equals=start,
+                     what=f"the start of {each.name} is {start}", seconds=HANG_SECONDS)
             each.forget(start)
             each.verify()
         self.assertEqual(site.committed.fetch(trimmed.name, 0, 14).error, OFFSET_OUT_OF_RANGE)
@@ -322,7 +330,7 @@ class ThreeNodes(OneNode):
         self.assertLess(topic.local_bytes(3), MIB)
         self.assertEqual(cluster[3].metrics().value("lance_remote_loaded_pieces_total"), 0)
         topic.verify()
-        self.assertTrue(cluster[3].wait_metric("lance_remote_loaded_pieces_total", 2))
+        cluster[3].wait_metric("lance_remote_loaded_pieces_total", 2)
 
     def test_a_node_with_a_wrong_prefix_offloads_nothing(self):
         site, node = self.site, self.site.cluster[2]
@@ -333,7 +341,8 @@ class ThreeNodes(OneNode):
         self.assertIn("typo", site.problem("remote_not_configured")["cause"])
         site.lead(topic.name, 2)
         topic.pour(1)
-        until("the segment ends", lambda: topic.local_bytes(2) >= MIB)
+        wait_for(lambda: topic.local_bytes(2), lambda size: size >= MIB, what="the segment ends",
+                 seconds=HANG_SECONDS)
         site.lead(topic.name, 1)
         add_objects(2, topic)
         topic.wait_freed(1, 3)
@@ -362,8 +371,9 @@ class Dev(harness.Test):
 
         lnc("topic", "create", "t", *(f"--setting={name}={value}" for name, value in TIERED.items()))
         lnc("produce", "-t", "t", "--data", "in a folder")
-        until("the record is offloaded", lambda: lnc("--json", "remote", "status", "t").json_lines()[0][
-            "partitions"][0].get("local_first_record"))
+        wait_for(lambda: lnc("--json", "remote", "status", "t").json_lines()[0]["partitions"][0],
+                 lambda row: row.get("local_first_record"),
+                 what="the record is offloaded", seconds=HANG_SECONDS)
         self.assertTrue(any(b"in a folder" in each.read_bytes() for each in folder.glob("logs/*/*")))
         self.assertEqual(lnc("consume", "-t", "t").text, "in a folder\n")
 

@@ -7,8 +7,8 @@ runs. 100 subtasks write to 128 partitions, and each takes a new transactional i
 import os
 import struct
 
+from tests.kafka import raw_transactions as kafka
 from tests.system.lib import flink_job, harness
-from tests.system.lib.flink_job import kafka
 
 SUBTASKS, PARTITIONS = 100, 128
 CHECKPOINT_SECONDS, CHECKPOINTS_PER_HOUR = 10, 360

@@ -15,7 +15,9 @@ from tests.kafka.raw_transactions import (COORDINATOR_NOT_AVAILABLE, GROUP_KEY,
                                           UNSTABLE_OFFSET_COMMIT, Producer, Reader)
 from tests.system.cluster import lost_nodes_test
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.storage import disk_watermark_test
+from tests.system.storage.disk_full_test import mount_small_disk
 
 SECONDS = 60.0
 UNSTABLE = (UNSTABLE_OFFSET_COMMIT, -1)
@@ -35,6 +37,7 @@ class Offsets(clusters.Test):
         self.cluster.start()
         self.servers = self.cluster.servers
         self.lnc("topic", "create", "input")
+        self.cluster.barrier()
 
     def producer(self, name="copier", **how):
         made = Producer(self.servers, name, **how)
@@ -50,7 +53,7 @@ class Offsets(clusters.Test):
 
     def assert_settles_at(self, offset):
         """EndTxn waits only a second for its markers."""
-        self.assertTrue(harness.wait_until(lambda: self.offset() != UNSTABLE, SECONDS, 0.05))
+        wait_for(lambda: self.offset() != UNSTABLE, seconds=harness.SLOWEST * SECONDS)
         self.assertEqual(self.offset(), (0, offset))
 
     def leave_pending(self, producer, committed, pending):
@@ -126,7 +129,7 @@ class OneNode(Offsets):
             self.assertEqual(producer.ask_coordinator(group, GROUP_KEY, (11, 2, body), "i")[0], 0)
         first = os.path.join(node.data_dir, "segments", "__groups", "0", f"{1:020}_*.lnc")
         self.assert_logged("journal_compacted", node)
-        self.assertTrue(harness.wait_until(lambda: not glob.glob(first), SECONDS, 0.1))
+        wait_for(lambda: not glob.glob(first), seconds=harness.SLOWEST * SECONDS)
         node.kill()
         node.start()
         self.assertEqual((self.offset(), self.offset(stable=False)), (UNSTABLE, (0, 1)))
@@ -135,7 +138,7 @@ class OneNode(Offsets):
 
     def test_transactions_end_on_a_full_disk(self):
         root = harness.temp_dir()
-        disk = disk_watermark_test.mount_small_disk(root, self.addCleanup, disk_watermark_test.DISK)
+        disk = mount_small_disk(root, self.addCleanup, disk_watermark_test.DISK)
         self.start_node(config=disk_watermark_test.config(warn=0.2, stop_writes=0.3, ballast_mib=0) +
                         "[groups]\npartitions = 1\n", root=root, data_dir=os.path.join(disk, "data"))
         producer = self.producer()
@@ -143,8 +146,8 @@ class OneNode(Offsets):
         facts = os.statvfs(disk)
         with open(os.path.join(disk, "filler"), "wb") as file:
             os.posix_fallocate(file.fileno(), 0, facts.f_bavail * facts.f_frsize - (32 << 20))
-        self.assertTrue(harness.wait_until(
-            lambda: self.node.metrics().value("lance_disk_watermark") == 2, SECONDS, 0.1))
+        wait_for(lambda: self.node.metrics().value("lance_disk_watermark"), equals=2,
+                 seconds=harness.SLOWEST * SECONDS)
         # Plain commits use up the space that the log has allocated.
         for size in (4000, 0):
             body = (text("other") + pack("i", -1) + text("") +

@@ -10,8 +10,11 @@ import signal
 import socket
 import subprocess
 
+from tests.kafka import raw_transactions as kafka
+from tests.kafka.raw import text
+from tests.kafka.raw_line import pack
 from tests.system.lib import flink_job, harness
-from tests.system.lib.flink_job import kafka, pack, text
+from tests.system.lib.waiting import wait_for
 
 SECONDS = 30.0
 ONE_LOG = harness.SMALL_SEGMENTS + "[groups]\npartitions = 1\n"
@@ -41,8 +44,7 @@ class OneNode(harness.Test):
     def assert_committed(self, *values):
         reader = kafka.Reader(self.node.address())
         self.addCleanup(reader.close)
-        harness.wait_until(lambda: reader.values("orders") == list(values), SECONDS, 0.1)
-        self.assertEqual(reader.values("orders"), list(values))
+        wait_for(lambda: reader.values("orders"), equals=list(values))
 
 
 class Clients(OneNode):
@@ -169,8 +171,7 @@ class SetBack(OneNode):
             return [each for each in health.get("findings", ())
                     if each["kind"] == "records_missing"]
 
-        found = harness.wait_until(findings, SECONDS, 0.1)
-        self.assertTrue(found)
+        found = wait_for(findings)
         impatient = kafka.Producer(self.node.address(), "shop", 1, seconds=0)
         self.addCleanup(impatient.close)
         self.assertIn(impatient.init(), kafka.RETRIED_AT_COORDINATOR)
@@ -203,8 +204,8 @@ class SetBack(OneNode):
             first = self.producer(protocol=protocol)
             self.assertIn(first.send("orders", [b"lost"]),
                           (kafka.OUT_OF_ORDER_SEQUENCE, kafka.INVALID_PRODUCER_EPOCH))
-            self.assertTrue(harness.wait_until(
-                lambda first=first: self.producer().producer_id != first.producer_id, SECONDS, 0.5))
+            wait_for(lambda first=first: self.producer().producer_id != first.producer_id,
+                     every=0.5)
             self.commit(self.producer(protocol=protocol), b"after")
             self.assert_committed(b"before", b"during", b"during", b"after")
 

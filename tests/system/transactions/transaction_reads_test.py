@@ -10,6 +10,7 @@ from tests.kafka.raw import listed, text
 from tests.kafka.raw_line import pack
 from tests.kafka.raw_transactions import Producer, Reader, decode_batches
 from tests.system.lib import harness, lwp
+from tests.system.lib.waiting import wait_for
 
 SECONDS = 30.0
 OFFSET_OUT_OF_RANGE = 1
@@ -58,6 +59,7 @@ class OneNode(harness.Test):
         super().setUp()
         self.topic = self.id().rsplit(".", 1)[1]
         self.broker.lnc("topic", "create", self.topic, "--partitions", "2")
+        self.broker.cluster.barrier()
 
     def closing(self, client):
         self.addCleanup(client.close)
@@ -75,8 +77,7 @@ class OneNode(harness.Test):
     def wait_for_stable_end(self, offset, partition=0):
         """On a busy machine EndTxn may be answered before its markers are committed."""
         for reader in self.readers():
-            self.assertTrue(harness.wait_until(
-                lambda at=reader: at.end(self.topic, partition) == offset, SECONDS, 0.02))
+            wait_for(lambda at=reader: at.end(self.topic, partition), equals=offset)
 
     def test_an_open_transaction_holds_back_only_committed_readers(self):
         self.assertEqual(self.begin("first", b"a").commit(), 0)

@@ -11,8 +11,8 @@ from tests.fuzz.transaction_seeds import counted, name, pack
 from tests.kafka import brokers, raw_transactions as kafka
 from tests.kafka.raw_line import after, few, short
 from tests.system.lib import harness, lwp
+from tests.system.lib.waiting import wait_for
 
-SECONDS = 30.0
 DESCRIBE_PRODUCERS, REQUEST, JOIN, COMMIT, SETTLE = 0x3E, 0x71, 0x72, 0x73, 0x74
 LIST, ABORT, REPLY, DESCRIBE = 0x75, 0x76, 0x77, 0x78
 NO_LOGS_OF_CLIENTS = (0x7000_0000, 0xFFFF_0000, 0xFFFF_FFFF)
@@ -30,6 +30,7 @@ class Requests(harness.Test):
         cls.addClassCleanup(cls.lance.kill)
         cls.cluster = cls.lance.start().cluster
         cls.lance.lnc("topic", "create", "orders")
+        cls.cluster.barrier()
 
     def begin(self, transactional_id, protocol=2):
         producer = kafka.Producer(self.lance.servers, transactional_id, protocol)
@@ -54,8 +55,8 @@ class Requests(harness.Test):
                        for answer in answers(65, 0, few([short(each) for each in ids[1:]])))
 
         # The leaders of new logs may still move.
-        self.assertTrue(harness.wait_until(listed, SECONDS, 0.1))
-        self.assertTrue(harness.wait_until(described, SECONDS, 0.1))
+        wait_for(listed)
+        wait_for(described)
 
     def test_only_nodes_join_and_settle_although_nothing_is_authenticated(self):
         for node in self.cluster:
@@ -72,7 +73,7 @@ class Requests(harness.Test):
                 return reply.code == REPLY and struct.unpack_from("<H", reply.payload) == (0,)
 
             orders = client.create("more-orders")["id"]
-            self.assertTrue(harness.wait_until(lambda: is_added(orders), SECONDS, 0.1))
+            wait_for(lambda: is_added(orders), every=0.1)
             for log in NO_LOGS_OF_CLIENTS:
                 self.assertFalse(is_added(log), hex(log))
                 self.assertEqual(reply_to(client, DESCRIBE_PRODUCERS, pack("I", log)).code, lwp.ERROR)

@@ -9,6 +9,7 @@ import pathlib
 
 from tests.kafka import brokers
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.storage import disk_watermark_test
 from tests.system.transactions import transaction_writes_test as writes
 
@@ -64,7 +65,7 @@ class Files(writes.Partition):
             lance.start()
             return not in_segment
 
-        self.assertTrue(harness.wait_until(crash_with_deferred_batches, writes.SECONDS))
+        wait_for(crash_with_deferred_batches, every=0.02)
         self.assert_committed(*committed)
         self.assertEqual(producer.commit(), 0)
         self.assert_committed(*committed, b"open")
@@ -81,7 +82,7 @@ class Files(writes.Partition):
         for value, commits in ((b"no", False), (b"yes", True)):
             self.send(producer, value)
             self.assertEqual(producer.end(commits), 0)
-        self.assertTrue(harness.wait_until(lambda: self.ends() == (4, 4), writes.SECONDS, 0.1))
+        wait_for(self.ends, equals=(4, 4))
         cluster.wait_whole().stop([1])
         segment = self.segment_of(cluster[1])
         dump = harness.lnc("--json", "segment", "dump", str(segment)).json_lines()
@@ -91,8 +92,8 @@ class Files(writes.Partition):
         for derived in (segment.with_name("producers"), segment.with_suffix(".abt")):
             derived.unlink()  # The start has to read the marker then, as after a crash.
         lance.start([1])
-        self.assertTrue(harness.wait_until(
-            lambda: "event=damaged_replica_quarantined" in cluster[1].log_tail(500), 60, 0.1))
+        wait_for(lambda: "event=damaged_replica_quarantined" in cluster[1].log_tail(500),
+                 seconds=300)
         self.assert_committed(b"yes")
         lance.judge()
 

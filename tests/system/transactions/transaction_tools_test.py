@@ -15,9 +15,11 @@ from tests.kafka.differ.records import batch
 from tests.kafka.raw_line import Line
 from tests.kafka.raw_transactions import PRODUCER_FENCED, Producer, Reader
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 SECONDS = 60
+HANG_SECONDS = harness.SLOWEST * SECONDS
 COMMITTED = [(0, "a"), (1, "b"), (5, "c")]  # Reading.setUp() commits these numbers and values.
 
 
@@ -40,10 +42,6 @@ class Tools(harness.Test):
         self.assertEqual(outcome.errors, "")
         return [(each["record"], each["value"]) for each in outcome.json_lines()]
 
-    def eventually(self, wanted, ask):
-        harness.wait_until(lambda: ask() == wanted, SECONDS, 0.2)
-        self.assertEqual(ask(), wanted)
-
 
 class Reading(Tools):
     def setUp(self):
@@ -63,13 +61,14 @@ class Reading(Tools):
 
     def commit_writer(self):
         self.assertEqual(self.writer.commit(), 0)
-        self.eventually(13, lambda: self.reader.end("t"))
+        wait_for(lambda: self.reader.end("t"), equals=13, seconds=HANG_SECONDS)
 
     def commit_offset(self, group, offset):
         producer = self.producer("offsets")
         self.assertEqual(producer.send_offset(group, "t", offset), 0)
         self.assertEqual(producer.commit(), 0)
-        self.eventually((0, offset), lambda: self.reader.group_offset(group, "t"))
+        wait_for(lambda: self.reader.group_offset(group, "t"), equals=(0, offset),
+                 seconds=HANG_SECONDS)
 
     def test_consume_prints_committed_records(self):
         self.assertEqual(self.consumed("t"), COMMITTED)
@@ -85,7 +84,7 @@ class Reading(Tools):
         self.assertEqual(self.consumed("t", *member), COMMITTED)
         self.assertEqual(self.reader.group_offset("g", "t"), (0, 11))
         self.assertEqual(self.writer.abort(), 0)
-        self.eventually(13, lambda: self.reader.end("t"))
+        wait_for(lambda: self.reader.end("t"), equals=13, seconds=HANG_SECONDS)
         self.assertEqual(self.consumed("t", *member), [])
         self.assertEqual(self.reader.group_offset("g", "t"), (0, 13))
 
@@ -103,8 +102,9 @@ class Reading(Tools):
                          {group: (lag, lag > 0) for group, lag in lags.items()})
         series = {f'lance_consumer_group_total_lag_records{{group="{group}"}} {lag}'
                   for group, lag in lags.items()}
-        self.eventually(set(), lambda: series - set(
-            self.broker.cluster[1].http("/metrics/groups")[2].splitlines()))
+        wait_for(
+            lambda: series - set(self.broker.cluster[1].http("/metrics/groups")[2].splitlines()),
+            equals=set(), seconds=HANG_SECONDS)
 
     def test_a_reset_to_a_marker_moves_to_the_next_record(self):
         for marker, record in ((2, 5), (6, 11)):
@@ -136,9 +136,10 @@ class Reading(Tools):
         sink.settimeout(SECONDS)
         for target in ("copy", f"tcp://127.0.0.1:{sink.getsockname()[1]}?answers=no"):
             self.lnc("tee", "create", "t", "--to", target, "--offset", "earliest")
-        self.eventually(COMMITTED, lambda: self.consumed("copy"))
+        wait_for(lambda: self.consumed("copy"), equals=COMMITTED, seconds=HANG_SECONDS)
         self.commit_writer()
-        self.eventually([*COMMITTED, (11, "open")], lambda: self.consumed("copy"))
+        wait_for(lambda: self.consumed("copy"), equals=[*COMMITTED, (11, "open")],
+                 seconds=HANG_SECONDS)
         with sink.accept()[0] as connection, connection.makefile() as lines:
             connection.settimeout(SECONDS)
             for value in ("a", "b", "c", "open"):
@@ -187,13 +188,15 @@ class Copying(Tools):
                           job.send("t", [b"secret"]), job.abort()], [0] * 7)
         uncommitted = Reader(self.broker.servers, committed=False)
         self.addCleanup(uncommitted.close)
-        self.eventually(6, lambda: uncommitted.end("t"))  # The abort marker follows the answer.
+        # The abort marker follows the answer.
+        wait_for(lambda: uncommitted.end("t"), equals=6, seconds=HANG_SECONDS)
         self.write("t", [b"plain"])
         committed = [(0, "first"), (2, "second"), (6, "plain")]
 
         self.lnc("tee", "create", "t", "--to", "teed")
-        self.eventually([True], lambda: [each["offset"] > 0 and each["lag_bytes"] > 0
-                                         for each in self.json("tee", "list")])
+        wait_for(lambda: [each["offset"] > 0 and each["lag_bytes"] > 0
+                          for each in self.json("tee", "list")],
+                 equals=[True], seconds=HANG_SECONDS)
         self.assertIn("1 open transaction", self.lnc("export", "t", "-o", self.file).errors)
         self.lnc("import", self.file, "--topic", "imported")
         self.assertEqual(self.consumed("imported"), committed)
@@ -210,7 +213,7 @@ class Copying(Tools):
                              [value for _, value in committed])
             self.assertEqual(self.lnc("consume", "-t", "in", "--group", "g", server=at).out, b"")
             self.assertEqual(slow.commit(), 0)
-            self.eventually(8, lambda: self.reader.end("t"))
+            wait_for(lambda: self.reader.end("t"), equals=8, seconds=HANG_SECONDS)
             self.lnc("backup", self.directory, "--strict")
             refused = self.lnc("restore", self.directory, "--topic", "t", "--resume", server=at,
                                code=1)
@@ -245,7 +248,8 @@ class Copying(Tools):
         port = sink.getsockname()[1]
         self.lnc("tee", "create", "t", "--to", f"tcp://127.0.0.1:{port}?answers=no")
         for topic in ("teed", "filtered"):
-            self.eventually(list("abc"), lambda topic=topic: self.values(topic))
+            wait_for(lambda topic=topic: self.values(topic), equals=list("abc"),
+                     seconds=HANG_SECONDS)
         with sink.accept()[0] as connection, connection.makefile() as lines:
             connection.settimeout(SECONDS)
             self.assertEqual([json.loads(lines.readline())["value"] for _ in kept], list("abc"))
@@ -322,7 +326,7 @@ class Copying(Tools):
 
         self.lnc("import", self.file, "--topic", "imported")
         self.lnc("tee", "create", "t", "--to", "teed")
-        self.eventually(["tomorrow"], lambda: self.values("teed"))
+        wait_for(lambda: self.values("teed"), equals=["tomorrow"], seconds=HANG_SECONDS)
         self.restore()
         self.assertEqual([self.values("imported"), self.values("t")], [["tomorrow"]] * 2)
 
@@ -352,7 +356,8 @@ class Operating(Tools):
         self.assertEqual([gone.send("t", [b"x"]), gone.send("t", [b"y"], 1), gone.send_offset("g", "t", 0),
                           quick.send("t", [b"behind"]), quick.commit(), late.add_partition("t", 1)], [0] * 6)
 
-        self.eventually([[name]], lambda: [each["concerns"] for each in self.findings("transaction_open")])
+        wait_for(lambda: [each["concerns"] for each in self.findings("transaction_open")],
+                 equals=[[name]], seconds=HANG_SECONDS)
         for node in self.broker.cluster:
             (listed,) = self.json("transaction", "list", server=node.server)
             self.assertGreaterEqual(listed.pop("age_ms"), 10_000)
@@ -368,10 +373,10 @@ class Operating(Tools):
 
         report = harness.lnc("cluster", "health", server=self.broker.servers).text
         self.lnc(*shlex.split(report.split("or run: lnc ")[1].splitlines()[0]))
-        self.eventually([(1, "behind")], lambda: self.consumed("t"))
+        wait_for(lambda: self.consumed("t"), equals=[(1, "behind")], seconds=HANG_SECONDS)
         self.assertEqual(gone.commit(), PRODUCER_FENCED)
-        self.eventually([], lambda: self.findings("transaction_open"))
-        self.eventually(0, lambda: self.total("lance_transactions_open"))
+        wait_for(lambda: self.findings("transaction_open"), equals=[], seconds=HANG_SECONDS)
+        wait_for(lambda: self.total("lance_transactions_open"), equals=0, seconds=HANG_SECONDS)
         for outcome in ("committed", "aborted", "timed_out"):
             self.assertEqual(self.total("lance_transactions_total", outcome=outcome), 1, outcome)
         self.assertIn("no open transaction", self.lnc("transaction", "abort", "quick", code=1).errors)
@@ -388,13 +393,14 @@ class Operating(Tools):
         offline = [node.number for node in self.broker.cluster if node.address() == leader]
         self.broker.kill(offline)
         self.assertEqual(producer.commit(), 0)
-        self.eventually([(["writer"], True)], lambda: [
-            (each["concerns"], each["degraded"]) for each in self.findings("transaction_stuck")])
+        wait_for(lambda: [(each["concerns"], each["degraded"])
+                          for each in self.findings("transaction_stuck")],
+                 equals=[(["writer"], True)], seconds=HANG_SECONDS)
         self.assertEqual(self.json("transaction", "list")[0]["state"], "committing")
         self.assertIn("already decided", self.lnc("transaction", "abort", "writer", code=1).errors)
         self.broker.start(offline)
-        self.eventually([(0, "x")], lambda: self.consumed("t"))
-        self.eventually([], lambda: self.findings("transaction_stuck"))
+        wait_for(lambda: self.consumed("t"), equals=[(0, "x")], seconds=HANG_SECONDS)
+        wait_for(lambda: self.findings("transaction_stuck"), equals=[], seconds=HANG_SECONDS)
 
 
 class Rights(auth_test.Auth):

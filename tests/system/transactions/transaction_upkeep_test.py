@@ -6,6 +6,7 @@ import os
 
 from tests.kafka import brokers, raw_transactions as kafka
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 SECONDS = 30.0
 INVALID_TRANSACTION_TIMEOUT = 50
@@ -40,8 +41,7 @@ class Upkeep(harness.Test):
             found = self.reader.values(topic, partition, self.first_offset(topic, partition))
             return [value for value in found if value != FILLER]
 
-        harness.wait_until(lambda: values() == expected, SECONDS, 0.1)
-        self.assertEqual(values(), expected)
+        wait_for(values, equals=expected)
 
     def fill_segment(self):
         def segments():
@@ -92,7 +92,7 @@ class Upkeep(harness.Test):
         good, bad, silent = self.begin("good"), self.begin("bad", 1), self.begin("silent")
         self.fill_segment()
         self.lance.lnc("topic", "set", "kept", "--max-bytes", "1MiB")
-        self.assertTrue(harness.wait_until(self.first_offset, SECONDS, 0.1))
+        wait_for(self.first_offset)
         self.lance.lnc("topic", "set", "kept", "--max-bytes", "0")
         self.send(good)
         self.send(bad)

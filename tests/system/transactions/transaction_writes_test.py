@@ -15,6 +15,7 @@ from tests.kafka import brokers, raw, raw_transactions as kafka
 from tests.kafka.differ.records import batch, crc32c
 from tests.kafka.raw_line import Line, after, few, pack
 from tests.system.lib import harness, lwp
+from tests.system.lib.waiting import wait_for
 from tests.system.storage import disk_watermark_test
 
 SECONDS = 30.0
@@ -60,8 +61,7 @@ class Partition(harness.Test):
     def assert_committed(self, *values):
         """A slow marker may follow the answer to EndTxn."""
         reader = self.reader()
-        harness.wait_until(lambda: reader.values(self.name) == list(values), SECONDS, 0.05)
-        self.assertEqual(reader.values(self.name), list(values))
+        wait_for(lambda: reader.values(self.name), equals=list(values))
 
     def ends(self):
         return self.reader().end(self.name), self.reader(committed=False).end(self.name)
@@ -213,6 +213,7 @@ class ThreeNodes(SharedNodes):
 
     def setUp(self):
         super().setUp()
+        self.cluster.barrier()
         self.leader = self.cluster.wait_leader(self.log, SECONDS)
         self.followers = [node for node in self.cluster if node is not self.leader]
 
@@ -236,8 +237,7 @@ class ThreeNodes(SharedNodes):
                 for node in self.followers:
                     harness.freeze(node.process)
                 sent = pool.submit(producer.produce, self.name, [b"b"])
-                self.assertTrue(harness.wait_until(
-                    lambda: self.active_producers(node=plain.node)[0][2] == 1, SECONDS, 0.02))
+                wait_for(lambda: self.active_producers(node=plain.node)[0][2], equals=1, every=0.02)
                 self.assertEqual(plain.produce(self.name, [b"plain"], attributes=0), 0)
                 self.assertRaises(concurrent.futures.TimeoutError, sent.result, 0.3)
             finally:
