@@ -9,7 +9,7 @@ import re
 import tomllib
 
 from tests.system.lib import harness, lwp
-from tests.system.security import acl_test
+from tests.system.security import acl_test, auth_test
 
 USAGE, REFUSED = 2, 4
 DESCRIBE_ACCESS = 0x58
@@ -105,7 +105,7 @@ class Apply(acl_test.Node):
         replies = {}
         for user, secret in self.secrets.items():
             with self.broker.client() as client:
-                acl_test.auth_test.authenticate(client, secret)
+                auth_test.authenticate(client, secret)
                 reply = client.exchange(lwp.control(DESCRIBE_ACCESS, b'{"password":{"name":"billing"}}'))
                 replies[user] = json.loads(reply.payload)
         self.assertEqual(replies["shop"], {"tokens": [], "rules": []})

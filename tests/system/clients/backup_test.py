@@ -16,6 +16,7 @@ import threading
 import time
 
 from tests.system.lib import clusters, harness, lwp
+from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import released_data_test
 
 DONE, FAILED, NOT_FOUND, REFUSED, UNAVAILABLE, INCOMPLETE, DAMAGED = 0, 1, 3, 4, 5, 6, 10
@@ -34,7 +35,7 @@ def despite_elections(request, *arguments, **options):
                 raise
             return None
 
-    return (harness.wait_until(answered, every=0.1) or [request(*arguments, **options)])[0]
+    return wait_for(answered, what="the log has a leader", every=0.1)[0]
 
 
 def place(client, log, kind):
@@ -73,6 +74,11 @@ def content(server):
             (one["topic"], one["partition"], one["committed"], one.get("committed_record"))
             for one in described["partitions"] if one.get("committed") is not None)
     return topics, groups
+
+
+def wait_for_retention(server, topic):
+    """Waits until retention has deleted the first records of the topic's first partition."""
+    wait_for(lambda: content(server)[0][topic][1][0][0], lambda start: start > 0, every=0.5)
 
 
 class Test(harness.Test):
@@ -278,7 +284,7 @@ class OneNode(Test):
             (topic,) = self.lnc(self.server, "--json", "topic", "describe", "short").json_lines()
             return topic["partitions"][0]["start"]
 
-        self.assertTrue(harness.wait_until(lambda: start() > 0, 30, 0.2))
+        wait_for(start, lambda value: value > 0, every=0.2)
         self.lnc(self.server, "topic", "set", "short", *LARGE_TOPIC)  # the copy keeps all, too
         before = content(self.server)
         self.backup(self.server)
@@ -295,7 +301,7 @@ class OneNode(Test):
         # All records of the last state are deleted.
         self.lnc(self.server, "topic", "set", "short", *SMALL_TOPIC)
         self.fill(self.server, "short", 60, sizes=((1_000_000, 7),))
-        self.assertTrue(harness.wait_until(lambda: start() > saved[-1][0], 30, 0.2))
+        wait_for(start, lambda value: value > saved[-1][0], every=0.2)
         self.lnc(self.server, "topic", "set", "short", *LARGE_TOPIC)
         self.backup(self.server)
         with harness.Broker() as other:
@@ -310,7 +316,7 @@ class OneNode(Test):
             (told,) = self.lnc(server, "--json", "topic", "describe", topic).json_lines()
             return told["partitions"][0]
 
-        self.assertTrue(harness.wait_until(lambda: log()["start"] == log()["end"] > 0, 60, 0.2))
+        wait_for(log, lambda row: row["start"] == row["end"] > 0, seconds=300, every=0.2)
         self.lnc(server, "topic", "set", topic, "--max-age", "0")
         return log()["end"]
 
@@ -406,8 +412,7 @@ class OneNode(Test):
         with harness.Broker(config=small) as old:
             server = server_of(old)
             self.fill(server, "0", 60, sizes=((1_000_000, 7),))
-            self.assertTrue(harness.wait_until(
-                lambda: content(server)[0]["0"][1][0][0] > 0, 30, 0.5))
+            wait_for_retention(server, "0")
             old.stop()
             old.config_path = None  # no limit: nothing goes any more
             server = server_of(old.start())
@@ -437,8 +442,7 @@ class OneNode(Test):
 
             self.create("short", *SMALL_TOPIC)
             self.fill(self.server, "short", 60, sizes=((1_000_000, 7),))
-            self.assertTrue(harness.wait_until(
-                lambda: content(self.server)[0]["short"][1][0][0] > 0, 30, 0.5))
+            wait_for_retention(self.server, "short")
             self.lnc(self.server, "topic", "set", "short", *LARGE_TOPIC)
             self.directory += "2"
             self.backup(self.server)
@@ -472,8 +476,7 @@ class OneNode(Test):
     def test_an_import_keeps_the_start_of_an_exported_partition(self):
         self.create("short", *SMALL_TOPIC)
         self.fill(self.server, "short", 60, sizes=((1_000_000, 7),))
-        self.assertTrue(harness.wait_until(
-            lambda: content(self.server)[0]["short"][1][0][0] > 0, 30, 0.5))
+        wait_for_retention(self.server, "short")
         self.lnc(self.server, "topic", "set", "short", *LARGE_TOPIC)
         self.backup(self.server)
         path = os.path.join(harness.temp_dir(), "short.lnct")
@@ -617,8 +620,7 @@ class OneNode(Test):
             os.unlink(os.path.join(states, name))
         self.lnc(self.server, "topic", "set", "short", "--max-bytes", "40MB")
         self.fill(self.server, "short", 5, sizes=((1_000_000, 7),))
-        self.assertTrue(harness.wait_until(
-            lambda: content(self.server)[0]["short"][1][0][0] > 0, 30, 0.5))
+        wait_for_retention(self.server, "short")
         self.lnc(self.server, "topic", "set", "short", *LARGE_TOPIC)
         self.assertEqual(self.backup(self.server)["new_bytes"], 5_000_000)
         self.restore(self.target)
@@ -666,10 +668,10 @@ class OneNode(Test):
             (row,) = self.lnc(self.server, "--json", "tee", "list").json_lines()
             return row
 
-        self.assertTrue(harness.wait_until(lambda: "continue at offset 3000" in
-                                           tee().get("problem", ""), 30, 0.2))
+        wait_for(lambda: tee().get("problem", ""), lambda text: "continue at offset 3000" in text,
+                 every=0.2)
         self.lnc(self.server, "tee", "rewind", str(tee()["id"]), "--to", "3000")
-        self.assertTrue(harness.wait_until(lambda: tee()["offset"] == 5000, 30, 0.2))
+        wait_for(lambda: tee()["offset"], equals=5000, every=0.2)
         with self.old.client() as client:
             ids = {topic["name"]: topic["id"] for topic in client.list()}
             self.assertEqual(client.read(ids["rest"], 0, 4000), client.read(ids["torn"], 0, 2000) +
@@ -702,7 +704,7 @@ class OneNode(Test):
         with Gate(self.old.address(),
                   lambda _: any(name.endswith(".lnct") for name in self.files())) as gate:
             running = self.start(gate.server, "backup", self.directory)
-            self.assertTrue(harness.wait_until(gate.closed.is_set, 60))
+            wait_for(gate.closed.is_set, seconds=300)
             second = self.lnc(self.server, "backup", self.directory, code=UNAVAILABLE)
             self.assertIn("another lnc", second.errors)
             running.send_signal(signal.SIGKILL)
@@ -717,8 +719,8 @@ class OneNode(Test):
             with Gate(self.new.address(), lambda passed: passed > 60 << 20) as gate:
                 running = self.start(gate.server, "restore", self.directory, *(
                     () if how == signal.SIGINT else ("--resume",)))
-                self.assertTrue(harness.wait_until(
-                    lambda enough=before + (50 << 20): self.sent() > enough, 60, 0.01))
+                wait_for(self.sent, lambda sent, enough=before + (50 << 20): sent > enough,
+                         seconds=300, every=0.01)
                 running.send_signal(how)
                 gate.open()
                 _, errors = running.communicate()
@@ -766,7 +768,7 @@ class OneNode(Test):
         self.backup(self.server)
         with Gate(self.new.address(), lambda passed: passed > 10_000_000) as gate:
             running = self.start(gate.server, "--json", "restore", self.directory)
-            self.assertTrue(harness.wait_until(gate.closed.is_set, 60))
+            wait_for(gate.closed.is_set, seconds=300)
             with self.new.client() as client:
                 client.ingest(b"mine", client.list()[0]["id"])
             gate.open()
@@ -859,7 +861,7 @@ class Tees(Test):
         server, target = server_of(old), server_of(new)
         prefix = "-eu 'x' $HOME"
         self.fill(server, "0", 60, sizes=((1_000_000, 7),))
-        self.assertTrue(harness.wait_until(lambda: content(server)[0]["0"][1][0][0] > 0, 30, 0.5))
+        wait_for_retention(server, "0")
         for name in ("orders", "copy"):
             self.lnc(server, "topic", "create", name, "--partitions", "2")
         self.fill(server, "orders", 40, 2)
@@ -874,7 +876,7 @@ class Tees(Test):
                 topics = content(where)[0]
                 return topics["copy"][1] == topics["orders"][1]
 
-            self.assertTrue(harness.wait_until(lambda: copied(server), 30, 0.2))
+            wait_for(lambda: copied(server), every=0.2)
 
             def tees(where):
                 return [[row.get(key) for key in ("topic", "partition", "to", "key_prefix", "sample",
@@ -884,8 +886,7 @@ class Tees(Test):
             def ends():
                 return [end for _, _, end, _ in content(server)[0]["orders"][1]]
 
-            self.assertTrue(harness.wait_until(
-                lambda: [offset for *_, offset in tees(server)[:2]] == ends(), 30, 0.2))
+            wait_for(lambda: [offset for *_, offset in tees(server)[:2]] == ends(), every=0.2)
             before = tees(server)
             self.backup(server)
             told = self.restore(target)
@@ -894,7 +895,7 @@ class Tees(Test):
             before[2][-1] -= content(server)[0]["0"][1][0][0]
             self.assertEqual(tees(target), before)
             self.fill(target, "orders", 40, 2)
-            self.assertTrue(harness.wait_until(lambda: copied(target), 30, 0.2))
+            wait_for(lambda: copied(target), every=0.2)
 
 
 class Protected(Test):
@@ -1036,8 +1037,7 @@ class Nodes(Test):
         self.lnc(cluster.servers, "group", "reset", "billing", "-t", "orders", "--to", "latest",
                  "--create")
         cluster.wait_whole()
-        self.assertTrue(harness.wait_until(
-            lambda: content(cluster.servers)[0]["short"][1][0][0] > 0, 30, 0.5))
+        wait_for_retention(cluster.servers, "short")
         self.lnc(cluster.servers, "topic", "set", "short", *LARGE_TOPIC)
         saved = content(cluster.servers)
         self.under_kills(cluster, "backup", self.directory)

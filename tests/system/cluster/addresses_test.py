@@ -12,6 +12,7 @@ import threading
 import time
 
 from tests.system.lib import clusters, harness, lwp
+from tests.system.lib.waiting import wait_for
 
 HELLO = 0x30
 
@@ -49,8 +50,7 @@ class AnotherCluster(harness.Test):
         sender = self.start_lnc("produce", "-t", "orders")
         sender.stdin.write("before\n")
         sender.stdin.flush()
-        self.assertTrue(harness.wait_until(
-            lambda: self.first.lnc("consume", "-t", "orders").lines() == ["before"], 20, 0.1))
+        wait_for(lambda: self.first.lnc("consume", "-t", "orders").lines(), equals=["before"])
         other = self.replace()
         try:
             sender.stdin.write("after\n")
@@ -74,6 +74,11 @@ class AnotherCluster(harness.Test):
         self.assertIn("cluster", errors)
 
 
+def first_client(address):
+    """Connects as soon as the node listens."""
+    return wait_for(lambda: lwp.Client(address), every=0.001, retry_on=ConnectionError)
+
+
 class JustStarted(harness.Test):
     def test_the_first_change_is_made(self):
         """Whoever is let in is answered, also before the node has read its topics."""
@@ -81,14 +86,7 @@ class JustStarted(harness.Test):
         # The kernel may keep the socket of a process that was killed for a moment: a port for each.
         for number, port in enumerate(clusters.free_ports(6)):
             broker = node_at(port, data_dir=data).launch()
-
-            def connected(port=port):
-                try:
-                    return lwp.Client(("127.0.0.1", port))
-                except ConnectionError:
-                    return None
-
-            with harness.wait_until(connected, 30, 0.001) as client:
+            with first_client(("127.0.0.1", port)) as client:
                 self.assertEqual(client.create(f"made-{number}")["name"], f"made-{number}")
             broker.kill()
 
@@ -97,21 +95,17 @@ class JustStarted(harness.Test):
         self.addCleanup(cluster.kill)
         cluster.launch()
 
-        def connected():
+        def create():
+            began = time.monotonic()
             try:
-                return lwp.Client(cluster[2].client_address)
-            except ConnectionError:
-                return None
+                return client.create("first")
+            except lwp.Refused as refused:  # a busy machine takes longer than the node waits
+                self.assertEqual(refused.code, "FORWARD_FAILED", refused.text)
+                self.assertGreater(time.monotonic() - began, 1.5)
+                raise
 
-        with harness.wait_until(connected, 30, 0.001) as client:
-            while True:
-                began = time.monotonic()
-                try:
-                    self.assertEqual(client.create("first")["name"], "first")
-                    return
-                except lwp.Refused as refused:  # a busy machine takes longer than the node waits
-                    self.assertEqual(refused.code, "FORWARD_FAILED", refused.text)
-                    self.assertGreater(time.monotonic() - began, 1.5)
+        with first_client(cluster[2].client_address) as client:
+            self.assertEqual(wait_for(create, retry_on=lwp.Refused)["name"], "first")
 
 
 class ManyAtOnce(harness.SharedBroker):
@@ -179,14 +173,15 @@ class Ready(clusters.Test):
         self.cluster = cluster = clusters.Cluster(more=clusters.PATIENT).start()
         self.addCleanup(cluster.kill)
         self.lnc("topic", "create", "t", "--mode", "L2", "--replicas", "3")
+        cluster.barrier()
         cluster.kill([3])
         with cluster[1].client() as client:
             topic = next(each["id"] for each in client.list() if each["name"] == "t")
             for _ in range(60):
                 client.ingest(b"x" * (1 << 20), topic)
         node = cluster[3].start()
-        self.assertTrue(harness.wait_until(
-            lambda: node.http("/health/ready")[0] == 200, 60, 0.02), node.log_tail())
+        wait_for(lambda: node.http("/health/ready")[0], equals=200, seconds=300, every=0.02,
+                 show=node.log_tail)
         end = node.metrics("/metrics/partitions").value(
             "lance_partition_end_offset_bytes", topic="t", partition="0")
         self.assertEqual(end, 60 << 20)
@@ -212,11 +207,11 @@ class ReplacedNode(clusters.Test):
                                          clusters.PATIENT).launch()
         self.lnc("cluster", "add", "4", address)
         self.lnc("cluster", "drain", "3")
-        self.assertTrue(harness.wait_until(
-            lambda: self.lnc("cluster", "remove", "3", code=None).code == 0, 60, 0.3))
+        wait_for(lambda: self.lnc("cluster", "remove", "3", code=None),
+                 lambda outcome: outcome.code == 0, seconds=300, every=0.3)
         cluster.wait_ready([4])
-        self.assertTrue(harness.wait_until(
-            lambda: "4" in self.lnc("cluster", "nodes", code=None).text, 20, 0.2))
+        wait_for(lambda: self.lnc("cluster", "nodes", code=None).text, lambda text: "4" in text,
+                 every=0.2)
         self.wait_row("t", lambda row: 4 in row["voters"], 60)
         cluster.wait_healthy()
         # Its links stay: the others do not look for the old number there.

@@ -15,6 +15,7 @@ import time
 from tests.kafka import raw, topic_requests as kafka
 from tests.kafka.raw_line import after, few, pack, short
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 UNAVAILABLE = 5
 ALTER_REASSIGNMENTS = 45
@@ -41,7 +42,7 @@ class Balancing(clusters.Test):
         return self.balance("--dry-run", "--json", *words).json_lines()[0]
 
     def logs(self):
-        return harness.wait_until(lambda: (self.cluster.status() or {}).get("cluster"), every=0.2)["logs"]
+        return wait_for(lambda: (self.cluster.status() or {}).get("cluster"), every=0.2)["logs"]
 
     def placements(self):
         return [log["replicas"] for log in self.logs()]
@@ -60,8 +61,10 @@ class Balancing(clusters.Test):
             return {kafka.describe_broker(node.client_address, number).get(name, [None])[0] for node in self.cluster}
 
         address = self.cluster[1].client_address
-        self.assertTrue(harness.wait_until(lambda: kafka.alter_broker(address, number, name, rate) == 0, 60, 0.2))
-        self.assertTrue(harness.wait_until(lambda: shown() == {rate}, 60, 0.1), shown())
+        wait_for(lambda: kafka.alter_broker(address, number, name, rate), equals=0, seconds=300,
+                 every=0.2)
+        self.cluster.barrier()
+        self.assertEqual(shown(), {rate})
 
     def assert_even(self, nodes):
         logs = self.logs()
@@ -75,8 +78,8 @@ class Balancing(clusters.Test):
         self.cluster.kill(numbers)
         for number in numbers:
             del self.cluster.nodes[number]
-            self.assertTrue(harness.wait_until(
-                lambda number=number: self.lnc("cluster", "remove", number, code=None).code == 0, every=0.2))
+            wait_for(lambda number=number: self.lnc("cluster", "remove", number, code=None),
+                     lambda outcome: outcome.code == 0, every=0.2)
 
 
 class Scaling(Balancing):
@@ -124,7 +127,7 @@ class Scaling(Balancing):
         words = [harness.program("lnc"), "-s", self.cluster.servers, "cluster", "balance", "-y", "--interval=1h"]
         with subprocess.Popen(words, stdout=subprocess.DEVNULL) as run:
             try:
-                self.assertTrue(harness.wait_until(lambda: self.placements() != before, every=0.2))
+                wait_for(lambda: self.placements() != before, every=0.2)
             finally:
                 run.kill()
 
@@ -141,8 +144,9 @@ class Limits(Balancing):
         forced = ("-y", "--allow-fewer-replicas")
         self.assertIn("no node would remain", self.balance(*forced, "--drain=1,2,3", code=1).errors)
         self.cluster.stop([3])
-        self.assertTrue(harness.wait_until(lambda: "node 3 is not connected" in self.lnc(
-            "cluster", "balance", "--dry-run", "--timeout=1s", code=None).errors))
+        dry_run = ("cluster", "balance", "--dry-run", "--timeout=1s")
+        wait_for(lambda: self.lnc(*dry_run, code=None).errors,
+                 lambda text: "node 3 is not connected" in text)
         self.assertIn("single/0", self.balance(*forced, "--drain=3", code=UNAVAILABLE).errors)
         self.assertEqual(self.placements(), before)
         self.cluster.start([3]).wait_healthy()  # A balance does not wait for a node that it drains.
@@ -156,11 +160,12 @@ class Limits(Balancing):
         self.lnc("cluster", "move", "single/0", "1", "--wait")
         self.cluster.stop([3])  # The move cannot end while its target is down.
         self.lnc("cluster", "move", "single/0", "3")
-        self.assertTrue(harness.wait_until(lambda: [3] in self.placements(), every=0.2))
+        wait_for(self.placements, lambda found: [3] in found, every=0.2)
         values = sorted(self.produce("single", [str(n) for n in range(50)]))
         self.assertEqual(self.consume("single"), values)
         self.cluster.start([3])
-        self.assertTrue(harness.wait_until(lambda: [3] in [log["voters"] for log in self.logs()], 60, every=0.2))
+        wait_for(lambda: [log["voters"] for log in self.logs()], lambda found: [3] in found,
+                 seconds=300, every=0.2)
         self.assertEqual(self.consume("single"), values)
 
     def test_a_throttle_holds_the_moves_of_its_node_until_it_is_removed(self):
@@ -185,7 +190,7 @@ class Limits(Balancing):
             told = self.lnc("--json", "cluster", "health", code=None)
             return told.code == 0 and "replica is being moved" in told.text
 
-        self.assertTrue(harness.wait_until(moves_are_advice, 60, 0.5))
+        wait_for(moves_are_advice, seconds=300, every=0.5)
         for node, name in throttles:
             self.throttle(node, name, None)
         for topic, node in (("sent", 3), ("received", 1)):

@@ -10,6 +10,7 @@ import subprocess
 
 from tests.system.kafka import kafka_state_test
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 LINES = [f"{number}\n" for number in range(1000)]
 
@@ -59,11 +60,8 @@ class Losses(clusters.Test):
 
     def wait_metadata(self, condition):
         """Waits until the row of __meta meets the condition."""
-        def met():
-            row = (self.cluster.status() or {}).get("cluster", {}).get("journal")
-            return row and condition(row)
-
-        self.assertTrue(harness.wait_until(met, 20, 0.1), self.cluster.status())
+        wait_for(lambda: (self.cluster.status() or {}).get("cluster", {}).get("journal"),
+                 lambda row: row and condition(row), show=self.cluster.status)
 
     def records(self, node, topic, *more):
         """As lines, in the order of their numbers."""
@@ -103,8 +101,7 @@ class One(Losses):
         """It waits for a second node, which never comes, and then works alone."""
         node = self.start(2)[1]
         node.launch()
-        self.assertTrue(harness.wait_until(
-            lambda: "event=cluster_not_joined" in node.log(), 20, 0.1), node.log())
+        wait_for(lambda: "event=cluster_not_joined" in node.log(), show=node.log)
         node.kill()
         refused = new_cluster(node, "--yes")
         self.assertEqual(refused.code, 1, refused)
@@ -128,8 +125,7 @@ class Two(Losses):
 
     def wait_second_learns(self):
         """Until the first node has the only vote: else it was never alone to begin with."""
-        self.assertTrue(harness.wait_until(
-            lambda: self.cluster.status(self.old)["quorum_available"], 10, 0.1))
+        wait_for(lambda: self.cluster.status(self.old)["quorum_available"])
 
     def test_the_first_node_works_while_the_second_is_away_or_lost(self):
         self.wait_second_learns()
@@ -153,10 +149,10 @@ class Two(Losses):
         self.assertEqual(refused.code, 5, refused)
         self.assertNotIn("OUTCOME_UNKNOWN", refused.errors)
         # The second node is lost for good: then nothing waits for it any more.
-        self.assertTrue(harness.wait_until(lambda: self.old.lnc(
-            "cluster", "move", "both/0", "1", "--lost", "2").code == 0, 20, 0.3))
-        self.assertTrue(harness.wait_until(lambda: self.old.lnc(
-            "--timeout", "5s", "produce", "--topic", "both", "--data", "1000").code == 0, 20, 0.3))
+        wait_for(lambda: self.old.lnc("cluster", "move", "both/0", "1", "--lost", "2"),
+                 lambda outcome: outcome.code == 0, every=0.3)
+        produce = ("--timeout", "5s", "produce", "--topic", "both", "--data", "1000")
+        wait_for(lambda: self.old.lnc(*produce), lambda outcome: outcome.code == 0, every=0.3)
         # The refused record may be there: its producer sent it before the loss was noticed.
         self.assertEqual(len(set(self.records(self.old, "both"))), 1001)
         # Draining it waits for the partition that has no leader without it, and names it.
@@ -166,14 +162,13 @@ class Two(Losses):
                                       "cluster", "drain", "2", "--wait"],
                                      stdout=subprocess.DEVNULL, stderr=file)
         self.addCleanup(drain.kill)
-        self.assertTrue(harness.wait_until(
-            lambda: "lnc cluster move led/0 1 --lost 2" in errors.read_text(), 20), errors.read_text())
+        wait_for(errors.read_text, lambda text: "lnc cluster move led/0 1 --lost 2" in text)
         self.assertIsNone(drain.poll())
         self.ask(self.old, "cluster", "move", "led/0", "1", "--lost", "2")
         self.assertEqual(drain.wait(harness.SLOWEST * 20), 0, errors.read_text())
         self.assertIn("only replica on node 1", errors.read_text())
-        self.assertTrue(harness.wait_until(
-            lambda: self.old.lnc("cluster", "remove", "2").code == 0, 20, 0.3))
+        wait_for(lambda: self.old.lnc("cluster", "remove", "2"), lambda outcome: outcome.code == 0,
+                 every=0.3)
 
     def test_the_second_node_can_continue_without_the_first(self):
         self.wait_second_learns()
@@ -187,19 +182,18 @@ class Two(Losses):
             told = kafka_state_test.metadata(self.old, ["orders"])
             return told and any(2 in row.in_sync for row in told.partitions["orders"])
 
-        self.assertTrue(harness.wait_until(has_commits, 20, 0.1), "node 2 is not in sync")
+        wait_for(has_commits, what="node 2 is in sync", every=0.1)
         self.cluster.kill()
         report = self.begin_anew(self.new)
         self.assertEqual((report["node"], report["lost_nodes"]), (2, [1]))
-        # A uuid of version 11 keeps the defaults of a new cluster: subjects stay users.
+        # A uuid of version 12 keeps the defaults of a new cluster: subjects stay users.
         with open(os.path.join(self.new.data_dir, "node.json"), encoding="ascii") as file:
-            self.assertEqual(json.load(file)["node_uuid"][14], "b")
+            self.assertEqual(json.load(file)["node_uuid"][14], "c")
         self.assert_whole(self.new, "orders")
         self.assertEqual(len(self.records(self.new, "orders", "--group", "readers")), 990)
         # The first node was not lost after all: it does not join with what it has.
         self.cluster.launch([1])
-        self.assertTrue(harness.wait_until(
-            lambda: "belongs to another cluster" in self.old.log(), 20, 0.1), self.old.log())
+        wait_for(lambda: "belongs to another cluster" in self.old.log(), show=self.old.log)
         self.assertEqual(self.cluster.status(self.new)["node_count"], 1)
 
     def test_an_empty_directory_is_no_reason_to_begin_another_cluster(self):
@@ -207,8 +201,7 @@ class Two(Losses):
         self.cluster.kill([1])
         shutil.rmtree(self.old.data_dir)
         self.cluster.launch([1])
-        self.assertTrue(harness.wait_until(
-            lambda: "data_directory_empty" in self.old.log(), 20, 0.1), self.old.log())
+        wait_for(lambda: "data_directory_empty" in self.old.log(), show=self.old.log)
         # It had the only vote: the second node has to go on without it, or nothing does.
         self.assertNotIn("event=serving", self.old.log().rpartition("\n--- ")[2])
 
@@ -275,8 +268,7 @@ class Three(Losses):
         self.wait_row("orders", lambda row: row["voters"] == [1, 2], 30)
         cluster.restart([1, 2])
         self.assert_whole(cluster[2], "orders")
-        self.assertTrue(harness.wait_until(
-            lambda: "belongs to another cluster" in cluster[3].log(), 20, 0.1), cluster[3].log())
+        wait_for(lambda: "belongs to another cluster" in cluster[3].log(), show=cluster[3].log)
         self.assertEqual(cluster.status(first)["node_count"], 2)
 
     def test_the_command_can_be_interrupted_at_any_moment(self):

@@ -6,6 +6,7 @@ import subprocess
 import time
 
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 PARTITIONS = 3
 LINES = 30
@@ -42,8 +43,8 @@ class LostPartition(clusters.Test):
         def rows():
             return self.prepare("--json", "topic", "describe", topic).json_lines()[0]["partitions"]
 
-        lost = harness.wait_until(
-            lambda: [row["partition"] for row in rows() if row.get("leader") == 3], every=0.1)
+        lost = wait_for(lambda: [row["partition"] for row in rows() if row.get("leader") == 3],
+                        show=rows)
         self.assertEqual(len(lost), 1, rows())
         self.lose_node()
         return lost[0]

@@ -10,11 +10,11 @@ import os
 import random
 import re
 import signal
-import time
 
 from tests.fault import proxy
 from tests.kafka import raw_transactions
 from tests.system.lib import clusters, harness, lwp
+from tests.system.lib.waiting import Timeout, wait_for
 
 PARTITIONS = int(os.environ.get("LANCE_PARTITIONS", "24"))
 BACKLOG_BYTES = max(7_200_000, 50_000 * PARTITIONS)
@@ -36,8 +36,7 @@ def ingest(client, payload, log):
                 raise
             return None
 
-    if not harness.wait_until(stored, 30, 0.1):
-        raise AssertionError(f"log {log} has no leader")
+    wait_for(stored, what=f"log {log} has a leader", every=0.1)
 
 
 class Repair(clusters.Test):
@@ -45,11 +44,9 @@ class Repair(clusters.Test):
         self.cluster = clusters.Cluster(3, **options).start()
         self.addCleanup(self.cluster.kill)
 
-    def wait_healthy(self, seconds=120):
-        self.assertTrue(
-            harness.wait_until(lambda: self.lnc("cluster", "health", code=None).code == 0, seconds,
-                               0.5),
-            self.lnc("cluster", "status", code=None))
+    def wait_healthy(self):
+        wait_for(lambda: self.lnc("cluster", "health", code=None).code, equals=0, seconds=600,
+                 every=0.5, show=lambda: self.lnc("cluster", "status", code=None))
 
     def replace_disk(self, number):
         self.cluster.kill([number])
@@ -89,11 +86,11 @@ class SlowLink(Repair):
 
     def test_a_node_that_was_away_gets_each_byte_about_once(self):
         self.cluster.stop([3])
-        self.assertTrue(harness.wait_until(
-            lambda: "no leader" not in self.lnc("cluster", "health", code=None).text, 60, 0.5))
+        wait_for(lambda: self.lnc("cluster", "health", code=None).text,
+                 lambda text: "no leader" not in text, seconds=300, every=0.5)
         backlog = self.fill()
         self.cluster.start([3], 300)
-        self.assertTrue(harness.wait_until(self.is_ready, 300, 0.5))
+        wait_for(self.is_ready, seconds=1500, every=0.5)
         print(f"{self.received() / backlog:.2f} times the backlog of {backlog} bytes")
         self.assertGreater(self.received(), backlog)
         self.assertLess(self.received(), 1.3 * backlog)
@@ -101,21 +98,24 @@ class SlowLink(Repair):
     def test_a_node_with_a_new_disk_is_relied_on_only_when_it_has_the_records(self):
         backlog = self.fill()
         self.cluster.stop([3])
-        self.assertTrue(harness.wait_until(lambda: not self.may_stop(), 30))
+        wait_for(lambda: not self.may_stop())
         self.replace_disk(3)
-        deadline = time.monotonic() + 300
-        while not os.path.exists(self.cluster[3].ready_path):  # It waits to be accepted.
+
+        def is_accepted():
+            if os.path.exists(self.cluster[3].ready_path):
+                return True
             self.assertFalse(self.may_stop())
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
-        self.cluster.wait_ready([3])
-        answers = (False, False)
-        while not all(answers):
+            return False
+
+        def checked_answers():
             answers = (self.is_ready(), self.may_stop())
             if any(answers):
                 self.assertGreater(self.received(), backlog, answers)
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.2)
+            return answers
+
+        wait_for(is_accepted, seconds=300, every=0.05)
+        self.cluster.wait_ready([3])
+        wait_for(checked_answers, all, seconds=300, every=0.2)
         print(f"{self.received() / backlog:.2f} times the backlog of {backlog} bytes")
         self.assertLess(self.received(), 1.3 * backlog)
 
@@ -130,8 +130,8 @@ class Leaderless(Repair):
         self.wait_healthy()
         self.cluster.stop([2, 3])
         self.cluster.start([3])
-        self.assertTrue(harness.wait_until(
-            lambda: self.cluster[3].http("/health/ready")[0] == 200, 60, 0.5))
+        wait_for(lambda: self.cluster[3].http("/health/ready")[0], equals=200, seconds=300,
+                 every=0.5)
 
 
 class SecondDisk(Repair):
@@ -152,15 +152,15 @@ class SecondDisk(Repair):
     def follow_advice(self, intact):
         """Runs what the status of this node names until the cluster is healthy, and returns it."""
         node, done = self.cluster[intact], []
-        deadline = time.monotonic() + 120
-        while True:
+
+        def follow_once():
+            """Returns whether the cluster is healthy, and its problems."""
             told = node.lnc("--timeout", "3s", "--json", "cluster", "status")
             status = json.loads(told.text) if told.code == 0 else {"problems": []}
             remedies = [each["remedy"] for each in status["problems"] if each["degraded"]]
             nodes = status.get("cluster", {}).get("nodes", [])
             if not remedies and len(nodes) == 3 and all(each["connected"] for each in nodes):
-                return done
-            self.assertLess(time.monotonic(), deadline, (done, status["problems"]))
+                return True, []
             for command in MOVE.findall("\n".join(remedies)):
                 outcome = node.lnc(*command.split())
                 self.assertEqual(outcome.code, 0, (command, outcome))
@@ -168,7 +168,10 @@ class SecondDisk(Repair):
             if any("lance new-cluster" in remedy for remedy in remedies):
                 self.begin_new_cluster(node)
                 done.append("new-cluster")
-            time.sleep(0.5)
+            return False, status["problems"]
+
+        wait_for(follow_once, lambda result: result[0], every=0.5, show=lambda: done)
+        return done
 
     def begin_new_cluster(self, node):
         self.cluster.kill()
@@ -184,8 +187,8 @@ class SecondDisk(Repair):
     def assert_nothing_is_missing(self):
         self.cluster.wait_ready()
         for node in self.cluster:
-            self.assertTrue(harness.wait_until(
-                lambda node=node: node.http("/health/ready")[0] == 200, 60, 0.2), node.number)
+            wait_for(lambda node=node: node.http("/health/ready")[0], equals=200,
+                     what=f"node {node.number} is ready", seconds=300)
         for group in GROUPS:
             self.assertEqual(self.read(group), LINES[10:], group)
         for topic, partitions in (("0", 1), ("orders", 2)):
@@ -204,8 +207,7 @@ class SecondDisk(Repair):
             harness.freeze(self.cluster[other].process)
         third.launch()
         segments = os.path.join(third.data_dir, "segments")
-        self.assertTrue(harness.wait_until(
-            lambda: "event=listening" in third.log().rpartition("\n--- ")[2]))
+        wait_for(lambda: "event=listening" in third.log().rpartition("\n--- ")[2])
         os.makedirs(segments, exist_ok=True)
         obstacles = [os.path.join(segments, name) for name in ("__groups", "0")]
         for path in obstacles:
@@ -213,12 +215,11 @@ class SecondDisk(Repair):
         for other in (1, 2):
             self.cluster[other].process.send_signal(signal.SIGCONT)
         third.wait_ready(120)
-        self.assertTrue(harness.wait_until(lambda: (self.cluster.status(third) or {}).get(
-            "cluster", {}).get("journal", {}).get("voters") == [1, 2, 3], 60, 0.2))
+        wait_for(lambda: (self.cluster.status(third) or {}).get("cluster", {}).get("journal", {}),
+                 lambda journal: journal.get("voters") == [1, 2, 3], seconds=300, every=0.2)
         self.lnc("topic", "create", "pair", "--partitions", "3", "--replicas", "2")
-        self.assertTrue(harness.wait_until(
-            lambda: "two replicas: pair takes" in self.lnc("cluster", "health", code=None).text,
-            20, 0.2))
+        wait_for(lambda: self.lnc("cluster", "health", code=None).text,
+                 lambda text: "two replicas: pair takes" in text, every=0.2)
         self.cluster.kill([1, 3])
         for path in obstacles:
             if os.path.islink(path):
@@ -260,7 +261,8 @@ class SecondDisk(Repair):
 
                 until = steps() + step
                 self.replace_disk(3)
-                harness.wait_up_to(lambda until=until: steps() >= until, 10, 0.005)
+                with contextlib.suppress(Timeout):  # The repair may have fewer steps.
+                    wait_for(lambda until=until: steps() >= until, seconds=10, every=0.005)
                 self.replace_disk(second)
                 print(step, second, self.follow_advice(3 - second))
                 self.assert_nothing_is_missing()

@@ -8,6 +8,7 @@ import signal
 
 from tests.fault import proxy
 from tests.system.lib import certificates, clusters, harness
+from tests.system.lib.waiting import wait_for
 
 RECEIVED = "lance_shard_peer_bytes_in_total"
 SENT = "lance_shard_peer_bytes_out_total"
@@ -59,11 +60,10 @@ class Shards(clusters.Test):
     def wait_connected(self):
         for node in self.cluster:
             wanted = sum(2 + 2 * self.pairs(node, other) for other in self.cluster if other is not node)
-            self.assertTrue(harness.wait_until(
-                lambda it=node, count=wanted: it.metrics().value("lance_peer_connections") == count,
-                30, 0.1), f"node {node.number} lacks some of {wanted} connections")
-        self.assertTrue(harness.wait_until(
-            lambda: self.lnc("cluster", "health", code=None).code == 0, 60, 0.5))
+            wait_for(lambda it=node: it.metrics().value("lance_peer_connections"), equals=wanted,
+                     what=f"node {node.number} has all its connections")
+        wait_for(lambda: self.lnc("cluster", "health", code=None),
+                 lambda outcome: outcome.code == 0, seconds=300, every=0.5)
 
     def produce(self, partitions=range(PARTITIONS)):
         for partition in partitions:
@@ -98,7 +98,7 @@ class Shards(clusters.Test):
         self.assertTrue(partitions)
         before = totals()
         self.produce(partitions)
-        self.assertTrue(harness.wait_until(is_carried, 30, 0.1), (shard, grown()))
+        wait_for(is_carried, show=lambda: (shard, grown()))
         return {key: count for key, count in grown().items() if key[1] != shard}
 
     def assert_each_shard_carries_its_bytes(self):
@@ -118,9 +118,8 @@ class Shards(clusters.Test):
             self.produce()
             self.cluster.start([number])
             self.wait_connected()
-            self.assertTrue(harness.wait_until(
-                lambda it=self.cluster[number]:
-                sum(bytes_by_shard(it, RECEIVED).values()) >= PARTITIONS * ROUND_BYTES, 60, 0.2))
+            wait_for(lambda it=self.cluster[number]: sum(bytes_by_shard(it, RECEIVED).values()),
+                     lambda received: received >= PARTITIONS * ROUND_BYTES, seconds=300)
         self.assert_each_shard_carries_its_bytes()
         self.assert_nothing_is_lost()
         self.cluster.wait_whole(prefix=self.prefix)
@@ -154,9 +153,8 @@ class Neighbours(Shards):
         try:
             for node in (self.cluster[1], self.cluster[2]):
                 left = 2 + 2 * shards_of(node)
-                self.assertTrue(harness.wait_until(
-                    lambda it=node, count=left: it.metrics().value("lance_peer_connections") == count,
-                    10, 0.1))
+                wait_for(lambda it=node: it.metrics().value("lance_peer_connections"), equals=left,
+                         seconds=50)
             self.produce()
         finally:
             paused.process.send_signal(signal.SIGCONT)
@@ -184,8 +182,8 @@ class Neighbours(Shards):
         for other in (1, 2):  # The proxy narrows each connection: 16 Mbit/s in all.
             between.line(other, 3).narrow(1_000_000 // shards_of(self.cluster[1]))
         self.cluster.start([3], 300)
-        self.assertTrue(harness.wait_until(
-            lambda: self.cluster[3].http("/health/ready")[0] == 200, 300, 0.5))
+        wait_for(lambda: self.cluster[3].http("/health/ready")[0], equals=200, seconds=1500,
+                 every=0.5)
         self.cluster.wait_whole()  # Readiness does not wait for a partition without a leader.
         received = sum(bytes_by_shard(self.cluster[3], RECEIVED).values())
         self.assertGreater(received, PARTITIONS * ROUND_BYTES)

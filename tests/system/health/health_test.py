@@ -5,6 +5,7 @@ import json
 import re
 
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 HEALTHY, DEGRADED, USAGE, NO_ANSWER = 0, 1, 2, 5
 
@@ -49,19 +50,13 @@ class ThreeNodes(clusters.Test):
 
     def wait_health(self, code, *words, says="", seconds=60):
         """Until all nodes answer so: reports take a second."""
-        told = []
-
-        def agreed():
-            nonlocal told
-            told = self.health(*words)
-            return all(each.code == code and says in each.text for each in told)
-
-        self.assertTrue(harness.wait_until(agreed, seconds, 0.2), told)
-        return told
+        return wait_for(lambda: self.health(*words),
+                        lambda told: all(each.code == code and says in each.text for each in told),
+                        seconds=harness.SLOWEST * seconds, every=0.2)
 
     def wait_shown(self, pattern, *words):
-        if not harness.wait_until(lambda: re.search(pattern, self.lnc(*words).text), every=0.2):
-            self.assertRegex(self.lnc(*words).text, pattern)
+        wait_for(lambda: self.lnc(*words).text, lambda text: re.search(pattern, text),
+                 what=f"lnc shows {pattern}", every=0.2)
 
     def test_each_node_may_be_stopped_and_has_a_version(self):
         for number in "123":
@@ -86,9 +81,8 @@ class ThreeNodes(clusters.Test):
             told = self.wait_health(DEGRADED, "--stop", number, says="node 3 is offline")
             self.assertIn(f"no: node {number} must not be stopped now\n", told[0].text)
         self.wait_health(HEALTHY, "--stop", "3", says="is offline already")
-        self.assertTrue(harness.wait_until(lambda: any(
-            node.metrics().value("lance_health_findings", kind="node_offline") == 1
-            for node in self.cluster.running()), 10))
+        wait_for(lambda: [node.metrics().value("lance_health_findings", kind="node_offline")
+                          for node in self.cluster.running()], lambda counts: 1 in counts)
         for node in self.cluster.running():  # they serve all the same
             self.assertEqual(node.http("/health/ready")[0], 200)
         self.cluster.start([3])
@@ -127,15 +121,15 @@ class WaitingNode(clusters.Test):
         def ask(*words):
             return harness.lnc("cluster", *words, server=node.server)
 
-        self.assertTrue(harness.wait_until(
-            lambda: "belongs to no cluster yet" in ask("status").text, 30, 0.2))
+        wait_for(lambda: ask("status").text, lambda text: "belongs to no cluster yet" in text,
+                 every=0.2)
         told = ask("health")
         self.assertEqual(told.code, DEGRADED, told)
         command = re.search(r"lnc (cluster add 2 \S+) --server", told.text)[1]
         self.assertEqual(self.cluster[1].lnc(*command.split()).code, 0)
         node.wait_ready(60)
-        self.assertTrue(harness.wait_until(lambda: ask("health").code == HEALTHY, 60, 0.2),
-                        ask("health"))
+        wait_for(lambda: ask("health"), lambda outcome: outcome.code == HEALTHY, seconds=300,
+                 every=0.2)
 
 
 if __name__ == "__main__":

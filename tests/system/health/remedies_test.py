@@ -11,6 +11,7 @@ import re
 import shutil
 
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 HEALTHY, DEGRADED = 0, 1
 RECORDS = ["first", "second", "third"]
@@ -48,17 +49,15 @@ class Operator(harness.Test):
         return [each for each in json.loads(told.text)["findings"] if each["kind"] == kind]
 
     def finding(self, kind):
-        found = harness.wait_until(lambda: self.findings(kind), 20, 0.2)
-        self.assertTrue(found, f"no {kind}: {self.lnc('cluster', 'health', code=None)}")
-        return found[0]
+        return wait_for(lambda: self.findings(kind), what=f"health finds {kind}", every=0.2,
+                        show=lambda: self.lnc("cluster", "health", code=None))[0]
 
     def assert_ends(self, *kinds):
         def ended():
             return (self.lnc("cluster", "health", code=None).code == HEALTHY and
                     all(self.findings(kind) == [] for kind in kinds))
 
-        self.assertTrue(harness.wait_until(ended, 20, 0.2),
-                        self.lnc("cluster", "health", code=None))
+        wait_for(ended, every=0.2, show=lambda: self.lnc("cluster", "health", code=None))
 
     def paste(self, remedy, verb):
         """Runs the command of the remedy that begins with `lnc` and this verb."""
@@ -107,7 +106,7 @@ class ReadOnly(LoneNode):
             return re.search(f"event=log_directory_lost .*{re.escape(str(directory))}",
                              self.broker.log())
 
-        self.assertTrue(harness.wait_until(fenced, every=0.2))
+        wait_for(fenced, every=0.2)
         away.rename(directory)
 
     def test_a_log_of_consumer_groups_is_unfenced(self):
@@ -323,7 +322,7 @@ class Nodes(Operator):
         def has_both_commits():
             return any(path.read_bytes().count(b"billing") > 1 for path in directory.rglob("*.lnc"))
 
-        self.assertTrue(harness.wait_until(has_both_commits, every=0.2))
+        wait_for(has_both_commits, every=0.2)
         self.assert_ends()
         cluster.stop([3])
         corrupt_first(directory, b"billing")
@@ -335,18 +334,17 @@ class Nodes(Operator):
                        "node 3, and start it on an empty data directory" in each["remedy"]
                        for each in self.findings("corrupted") or [])
 
-        self.assertTrue(harness.wait_until(proposes_to_empty, 30, 0.2), self.findings("corrupted"))
+        wait_for(proposes_to_empty, every=0.2, show=lambda: self.findings("corrupted"))
 
         def may_stop():
             return [self.lnc("cluster", "health", "--stop", node, code=None).code for node in "13"]
 
-        self.assertTrue(harness.wait_until(lambda: may_stop() == [DEGRADED, HEALTHY], 30, 0.2),
-                        may_stop())
+        wait_for(may_stop, equals=[DEGRADED, HEALTHY], every=0.2)
         cluster.kill([3])
         cluster.wipe(3)
         cluster.start([3])
         self.assert_ends()
-        self.assertTrue(harness.wait_until(has_both_commits, every=0.2))
+        wait_for(has_both_commits, every=0.2)
         self.assertEqual(self.unread("billing"), RECORDS[2:])
 
     def test_replicas_are_added_and_absent_nodes_are_removed(self):
@@ -366,7 +364,7 @@ class Nodes(Operator):
             return next((log["voters"] for log in logs
                          if log["topic"] == "pair" and len(log["voters"]) == 3), None)
 
-        gone = harness.wait_until(voters, 20, 0.2)[-1]
+        gone = wait_for(voters, every=0.2)[-1]
         cluster.kill([gone])
         self.servers = ",".join(node.server for node in cluster.running())
         offline = self.finding("node_offline")["remedy"]

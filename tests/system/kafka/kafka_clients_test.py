@@ -14,10 +14,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests.kafka import brokers, client_run, raw, tools
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 CLIENTS = ("confluent-kafka", "kafka-python", "aiokafka")
 PARTITIONS = 3
 SECONDS = 60.0
+WAIT_SECONDS = harness.SLOWEST * SECONDS
 MIB = 1 << 20
 OUT_OF_RANGE = 1  # Kafka's error OFFSET_OUT_OF_RANGE
 
@@ -70,18 +72,13 @@ class OneNode(harness.Test):
         return self.broker.lnc(*words, **options)
 
     def topic(self):
-        """Returns a new topic when all nodes know it: a client may ask a node that lags."""
+        """Returns a new topic when all nodes know its leader: a client may ask a node that lags."""
         name = f"{self.id().rsplit('.', 1)[1]}.{time.monotonic_ns() % 10**9}"
         self.lnc("topic", "create", name, "--partitions", str(PARTITIONS))
-        self.assertTrue(harness.wait_until(
-            lambda: all(raw.leader(node.client_address, name)[0] > 0
-                        for node in self.broker.cluster.running()), SECONDS), name)
+        wait_for(lambda: all(raw.leader(node.client_address, name)[0] > 0
+                             for node in self.broker.cluster.running()),
+                 what=f"all nodes know the leader of {name}", seconds=WAIT_SECONDS)
         return name
-
-    def wait_settings(self):
-        """A node checks batches against its own copy of the settings, which no request shows. Each
-        node applies `__meta` in order, so it has the settings when it knows a later topic."""
-        self.topic()
 
     def write_by_lnc(self, topic, rows):
         self.lnc("produce", "--topic", topic, "--from-json",
@@ -111,13 +108,16 @@ class OneNode(harness.Test):
         consumer = Consumer({"bootstrap.servers": self.broker.servers, "group.id": group,
                              "auto.offset.reset": "earliest", "enable.auto.commit": False})
         consumer.subscribe([topic])
-        found, positions, deadline = [], {}, time.monotonic() + SECONDS
-        while len(found) < count:
-            self.assertLess(time.monotonic(), deadline, f"{len(found)} of {count} records came")
+        found, positions = [], {}
+
+        def read_more():
             for one in consumer.consume(count - len(found), 1.0):
                 self.assertIsNone(one.error())
                 found.append(one)
                 positions[one.partition()] = one.offset() + 1
+            return len(found)
+
+        wait_for(read_more, equals=count, seconds=SECONDS, every=0)
         consumer.commit(offsets=[TopicPartition(topic, *place) for place in positions.items()],
                         asynchronous=False)
         consumer.close()
@@ -212,12 +212,12 @@ class OneNode(harness.Test):
         self.assertEqual(told["settings"], {"cleanup.policy": "compact",
                                             "retention.bytes": "1000000", "retention.ms": "3600000"})
         self.assertEqual(told["retention"], {"max_age_secs": 0, "max_bytes": 0})
-        self.wait_settings()
+        self.broker.cluster.barrier()
         with self.assertRaisesRegex(AssertionError, "validate record"):
             self.write_by_kafka(topic, [{"partition": 0, "value": "no key"}])
         change("cleanup.policy", None, AlterConfigOpType.DELETE)
         change("max.message.bytes", "1000")
-        self.wait_settings()
+        self.broker.cluster.barrier()
         with self.assertRaisesRegex(AssertionError, "too large"):
             self.write_by_kafka(topic, [{"partition": 0, "value": "v" * 1000}])
         change("retention.bytes", None, AlterConfigOpType.DELETE)
@@ -305,7 +305,7 @@ class OneNode(harness.Test):
         self.broker.kill([number])
         if self.NODES == 1:
             self.broker.start([number])
-        self.assertTrue(harness.wait_until(lambda: self.leads_again(topic, number), SECONDS, 0.1))
+        wait_for(lambda: self.leads_again(topic, number), seconds=WAIT_SECONDS)
         self.assertEqual(ends(), (10, 30))
         self.assertEqual(fetch_from(self.leader_of(topic), topic, 9)[0], OUT_OF_RANGE)
         self.assertEqual(delete(12), 12)
@@ -322,6 +322,7 @@ class OneNode(harness.Test):
         self.write_by_kafka(topic, [{"partition": 0, "value": value}] * 25)
         compacted = self.topic()
         self.lnc("topic", "set", compacted, "--setting", "cleanup.policy=compact")
+        self.broker.cluster.barrier()
         (done,) = admin.delete_records([TopicPartition(compacted, 0, OFFSET_END)]).values()
         with self.assertRaisesRegex(KafkaException, "[Pp]olicy"):
             done.result(SECONDS)
@@ -335,8 +336,8 @@ class OneNode(harness.Test):
             return told["partitions"][0]["bytes"]
 
         self.assertEqual(delete(), 25)
-        self.assertTrue(harness.wait_until(  # the segment that was written ends first
-            lambda: delete() == 25 and stored() < MIB, SECONDS, 0.2))
+        # The active segment is closed first.
+        wait_for(lambda: delete() == 25 and stored() < MIB, seconds=WAIT_SECONDS, every=0.2)
         self.write_by_kafka(topic, [{"partition": 0, "value": b"next"}])
         found = self.lnc("--json", "consume", "--topic", topic).json_lines()
         self.assertEqual([(one["record"], one["value"]) for one in found], [(25, "next")])
@@ -402,13 +403,13 @@ class OneNode(harness.Test):
             return sorted(len(own.assignment()) for own in consumers) == counts
 
         consumers[0].subscribe([topic])
-        self.assertTrue(harness.wait_until(lambda: shared([0, 3]), SECONDS))
+        wait_for(lambda: shared([0, 3]), seconds=WAIT_SECONDS)
         consumers[1].subscribe([topic])
-        self.assertTrue(harness.wait_until(lambda: shared([1, 2]), SECONDS))
+        wait_for(lambda: shared([1, 2]), seconds=WAIT_SECONDS)
         self.write_by_kafka(
             topic, [{"key": f"k{number}", "value": f"{number}"} for number in range(90)])
-        self.assertTrue(harness.wait_until(lambda: shared([1, 2]) and len(found) == 90, SECONDS),
-                        f"{len(found)} of 90 records")
+        wait_for(lambda: shared([1, 2]) and len(found) == 90, seconds=WAIT_SECONDS,
+                 show=lambda: f"{len(found)} of 90 records")
         self.assertEqual(sorted(found, key=int), [f"{number}" for number in range(90)])
         for own in consumers:
             own.commit(asynchronous=False)
@@ -417,7 +418,7 @@ class OneNode(harness.Test):
         self.assertEqual(sum(one["committed_record"] for one in described["partitions"]), 90)
 
         consumers.pop().close()  # its partitions go to the other one
-        self.assertTrue(harness.wait_until(lambda: shared([3]), SECONDS))
+        wait_for(lambda: shared([3]), seconds=WAIT_SECONDS)
         consumers.pop().close()
         self.write_by_lnc(topic, [{"key": "k", "value": "last"}])
         self.assertEqual(self.lnc("consume", "--topic", topic, "--group", group).text, "last\n")
@@ -488,24 +489,25 @@ class ThreeNodes(OneNode):
         self.write_by_lnc(topic, [{"value": str(number)} for number in range(100)])
         place = TopicPartition(topic, 0)
 
-        def settled(wanted):
-            return harness.wait_until(
-                lambda: self.replicas(admin, topic) == (wanted, wanted[0]) and
-                not admin.list_partition_reassignments([place]), SECONDS, 0.2)
+        def wait_moved(wanted):
+            wait_for(lambda: self.replicas(admin, topic),
+                     lambda found: found == (wanted, wanted[0]) and
+                     not admin.list_partition_reassignments([place]),
+                     seconds=WAIT_SECONDS, every=0.2)
 
-        self.assertTrue(harness.wait_until(
-            lambda: len(self.replicas(admin, topic)[0]) == 2 and
-            not admin.list_partition_reassignments([place]), SECONDS, 0.2))
+        wait_for(lambda: self.replicas(admin, topic)[0],
+                 lambda nodes: len(nodes) == 2 and not admin.list_partition_reassignments([place]),
+                 seconds=WAIT_SECONDS, every=0.2)
         before, _ = self.replicas(admin, topic)
         (other,) = {1, 2, 3} - set(before)
         wanted = [other, before[0]]
         self.assertEqual(admin.alter_partition_reassignments({place: wanted}), {place: None})
-        self.assertTrue(settled(wanted), self.replicas(admin, topic))
+        wait_moved(wanted)
         # The first replica is the preferred leader.
         self.assertEqual(admin.alter_partition_reassignments({place: wanted[::-1]}), {place: None})
         told = admin.elect_leaders(0, {topic: [0]}, raise_errors=False)
         self.assertIn(told.replica_election_results[0][1][0][1], (0, 84))
-        self.assertTrue(settled(wanted[::-1]), self.replicas(admin, topic))
+        wait_moved(wanted[::-1])
         refused = admin.alter_partition_reassignments({place: [1, 9]})[place]
         self.assertEqual(refused.errno, 39, refused)
         self.assertEqual(admin.alter_partition_reassignments({place: None})[place].errno, 85)

@@ -6,11 +6,17 @@ import time
 
 from tests.kafka import raw, tools
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 SECONDS = 30.0
 TOPIC = "orders"
 EARLIEST, LATEST = -2, -1
 FENCED = 74
+
+
+def commit(address, offset, epoch):
+    """Retries, because a request may meet an election."""
+    wait_for(lambda: raw.commit(address, "shop", TOPIC, offset, epoch), equals=0)
 
 
 class Epochs(harness.Test):
@@ -28,11 +34,6 @@ class Epochs(harness.Test):
         told = harness.lnc(*words, server=self.cluster.servers, **options)
         self.assertEqual(told.code, 0, told)
 
-    def eventually(self, wanted, ask, *words):
-        """A request may meet an election."""
-        harness.wait_until(lambda: ask(*words) == wanted, SECONDS, 0.05)
-        self.assertEqual(ask(*words), wanted)
-
     def write(self):
         """A batch of each format, with one record each."""
         from confluent_kafka import Producer
@@ -49,9 +50,7 @@ class Epochs(harness.Test):
             (*told,) = {raw.leader(node.client_address, TOPIC) for node in self.cluster.running()}
             return len(told) == 1 and told[0][0] > 0 and told[0][1] > after and told[0]
 
-        found = harness.wait_until(agreed, SECONDS, 0.05)
-        self.assertTrue(found)
-        return found
+        return wait_for(agreed)
 
     def test_a_leader_dies(self):
         from confluent_kafka import Consumer, TopicPartition
@@ -69,7 +68,7 @@ class Epochs(harness.Test):
             return [(one.offset(), one.leader_epoch()) for one in consumer.consume(2, SECONDS)]
 
         self.assertEqual(read(), [(0, first), (1, first)])
-        self.eventually(0, raw.commit, self.cluster[dying].client_address, "shop", TOPIC, 0, first)
+        commit(self.cluster[dying].client_address, 0, first)
         self.cluster.kill([dying])
         _, second = self.leader(after=first)
         time.sleep(0.002)
@@ -102,11 +101,12 @@ class Epochs(harness.Test):
                                     (4, second, second), (3, first, -1), (1, second, -1),
                                     (4, 0, -1), (0, 0, -1), (4, second + 50, -1)):
             with self.subTest(offset=offset, epoch=epoch):
-                self.eventually(0, raw.commit, at, "shop", TOPIC, offset, epoch)
+                commit(at, offset, epoch)
                 self.assertEqual(raw.committed(at, "shop", TOPIC), (offset, kept))
 
         self.lnc("topic", "delete", TOPIC, "--yes")
-        self.eventually((-1, -1), raw.leader, at, TOPIC)
+        self.cluster.barrier()
+        self.assertEqual(raw.leader(at, TOPIC), (-1, -1))
 
     def test_nodes_without_a_replica_and_behind_one_address(self):
         """A node without a replica tells the leader's epoch. Behind one address no node does."""
@@ -120,10 +120,11 @@ class Epochs(harness.Test):
 
         self.cluster.kill([leader])
         for number in others:
-            self.eventually((-1, first), raw.leader, self.cluster[number].client_address, TOPIC)
+            wait_for(lambda node=self.cluster[number]: raw.leader(node.client_address, TOPIC),
+                     equals=(-1, first))
         self.cluster.start([leader])
         own = self.cluster[leader].client_address
-        self.assertTrue(harness.wait_until(lambda: raw.leader(own, TOPIC)[1] > first, SECONDS))
+        wait_for(lambda: raw.leader(own, TOPIC)[1], lambda value: value > first)
         self.assertEqual(raw.fetch(own, TOPIC, 0, first)[0], FENCED)
         alone = ("127.0.0.1", ports[leader])
         for port in ports.values():  # All nodes give the one broker the same id.
@@ -134,10 +135,11 @@ class Epochs(harness.Test):
                              ((1, 1), "127.0.0.1", (port, -1, 1)))
             self.assertEqual(raw.ask(at, 10, 0, raw.text("shop")).take("hi"), (0, 1))
         for at in (alone, *(self.cluster[number].client_address for number in others)):
-            self.eventually((0, 0, [(0, first), (1, first)]), raw.fetch, at, TOPIC, 0, first)
-            self.eventually((0, 2, first) if at == alone else (FENCED, -1, -1),
-                            raw.end_of_epoch, at, TOPIC, first, first)
-            self.eventually(0, raw.commit, at, "shop", TOPIC, 2, first)
+            wait_for(lambda at=at: raw.fetch(at, TOPIC, 0, first),
+                     equals=(0, 0, [(0, first), (1, first)]))
+            wait_for(lambda at=at: raw.end_of_epoch(at, TOPIC, first, first),
+                     equals=(0, 2, first) if at == alone else (FENCED, -1, -1))
+            commit(at, 2, first)
             self.assertEqual(raw.committed(at, "shop", TOPIC), (2, first))
 
     def test_a_single_node_keeps_its_epoch(self):

@@ -14,8 +14,8 @@ import time
 
 from tests.kafka import raw
 from tests.system.lib import busy_partitions, clusters, harness, lwp
+from tests.system.lib.waiting import wait_for
 
-SECONDS = 20.0
 BROKER_SESSION_S = 9.0
 LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 2, 3, 8, 9, 10
 API_VERSIONS, ELECT_LEADERS = 18, 43
@@ -103,21 +103,15 @@ class State(clusters.Test):
         self.addCleanup(cluster.kill)
         cluster.start(numbers)
 
-    def eventually(self, condition, show=lambda: None):
-        found = harness.wait_until(condition, SECONDS, 0.05)
-        self.assertTrue(found, None if found else show())
-        return found
-
     def wait_partitions(self, node, topic, condition):
-        def met():
-            told = metadata(node, [topic])
+        def met(told):
             rows = told.partitions[topic] if told else []
-            return rows and all(map(condition, rows)) and told
+            return rows and all(map(condition, rows))
 
-        return self.eventually(met, lambda: metadata(node, [topic]))
+        return wait_for(lambda: metadata(node, [topic]), met, every=0.05)
 
     def commit(self, node, topic, offset):
-        self.eventually(lambda: raw.commit(node.client_address, "shop", topic, offset, -1) == 0)
+        wait_for(lambda: raw.commit(node.client_address, "shop", topic, offset, -1), equals=0)
 
     def coordinator(self):
         """Returns the number of the node that node 1 names as the group's coordinator."""
@@ -125,7 +119,7 @@ class State(clusters.Test):
             error, number = ask(self.cluster[1], FIND_COORDINATOR, 0, raw.text("shop")).take("hi")
             return 0 if error else number
 
-        return self.eventually(named)
+        return wait_for(named)
 
 
 class Replicas(State):
@@ -150,13 +144,13 @@ class Replicas(State):
             if time.monotonic() - killed_at < BROKER_SESSION_S:
                 self.assertEqual(sorted(told.racks), [1, 2, 3, 4])
             # A node closes the connection instead of listing all topics while __meta has no leader.
-            listed = self.eventually(lambda node=node: metadata(node))
+            listed = wait_for(lambda node=node: metadata(node))
             self.assertEqual(sorted(listed.racks), [1, 2, 3])  # An admin client asks each.
             for row in told.partitions["orders"]:
                 self.assertGreater(row.epoch, 0)
                 self.assertEqual(row.offline, [4] if 4 in row.replicas else [])
         for node in self.cluster.running():
-            self.eventually(lambda node=node: sorted(metadata(node, ["orders"]).racks) == [1, 2, 3])
+            wait_for(lambda node=node: sorted(metadata(node, ["orders"]).racks), equals=[1, 2, 3])
 
     def test_a_node_that_hangs_leaves_the_brokers_when_its_replicas_are_offline(self):
         self.begin(clusters.Cluster(3))
@@ -185,7 +179,7 @@ class Replicas(State):
             return {row[1] for row in answer.listed(lambda: answer.take("ihqq"))}
 
         with concurrent.futures.ThreadPoolExecutor(4) as exporters:
-            self.eventually(lambda: all(each == {0} for each in [*exporters.map(errors, range(16))]))
+            wait_for(lambda: all(each == {0} for each in [*exporters.map(errors, range(16))]))
 
     def test_a_restarted_replica_is_in_sync_when_it_has_the_records(self):
         self.begin(clusters.Cluster(3, more=clusters.PATIENT))
@@ -198,8 +192,8 @@ class Replicas(State):
         self.lnc("produce", "--topic", "orders", "--idempotent",
                  stdin=(b"x" * 9999 + b"\n") * 3000 + last + b"\n")
         restarted.launch()
-        self.assertTrue(harness.wait_until(
-            lambda: 3 in metadata(first, ["orders"]).partitions["orders"][0].in_sync, SECONDS, 0))
+        wait_for(lambda: metadata(first, ["orders"]).partitions["orders"][0].in_sync,
+                 lambda found: 3 in found, every=0)
         harness.freeze(restarted.process)
         stored = False
         for path in restarted.segments() + busy_partitions.wal_files(restarted):
@@ -215,7 +209,7 @@ class Tables(State):
         self.commit(self.cluster[1], "orders", 5)
         self.cluster.kill()
         node = self.cluster[3].launch()
-        self.eventually(lambda: listens(node))
+        wait_for(lambda: listens(node))
         with contextlib.ExitStack() as stack:  # The requests wait side by side.
             lines = []
             for request in (metadata_request(["orders"]), metadata_request(None),
@@ -230,8 +224,8 @@ class Tables(State):
             return not error
 
         self.cluster.launch([1, 2])
-        self.eventually(committed)
-        self.eventually(lambda: read_offset(ask(node, *offset_request("shop", "none"))) == (0, -1))
+        wait_for(committed, every=0.05)
+        wait_for(lambda: read_offset(ask(node, *offset_request("shop", "none"))), equals=(0, -1))
 
     def test_a_paused_node_does_not_answer_from_its_old_tables(self):
         self.begin(clusters.Cluster(3))
@@ -249,11 +243,11 @@ class Tables(State):
                 send(line, *metadata_request([]))
                 receive(line)
             harness.freeze(paused.process)
-            self.eventually(lambda: paused.number not in metadata(other, []).racks)
+            wait_for(lambda: metadata(other, []).racks, lambda found: paused.number not in found)
             self.commit(other, "orders", 2)
             # A creation that ends with an error may still have been stored.
-            self.eventually(lambda: any(other.lnc("topic", verb, "later").code == 0
-                                        for verb in ("create", "describe")))
+            wait_for(lambda: any(other.lnc("topic", verb, "later").code == 0
+                                 for verb in ("create", "describe")))
             send(offsets, *offset_request("shop", "orders"))
             send(named, *metadata_request(["later"]))
             send(listed, *metadata_request(None))
@@ -279,21 +273,19 @@ class Tables(State):
                 harness.freeze(node.process)
         request = offset_request("shop", "orders")
         self.assertIn(read_offset(ask(self.cluster[number], *request))[0], (LOAD_IN_PROGRESS, -1))
-        self.eventually(lambda: ask(self.cluster[number], *request) is None)
+        wait_for(lambda: ask(self.cluster[number], *request) is None)
 
     def test_without_a_majority_partitions_with_their_own_stay_usable(self):
         self.begin(clusters.Cluster(3))
         self.lnc("topic", "create", "orders", "--replicas", "1")
         told = self.wait_partitions(self.cluster[1], "orders", lambda row: row.leader > 0)
         node = self.cluster[told.partitions["orders"][0].leader]
-        self.eventually(lambda: metadata(node, ["none"]).errors == [("none", UNKNOWN_TOPIC)])
+        wait_for(lambda: metadata(node, ["none"]).errors, equals=[("none", UNKNOWN_TOPIC)])
         self.cluster.kill([number for number in (1, 2, 3) if number != node.number])
-        self.eventually(lambda: metadata(node, ["none"]).errors == [("none", LEADER_NOT_AVAILABLE)])
+        wait_for(lambda: metadata(node, ["none"]).errors, equals=[("none", LEADER_NOT_AVAILABLE)])
 
         # The node lists all brokers once it misses both others: it may be the one that is cut off.
-        told = self.eventually(
-            lambda: (now := metadata(node)) and sorted(now.racks) == [1, 2, 3] and now,
-            lambda: metadata(node))
+        told = wait_for(lambda: metadata(node), lambda now: now and sorted(now.racks) == [1, 2, 3])
         self.assertEqual(told.partitions["orders"][0].in_sync, [node.number])
         with node.client() as client:
             (topic,) = client.list()
@@ -311,13 +303,13 @@ class Tables(State):
         self.begin(clusters.Cluster(2, grows=True), [1])
         self.lnc("topic", "create", "orders", "--replicas", "1")
         node = self.cluster[2].launch()
-        self.eventually(lambda: listens(node))
+        wait_for(lambda: listens(node))
         self.assertIsNone(metadata(node))
         self.lnc("cluster", "add", "2", node.peer_address)
         self.wait_partitions(node, "orders", lambda row: row.leader == 1)
         self.cluster.remove(2)
         node.launch()
-        self.eventually(lambda: listens(node))
+        wait_for(lambda: listens(node))
         self.assertIsNone(metadata(node, ["orders"]))
         self.assertEqual(list(metadata(self.cluster[1]).racks), [1])
 
@@ -329,7 +321,7 @@ class Tables(State):
         with contextlib.ExitStack() as stack:
             lines = []
             for node in (cluster[1].launch(), cluster[2].launch()):  # They wait for the third node.
-                self.eventually(lambda it=node: listens(it))
+                wait_for(lambda it=node: listens(it))
                 for request in ((API_VERSIONS, 0, b""), metadata_request(None),
                                 offset_request("shop", "orders", [0])):
                     lines.append(stack.enter_context(
@@ -338,7 +330,7 @@ class Tables(State):
             for line in lines:
                 self.assertRaises(ConnectionResetError, line.recv, 1)
         cluster[3].launch()
-        self.eventually(lambda: metadata(cluster[1]) and metadata(cluster[2]))
+        wait_for(lambda: metadata(cluster[1]) and metadata(cluster[2]))
         self.assertEqual([cluster[1].stop(), cluster[2].stop()], [0, 0])
 
 
@@ -376,7 +368,7 @@ class Names(State):
         commit = raw.text("shop") + struct.pack(">i", -1) + raw.text("") + bytes(8) + raw.listed(
             [raw.text("orders") +
              raw.listed([struct.pack(">iq", index, 0) + raw.text(note) for index in range(8)])])
-        self.eventually(lambda: ask(self.node, OFFSET_COMMIT, 2, commit).read()[-2:] == bytes(2))
+        wait_for(lambda: ask(self.node, OFFSET_COMMIT, 2, commit).read()[-2:] == bytes(2))
         for partitions, least in (([0, 0], 2), ([0] * 20_000 + [7], 4000)):
             told = ask(self.node, *offset_request("shop", "orders", partitions)).read()
             self.assertLess(len(told), 17 * harness.MIB)

@@ -10,6 +10,7 @@ from tests.kafka import brokers, raw, topic_requests as kafka
 from tests.kafka.differ.records import batch, batches
 from tests.kafka.every_setting import EVERY_SETTING
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 INVALID_TOPIC, INVALID_TIMESTAMP, TOPIC_EXISTS, INVALID_PARTITIONS = 17, 32, 36, 37
 INVALID_REPLICATION_FACTOR, INVALID_ASSIGNMENT, INVALID_CONFIG = 38, 39, 40
@@ -79,9 +80,9 @@ class OneNode(Topics):
         self.assertEqual(kafka.alter_broker(self.address, "", THROTTLE, "5"), 0)
         self.assertEqual(kafka.alter_broker(self.address, 1, THROTTLE, "7"), 0)
         self.broker.cluster.restart()
-        self.assertTrue(harness.wait_until(lambda: shown() == ("7", kafka.BROKER_SOURCE)), shown())
+        wait_for(shown, equals=("7", kafka.BROKER_SOURCE))
         self.assertEqual(kafka.alter_broker(self.address, 1, THROTTLE, None), 0)
-        self.assertTrue(harness.wait_until(lambda: shown() == ("5", kafka.CLUSTER_SOURCE)), shown())
+        wait_for(shown, equals=("5", kafka.CLUSTER_SOURCE))
 
     def test_retention_reads_back_until_lnc_changes_it(self):
         self.create("kept", settings={"retention.ms": "604800000", "retention.bytes": "-1"})

@@ -10,8 +10,10 @@ import struct
 from tests.fault import proxy
 from tests.kafka import raw, raw_transactions
 from tests.system.lib import clusters, harness, lwp
+from tests.system.lib.waiting import wait_for
 
 SECONDS = 60
+WAIT_SECONDS = harness.SLOWEST * SECONDS
 TOPIC = "orders"
 OFFSET_LOOKUP, SENT_RANGES = 0x34, 8
 DELETE_RECORDS = 21
@@ -40,11 +42,6 @@ class ThreeRacks(clusters.Test):
         self.lnc("topic", "create", TOPIC, "--partitions", "1", "--replicas", "3")
         self.log = self.wait_row(TOPIC, lambda row: row["leader"] is not None)["log"]
         self.clients = (f"reader-{number}" for number in itertools.count())
-
-    def eventually(self, condition):
-        found = harness.wait_until(condition, SECONDS, 0.1)
-        self.assertTrue(found)
-        return found
 
     def roles(self):
         leader = self.cluster.wait_leader(self.log, SECONDS)
@@ -81,7 +78,7 @@ class ThreeRacks(clusters.Test):
                                in self.named_ranges(leader) - before) and (values_of(batches), end)
             return None
 
-        return self.eventually(attempt)
+        return wait_for(attempt, seconds=WAIT_SECONDS, every=0.1)
 
     def follower_has(self, offset, committed, expected):
         """A follower may be behind, but what it shows must be a beginning of `expected`."""
@@ -104,9 +101,10 @@ class ThreeRacks(clusters.Test):
         self.assertEqual(producer.send(TOPIC, [b"open"]), 0)
         open_offset = producer.offset
 
-        self.eventually(self.redirects)
+        wait_for(self.redirects, seconds=WAIT_SECONDS)
         for rack in ("", "elsewhere"):
-            self.eventually(lambda rack=rack: self.fetch(self.roles()[0], 0, rack)[2])
+            wait_for(lambda rack=rack: self.fetch(self.roles()[0], 0, rack)[2],
+                     seconds=WAIT_SECONDS)
         self.follower_has(0, False, [b"aborted", b"committed", b"open"])
         offset = self.follower_has(0, True, [b"committed"])
         _, follower = self.roles()
@@ -114,25 +112,25 @@ class ThreeRacks(clusters.Test):
                                               committed=True)[2]), [])
         self.assertEqual(producer.commit(), 0)
         self.follower_has(offset, True, [b"open"])
-        self.eventually(lambda: sum(node.metrics().value("lance_follower_read_bytes_total")
-                                    for node in self.cluster))
+        wait_for(lambda: sum(node.metrics().value("lance_follower_read_bytes_total")
+                             for node in self.cluster), seconds=WAIT_SECONDS)
 
         deletion = raw.one_partition(TOPIC, "q", open_offset) + struct.pack(">i", 60_000)
         self.assertEqual(producer.ask_leader(TOPIC, 0, (DELETE_RECORDS, 1, deletion),
                                              "iisiiq")[0], 0)
         self.follower_has(open_offset, True, [b"open"])
         for wrong_offset in (0, 1000):
-            self.eventually(lambda at=wrong_offset: self.errors_at_follower(at) ==
-                            [0, OFFSET_OUT_OF_RANGE])
+            wait_for(lambda at=wrong_offset: self.errors_at_follower(at),
+                     equals=[0, OFFSET_OUT_OF_RANGE], seconds=WAIT_SECONDS)
 
         _, follower = self.roles()
         others = [node for node in self.cluster if node is not follower]
         for other in others:
             self.between.line(follower.number, other.number).down()
-        self.eventually(lambda: self.fetch(follower, open_offset, rack_of(follower))[0] ==
-                        NOT_LEADER)
-        self.eventually(lambda: all(self.fetch(node, open_offset, rack_of(follower))[2]
-                                    for node in others))
+        wait_for(lambda: self.fetch(follower, open_offset, rack_of(follower))[0], equals=NOT_LEADER,
+                 seconds=WAIT_SECONDS)
+        wait_for(lambda: all(self.fetch(node, open_offset, rack_of(follower))[2]
+                             for node in others), seconds=WAIT_SECONDS)
 
     def errors_at_follower(self, offset):
         """Fetches twice on one connection: the follower has nothing, and then asks its leader."""

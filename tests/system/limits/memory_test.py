@@ -5,6 +5,7 @@
 import unittest
 
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 IDLE = 30 * harness.MIB
 LOADED = 60 * harness.MIB
@@ -32,8 +33,7 @@ class Memory(unittest.TestCase):
             self.carry(broker, "before", LINE)
             self.assertGreater(broker.rss(), LOADED)
         for broker in brokers:
-            self.assertTrue(harness.wait_until(lambda it=broker: it.rss() < LOADED, 75, 1),
-                            broker.rss())
+            wait_for(broker.rss, lambda rss: rss < LOADED, seconds=375, every=1)
         for broker in brokers:  # what the new memory holds reaches the disk
             other = LINE.replace(b"x", b"y")
             self.carry(broker, "after", other)

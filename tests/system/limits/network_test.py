@@ -11,6 +11,7 @@ import threading
 import time
 
 from tests.system.lib import harness, lwp
+from tests.system.lib.waiting import wait_for
 
 _PIPE_SIZE = 1031  # F_SETPIPE_SZ
 _TCP_REPAIR = 19  # a socket that is closed in this mode says nothing to its peer
@@ -141,7 +142,7 @@ class Unread(harness.Test):
             target=lambda: text.extend(iter(lambda: os.read(read, 65536), b"")))
         reader.start()
         # A process that ends waits only half a second for its log, so the backlog is read first.
-        self.assertTrue(harness.wait_until(lambda: b"topic-99" in b"".join(text)))
+        wait_for(lambda: b"topic-99" in b"".join(text))
         self.assertEqual(broker.stop(), 0)
         reader.join(60)
         self.assertIn(b"event=serving", b"".join(text))
@@ -163,8 +164,7 @@ class Vanished(harness.Test):
         broker.start()
         with broker.client() as client:
             client.keepalive()
-            self.assertTrue(harness.wait_until(lambda: self.timers(broker) == ["02"], 5),
-                            self.timers(broker))
+            wait_for(lambda: self.timers(broker), equals=["02"])
 
     def test_places_of_vanished_clients_are_free_again(self):
         broker = harness.Broker(config=harness.SMALL_SEGMENTS + "[network]\nmax_connections = 8\n")
@@ -176,7 +176,7 @@ class Vanished(harness.Test):
                 each.setsockopt(socket.IPPROTO_TCP, _TCP_REPAIR, 1)
         except PermissionError:
             self.skipTest("sockets end without a word for administrators only")
-        self.assertTrue(harness.wait_until(lambda: self.full(broker), 10))
+        wait_for(lambda: self.full(broker))
         for each in crowd:
             each.close()
 
@@ -188,7 +188,7 @@ class Vanished(harness.Test):
             except (OSError, lwp.ProtocolFault):
                 return False
 
-        self.assertTrue(harness.wait_until(let_in, 20, 0.5))
+        wait_for(let_in, seconds=100, every=0.5)
 
     def test_clients_that_are_idle_keep_their_places_in_a_full_node(self):
         broker = harness.Broker(config=harness.SMALL_SEGMENTS + "[network]\nmax_connections = 8\n")
@@ -196,7 +196,7 @@ class Vanished(harness.Test):
         broker.start()
         clients = [broker.client() for _ in range(8)]
         clients[0].keepalive()
-        self.assertTrue(harness.wait_until(lambda: self.full(broker), 10))
+        wait_for(lambda: self.full(broker))
         time.sleep(12)  # longer than the kernel waits for an answer under pressure
         for client in clients:
             client.keepalive()
@@ -224,7 +224,7 @@ class Neighbours(harness.Test):
         for name in ("a", "b"):
             self.assertEqual(broker.lnc("topic", "create", name, "--partitions", "8").code, 0)
         self.assertEqual(broker.lnc("tee", "create", "a", "--to", "b").code, 0)
-        self.assertTrue(broker.wait_metric("lance_tees", 8))
+        broker.wait_metric("lance_tees", 8)
         clients = [broker.client() for _ in range(4)]
         for client in clients:
             client.keepalive()
@@ -235,7 +235,7 @@ class Neighbours(harness.Test):
         for name in ("a", "b", "c"):
             self.assertEqual(broker.lnc("topic", "create", name).code, 0)
         self.assertEqual(broker.lnc("tee", "create", "a", "--to", "b").code, 0)
-        self.assertTrue(broker.wait_metric("lance_tees", 1))
+        broker.wait_metric("lance_tees", 1)
         with open(f"/proc/{broker.process.pid}/statm", encoding="ascii") as file:
             size = int(file.read().split()[0]) * resource.getpagesize()
         # No room for another stack.
@@ -248,10 +248,10 @@ class Neighbours(harness.Test):
             return {row["to"]: (row["state"], "thread" in row.get("problem", "")) for row in rows}
 
         wanted = {"b": ("running", False), "c": ("retrying", True)}
-        self.assertTrue(harness.wait_until(lambda: states() == wanted, 20, 0.2), states())
+        wait_for(states, equals=wanted, every=0.2)
         resource.prlimit(broker.process.pid, resource.RLIMIT_AS, before)
         wanted["c"] = ("running", False)
-        self.assertTrue(harness.wait_until(lambda: states() == wanted, 20, 0.2), states())
+        wait_for(states, equals=wanted, every=0.2)
 
     def test_the_operator_says_where_tees_may_send_to(self):
         broker = self.start('[tee]\ntargets = "collector.example, 10.0.0.0/8"\n')

@@ -14,9 +14,11 @@ import time
 
 from tests.kafka import raw
 from tests.system.lib import certificates, harness, lwp
+from tests.system.lib.waiting import wait_for
 
 MIB = 1 << 20
 SECONDS = 60.0
+WAIT_SECONDS = harness.SLOWEST * SECONDS
 TOO_LARGE, POLICY_VIOLATION = 10, 44
 
 
@@ -92,7 +94,7 @@ class Limits(harness.Test):
         return raw.list_offset(self.broker.address(), "t", -1)[1]
 
     def assert_logged(self, event):
-        self.assertTrue(harness.wait_until(lambda: event in self.broker.log()), event)
+        super().assert_logged(event, self.broker)
 
     def peak_bytes(self):
         with open(f"/proc/{self.broker.process.pid}/status", encoding="ascii") as file:
@@ -135,8 +137,7 @@ class Memory(Limits):
         self.assertEqual(told[-1][0], POLICY_VIOLATION)
         self.assertIn("node.memory_bytes", told[-1][2])
         self.assert_logged("producer_refused")
-        self.assertTrue(self.broker.wait_metric("lance_client_state_saturation_ratio", 1,
-                                                kind="producers"))
+        self.broker.wait_metric("lance_client_state_saturation_ratio", 1, kind="producers")
         for _ in range(2):
             end = self.stored()
             again, second, new, plain = produce(self.broker, [
@@ -167,8 +168,7 @@ class Produce(Limits):
         began = time.monotonic()
         for each in agents * 2:
             each.sendall(one)
-        harness.wait_until(lambda: self.stored() == 600, SECONDS, 0.2)
-        self.assertEqual(self.stored(), 600)
+        wait_for(self.stored, equals=600, seconds=WAIT_SECONDS, every=0.2)
         self.assertGreater(time.monotonic() - began, 2)  # 1.2 MB, of which a second's worth is free
 
     def flood_over_quota(self, secure):
@@ -189,8 +189,7 @@ class Produce(Limits):
         lifted = self.broker.http("/admin/config", "POST",
                                   body='{"quota.topic_ingest_bytes_per_s": 0}')
         self.assertEqual(lifted[0], 200, lifted)
-        harness.wait_until(lambda: stored() == 30 * len(agents), SECONDS, 0.2)
-        self.assertEqual(stored(), 30 * len(agents))
+        wait_for(stored, equals=30 * len(agents), seconds=WAIT_SECONDS, every=0.2)
 
     FLOODED = '[node]\nmemory_bytes = "1GiB"\n[quota]\ntopic_ingest_bytes_per_s = 50000\n'
 
@@ -299,7 +298,7 @@ class Cores(Limits):
             self.skipTest("too few file descriptors")
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
         self.start_on(16, '[node]\nmemory_bytes = "1GiB"\n')
-        harness.wait_until(lambda: self.broker.metrics().value("lance_connections_active") == 0)
+        self.assert_metric(self.broker, "lance_connections_active", 0)
         self.assertEqual(len(self.served(4110)), 4096)
         self.assert_logged("connections_full")
 
@@ -314,7 +313,7 @@ class Cores(Limits):
             except OSError:
                 return False
 
-        self.assertTrue(harness.wait_until(lambda: not any(map(is_running, os.listdir(tasks))), 20))
+        wait_for(lambda: not any(map(is_running, os.listdir(tasks))), seconds=100, every=0.02)
 
 
 if __name__ == "__main__":

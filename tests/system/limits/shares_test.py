@@ -9,9 +9,11 @@ import struct
 
 from tests.kafka import raw, topic_requests
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.limits import node_limits_test
 
 SECONDS = 60
+WAIT_SECONDS = harness.SLOWEST * SECONDS
 SMALL = '[node]\nmemory_bytes = "64MiB"\n'
 
 
@@ -33,8 +35,8 @@ class Shares(harness.Test):
         self.broker.start()
 
     def commit(self, group):
-        self.assertTrue(harness.wait_until(
-            lambda: raw.commit(self.broker.address(), group, "t", 0, -1) == 0, SECONDS), group)
+        wait_for(lambda: raw.commit(self.broker.address(), group, "t", 0, -1), equals=0,
+                 what=f"{group} commits", seconds=WAIT_SECONDS)
 
     def groups(self):
         told = self.broker.lnc("--json", "group", "list")
@@ -43,9 +45,6 @@ class Shares(harness.Test):
     def retention_minutes(self):
         settings = topic_requests.describe_broker(self.broker.address(), "")
         return int(settings["offsets.retention.minutes"][0])
-
-    def wait_for(self, look, expected):
-        self.assertTrue(harness.wait_until(lambda: look() == expected, SECONDS, 0.3), look())
 
     def problems(self):
         """Returns None while health has no answer."""
@@ -59,13 +58,15 @@ class Shares(harness.Test):
         return any(each["kind"] == kind and words in each["cause"] for each in problems)
 
     def assert_warns(self, kind, user):
-        self.assertTrue(self.broker.wait_metric("lance_client_state_saturation_ratio", 0.8, SECONDS,
-                                                kind=kind))
-        self.wait_for(lambda: self.names("share_fills", user), True)
-        self.wait_for(lambda: user in self.broker.lnc("cluster", "health").errors, True)
+        self.broker.wait_metric("lance_client_state_saturation_ratio", 0.8, SECONDS, kind=kind)
+        wait_for(lambda: self.names("share_fills", user), equals=True, seconds=WAIT_SECONDS,
+                 every=0.3)
+        wait_for(lambda: self.broker.lnc("cluster", "health").errors, lambda text: user in text,
+                 seconds=WAIT_SECONDS, every=0.3)
 
     def assert_calm(self):
-        self.wait_for(lambda: self.names("share_fills", ""), False)
+        wait_for(lambda: self.names("share_fills", ""), equals=False, seconds=WAIT_SECONDS,
+                 every=0.3)
 
     def test_new_partitions_are_refused_and_a_start_never_is(self):
         self.start(SMALL + "max_partitions = 20\n")
@@ -92,21 +93,24 @@ class Shares(harness.Test):
         for number in range(800):  # Each takes 4,240 bytes of 4 MiB, and 224 more for its gaps.
             self.commit(f"job-{number}")
         self.assert_warns("groups", "groups that begin with 'job-'")
-        self.wait_for(lambda: [each["lag_records"] for each in self.groups() or ()], [0] * 801)
-        self.wait_for(lambda: json.loads(self.broker.http("/api/groups")[2]).get("total"), 801)
+        wait_for(lambda: [each["lag_records"] for each in self.groups() or ()], equals=[0] * 801,
+                 seconds=WAIT_SECONDS, every=0.3)
+        wait_for(lambda: json.loads(self.broker.http("/api/groups")[2]).get("total"), equals=801,
+                 seconds=WAIT_SECONDS, every=0.3)
         for number in range(90):  # The remaining groups take 76 % of the share.
             self.lnc("group", "delete", f"job-{number}", "--yes")
         self.assert_calm()
-        self.wait_for(self.retention_minutes, 7 * 24 * 60)
+        wait_for(self.retention_minutes, equals=7 * 24 * 60, seconds=WAIT_SECONDS, every=0.3)
         self.restart_with(LANCE_GROUPS_RETENTION_S="1")
-        self.wait_for(self.groups, [])
+        wait_for(self.groups, equals=[], seconds=WAIT_SECONDS, every=0.3)
         self.assert_logged("event=group_expired group=service", self.broker)
-        self.wait_for(self.retention_minutes, 1)
+        wait_for(self.retention_minutes, equals=1, seconds=WAIT_SECONDS, every=0.3)
         self.assert_calm()
 
     def assert_keeps_groups(self):
         self.commit("service")
-        self.wait_for(lambda: self.names("groups_never_expire", ""), True)
+        wait_for(lambda: self.names("groups_never_expire", ""), equals=True, seconds=WAIT_SECONDS,
+                 every=0.3)
 
     def test_a_new_identity_does_not_make_old_data_a_new_cluster(self):
         self.start("")
@@ -160,8 +164,7 @@ class Shares(harness.Test):
         while number % 50 or fill() < 0.8:
             name = f"sink-{number:0>240}"
             # A full share rejects the id, while the gauge may be a second old.
-            self.assertTrue(
-                harness.wait_until(lambda name=name: init(name) or fill() >= 0.8, SECONDS))
+            wait_for(lambda name=name: init(name) or fill() >= 0.8, seconds=WAIT_SECONDS)
             number += 1
         self.assert_warns("transactional_ids", "ids that begin with 'sink-'")
 

@@ -9,6 +9,7 @@ import subprocess
 import time
 
 from tests.system.lib import clusters, harness, lwp
+from tests.system.lib.waiting import wait_for
 
 # Fewer connections than the topics of these tests have partitions.
 FEW_CONNECTIONS = harness.SMALL_SEGMENTS + "[network]\nmax_connections = 24\n"
@@ -150,7 +151,7 @@ class OnTheWire(harness.Test):
             answers = lwp.partitions_reply(self.client.command(
                 lwp.FETCH_PARTITIONS, lwp.fetch_partitions_payload([], goes_on=True)), 2)
             return all(isinstance(one, lwp.Refused) for one in answers)
-        self.assertTrue(harness.wait_until(refused, 10, 0.05))
+        wait_for(refused)
 
     def test_min_bytes_are_those_of_all_partitions(self):
         logs = self.topic("together", 4)
@@ -317,14 +318,14 @@ class Members:
         def told():
             with open(errors, encoding="utf-8") as file:
                 return f"{len(lines())} lines; {file.read()[-500:]}"
-        self.assertTrue(harness.wait_until(lambda: len(lines()) >= self.many, 30), told())
+        wait_for(lambda: len(lines()), lambda value: value >= self.many, show=told)
         self.assertEqual(sorted(lines()), expected)
         used = self.connections()
         self.assertGreater(used, 0)
         with self.node.client() as client:
             for number in (0, self.many // 2, self.many - 1):
                 clusters.ingest(client, record(f"later {number}"), self.logs[number])
-        self.assertTrue(harness.wait_until(lambda: len(lines()) >= self.many + 3, 10), told())
+        wait_for(lambda: len(lines()), lambda value: value >= self.many + 3, show=told)
         self.assertEqual(sorted(lines()[self.many:]),
                          sorted(f"later {number}" for number in (0, self.many // 2, self.many - 1)))
         process.send_signal(signal.SIGINT)
@@ -397,9 +398,9 @@ class BehindOneAddress(Members, harness.Test):
     def test_one_request_has_what_all_nodes_lead(self):
         outcome = self.node.lnc("topic", "create", "spread", "--partitions", 9)
         self.assertEqual(outcome.code, 0, outcome)
-        spread = harness.wait_until(lambda: {row.get("leader") for row in described(
-            self.node, "spread")} == {1, 2, 3}, 60, 0.5)
-        self.assertTrue(spread, json.dumps(described(self.node, "spread")))
+        wait_for(lambda: {row.get("leader") for row in described(self.node, "spread")},
+                 equals={1, 2, 3}, seconds=300, every=0.5,
+                 show=lambda: json.dumps(described(self.node, "spread")))
         logs = logs_of(self.node, "spread")
         with self.node.client() as client:
             for log in logs:
@@ -418,7 +419,7 @@ class BehindOneAddress(Members, harness.Test):
                 answers = client.fetch_partitions([(log, len(seen[log])) for log in logs],
                                                   max_wait_ms=300)
                 return [] if None in answers else answers
-            ends = harness.wait_until(all_ends)
+            ends = wait_for(all_ends)
             self.assertEqual([one.end for one in ends], [len(seen[log]) for log in logs])
             # Whoever leads it, news of a partition end the wait.
             with self.node.client() as producer:

@@ -16,6 +16,7 @@ import time
 
 from tests.kafka import raw, raw_transactions
 from tests.system.lib import clusters, harness, lwp
+from tests.system.lib.waiting import wait_for
 
 MIB = harness.MIB
 # Each of the two shards has 65 reply buffers, which is the least that a node runs with.
@@ -23,6 +24,7 @@ TINY = (harness.SMALL_SEGMENTS + f"buffer_bytes = {96 * MIB}\n[lanes]\nnetwork =
         "[disk]\nballast_bytes = 0\n")
 LARGEST = 16 * MIB - 1024  # a batch whose read needs all of them free
 SECONDS = 120.0
+WAIT_SECONDS = harness.SLOWEST * SECONDS
 MOST_FETCHES = 2000  # A reader that needs more makes no progress.
 NEWEST = -3
 SESSION_NOT_FOUND = 70
@@ -107,7 +109,7 @@ class Line:
 
         for _ in range(times):
             left = list(partitions)
-            assert harness.wait_until(stored, 20, 0.1), left
+            wait_for(stored, every=0.1, show=lambda left=left: left)
 
     def ask_fetch(self, topics, wait_ms=0, each=MIB, most=50 * MIB, session=(0, -1), times=1):
         """topics: {name: {partition: offset}}."""
@@ -207,8 +209,8 @@ class Test(harness.Test):
                     self.assertLess(fetches[line], MOST_FETCHES)
 
     def assert_buffers_return(self, node):
-        self.assertTrue(harness.wait_until(
-            lambda: node.metrics().value("lance_buffer_pool_saturation_ratio") == 0))
+        wait_for(lambda: node.metrics().value("lance_buffer_pool_saturation_ratio"), equals=0,
+                 seconds=50)
 
 
 class Pools(Test):
@@ -259,7 +261,7 @@ class Pools(Test):
 
         self.assertEqual(batches_for(1), 1)  # The first batch exceeds any limit.
         # Answers are shorter while a previous one has its buffers, or while the shard writes.
-        self.assertTrue(harness.wait_until(lambda: batches_for(50 * MIB) > 4))
+        wait_for(lambda: batches_for(50 * MIB), lambda value: value > 4)
         self.assert_buffers_return(node)
         lengths = []
         for _ in range(2):
@@ -307,7 +309,7 @@ def hold_all_reply_buffers(test, node, readers):
     stuck = [test.line(node, reads=False) for _ in range(2 * readers)]
     for at, each in enumerate(stuck):
         each.socket.sendall(lwp.control(lwp.FETCH_BATCHES, lwp.fetch_batches_payload(topics[at % 2], 0, 1)))
-    test.assertTrue(node.wait_metric("lance_consumer_throttled_total", 2 * readers - 2))
+    node.wait_metric("lance_consumer_throttled_total", 2 * readers - 2)
     return stuck
 
 
@@ -346,7 +348,7 @@ class SharedMemory(Test):
         def has_all():
             found.extend(self.batches_from(line, offset + len(found))[1])
             return offset + len(found) >= end
-        self.assertTrue(harness.wait_until(has_all, SECONDS, 0.01), len(found))
+        wait_for(has_all, seconds=WAIT_SECONDS, every=0.01, show=lambda: len(found))
         return found
 
     def test_readers_get_the_bytes_that_were_written(self):
@@ -367,16 +369,12 @@ class SharedMemory(Test):
             file.write(bytes(100))
             file.flush()
             os.fsync(file.fileno())
-        line, answers = self.line(node), []
-
-        def has_error_or_batches():  # A fetch may end before the disk has answered.
-            answers.append(self.batches_from(line, 10))
-            return any(answers[-1])
-
+        line = self.line(node)
         for _ in range(2):
             self.assertTrue(self.read_until(line, 0, 10) == batches[:10])
-            harness.wait_until(has_error_or_batches, SECONDS, 0.01)
-            error, found = answers[-1]
+            # A fetch may end before the disk has answered, with neither an error nor batches.
+            error, found = wait_for(lambda: self.batches_from(line, 10), any, seconds=WAIT_SECONDS,
+                                    every=0.01)
             self.assertEqual((error != 0, len(found)), (True, 0))
             self.assertTrue(self.read_until(line, 11, len(batches)) == batches[11:])
 
@@ -389,10 +387,10 @@ class Stalls(Test):
         waits.ask_fetch({"quiet": {0: 0}}, 20_000)  # a wait that the client asks for is no stall
         stuck = hold_all_reply_buffers(self, node, 40)
         self.assertEqual(node.lnc("cluster", "health").code, 0)
-        self.assertTrue(node.wait_metric("lance_stall_seconds", 12, 30, cause="reply_buffers"))
+        node.wait_metric("lance_stall_seconds", 12, 30, cause="reply_buffers")
         self.assert_logged(r"event=requests_stalled cause=reply_buffers .*shard \d, log \d+", node)
         self.assert_logged(r"event=requests_stalled cause=read .* count=\d+ .*fetch_batches", node)
-        self.assertTrue(node.wait_metric("lance_health_findings", 1, kind="stalled"))
+        node.wait_metric("lance_health_findings", 1, kind="stalled")
         told = node.lnc("--json", "cluster", "health")
         self.assertEqual(told.code, 1, told)
         (finding,) = json.loads(told.text)["findings"]
@@ -401,7 +399,7 @@ class Stalls(Test):
         for each in stuck:
             each.close()
         self.assert_logged("event=stall_ended cause=reply_buffers", node)
-        self.assertTrue(harness.wait_until(lambda: node.lnc("cluster", "health").code == 0))
+        wait_for(lambda: node.lnc("cluster", "health"), lambda outcome: outcome.code == 0)
 
 
 class Fetches(Test):
@@ -433,7 +431,7 @@ class Fetches(Test):
             self.assertEqual(writer.end(commit), 0)
         reader = raw_transactions.Reader(node.address())
         self.addCleanup(reader.close)
-        self.assertTrue(harness.wait_until(lambda: reader.end("t") == 16))
+        wait_for(lambda: reader.end("t"), equals=16)
         for most in (1, 300_000, 550_000, MIB, 10 * MIB):
             offset, found = 0, []
             while offset < 16:
@@ -561,6 +559,7 @@ class Forwarded(Test):
     def test_answers_for_a_node_that_stands_still_take_bounded_memory(self):
         with clusters.Cluster(3, more=clusters.PATIENT) as cluster:
             self.line(cluster[1]).create("t", 1, 1)
+            cluster.barrier()
             with cluster[1].client() as client:
                 (log,) = [each["id"] for each in client.list() if each["name"] == "t"]
             leader = cluster.wait_leader(log)
@@ -574,7 +573,7 @@ class Forwarded(Test):
                 harness.freeze(other.process)
                 before = leader.rss()
                 writer.ingest(bytes(4 * MIB), log)
-            self.assertTrue(leader.wait_metric("lance_read_bytes_total", 400 * MIB, 20))
+            leader.wait_metric("lance_read_bytes_total", 400 * MIB, 20)
             self.assertLess(leader.rss() - before, 300 * MIB)
             other.process.send_signal(signal.SIGCONT)
             self.assertTrue(readers[-1].read_to(2, "t", {0: 1}))

@@ -22,6 +22,7 @@ import time
 
 from tests.k8s import confined
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 SECONDS = 120
 MISTAKES = re.compile(r"command not found|No such file or directory|syntax error|No such process")
@@ -336,8 +337,8 @@ class Pages(PageTest):
 
     def test_operation(self):
         with clusters.Cluster(4) as nodes:
-            self.assertTrue(harness.wait_until(
-                lambda: nodes[1].lnc("cluster", "health").code == 0, clusters.FORM_SECONDS, 0.2))
+            wait_for(lambda: nodes[1].lnc("cluster", "health"), lambda outcome: outcome.code == 0,
+                     every=0.2)
 
             def stop(number):
                 def is_down():  # The leader of __meta gives these rows, and judges the removal.
@@ -345,7 +346,7 @@ class Pages(PageTest):
                     return any(row["id"] == number and not row["connected"] for row in rows)
 
                 nodes[number].stop()
-                self.assertTrue(harness.wait_until(is_down, 10, 0.1))
+                wait_for(is_down)
 
             def lose_the_others():
                 nodes[2].kill()

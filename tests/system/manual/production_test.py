@@ -13,6 +13,7 @@ import urllib.request
 
 from tests.k8s import rendered
 from tests.system.lib import harness, machines
+from tests.system.lib.waiting import wait_for
 from tests.system.manual import manual_test
 
 PAGE = "docs/production.md"
@@ -119,8 +120,8 @@ class Production(manual_test.PageTest):
                 return error.code, None
 
         for host in manual_test.HOSTS:
-            self.assertTrue(harness.wait_until(lambda host=host: "orders" in str(
-                answer(host, {"Authorization": f"Bearer {token}"})[1]), every=0.2), host)
+            wait_for(lambda host=host: answer(host, {"Authorization": f"Bearer {token}"}),
+                     lambda reply: "orders" in str(reply[1]), what=f"{host} lists the topic")
             self.assertEqual(answer(host, {})[0], 401, host)
 
     def check_prometheus(self):

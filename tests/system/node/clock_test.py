@@ -6,6 +6,7 @@ import struct
 import time
 
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 YEAR = 365 * 24 * 3600
 CONFIG = (harness.SMALL_SEGMENTS +
@@ -50,8 +51,8 @@ class WrongClock(harness.Test):
         self.lnc("topic", "create", "short", "--max-age", "3s")
         self.produce("kept", "before")
         self.set_clock(ahead_by)
-        self.assertTrue(self.broker.wait_metric("lance_clock_steps_total", 1, 30))
-        self.assertTrue(harness.wait_until(lambda: "clock_set" in self.broker.log(), 30, 0.1))
+        self.broker.wait_metric("lance_clock_steps_total", 1, 30)
+        self.assert_logged("clock_set", self.broker)
         self.produce("kept", "meanwhile")
         self.produce("short", "meanwhile")
         self.look_at_retention()
@@ -66,7 +67,7 @@ class WrongClock(harness.Test):
         records = self.lnc("consume", "-t", "kept", "--json").json_lines()
         self.assertEqual([each["value"] for each in records], ["before", "meanwhile", "after"])
         self.assertLess(abs(records[-1]["time_ns"] / 1e9 - since), 600)
-        self.assertTrue(harness.wait_until(lambda: not self.values("short"), 40, 0.5))
+        wait_for(lambda: self.values("short"), equals=[], seconds=200, every=0.5)
 
     def test_ahead_while_running(self):
         self.wrong_while_running(YEAR)
@@ -85,7 +86,7 @@ class WrongClock(harness.Test):
         self.broker.restart()
         since = time.time()
         self.produce("kept", "second")
-        self.assertTrue(harness.wait_until(lambda: not self.values("short"), 40, 0.5))
+        wait_for(lambda: self.values("short"), equals=[], seconds=200, every=0.5)
         records = self.lnc("consume", "-t", "kept", "--json").json_lines()
         self.assertEqual([each["value"] for each in records], ["first", "second"])
         self.assertLess(abs(records[1]["time_ns"] / 1e9 - since), 600)

@@ -5,12 +5,14 @@ import json
 import os
 import pathlib
 import pty
+import select
 import signal
 import time
 
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
-ENDS_SECONDS = 20.0
+ENDS_SECONDS = 100.0
 GREETING = b"LANCE_SERVER="
 
 
@@ -25,9 +27,13 @@ class Window:
         if self.process == 0:
             os.execvpe(words[0], words, environment)
 
-    def wait_for(self, text):
-        while text not in self.seen:
-            self.seen += os.read(self.terminal, 1 << 16)
+    def wait_shown(self, text):
+        def shown():
+            if text not in self.seen and select.select([self.terminal], [], [], 1)[0]:
+                self.seen += os.read(self.terminal, 1 << 16)
+            return self.seen
+
+        wait_for(shown, lambda seen: text in seen, every=0)
 
     def type(self, line):
         os.write(self.terminal, line.encode() + b"\n")
@@ -57,21 +63,21 @@ class Closed(harness.Test):
 
     def assert_ends(self, window):
         window.close()
-        self.assertTrue(harness.wait_until(window.ended, ENDS_SECONDS), "it runs on")
+        wait_for(window.ended, what="the program ends", seconds=ENDS_SECONDS)
         self.assertEqual(os.listdir(self.temporary), [])
 
     def test_a_temporary_node_or_cluster_ends_and_deletes_its_data(self):
         for words in ((), ("-n", "3")):
             with self.subTest(words):
                 window = self.window(harness.program("lance"), "dev", *words)
-                window.wait_for(GREETING)
+                window.wait_shown(GREETING)
                 self.assert_ends(window)
 
     def test_a_window_that_is_closed_at_once(self):
         for words in ((), ("-n", "3")):
             with self.subTest(words):
                 window = self.window(harness.program("lance"), "dev", *words)
-                self.assertTrue(harness.wait_until(lambda: os.listdir(self.temporary), every=0.001))
+                wait_for(lambda: os.listdir(self.temporary), every=0.001)
                 self.assert_ends(window)
 
     def test_a_node_below_a_shell_ends_too(self):
@@ -80,19 +86,18 @@ class Closed(harness.Test):
             with self.subTest(kill=kill):
                 window = self.window("bash", "--norc", "--noprofile", "-i")
                 window.type(f"{harness.program('lance')} dev")
-                window.wait_for(GREETING)
+                window.wait_shown(GREETING)
                 if kill:
                     os.kill(window.process, signal.SIGKILL)
                 window.close()
-                self.assertTrue(harness.wait_until(lambda: not os.listdir(self.temporary),
-                                                   ENDS_SECONDS), os.listdir(self.temporary))
+                wait_for(lambda: os.listdir(self.temporary), equals=[], seconds=ENDS_SECONDS)
 
     def test_a_demonstration_ends_with_its_broker(self):
         lines = os.path.join(harness.temp_dir(), "lines")
         with open(lines, "w", encoding="ascii") as file:
             file.writelines(f"line {number}\n" for number in range(3_000_000))
         window = self.window(harness.program("lance"), "demo", lines)
-        window.wait_for(b"broker on ")
+        window.wait_shown(b"broker on ")
         (directory,) = os.listdir(self.temporary)
         with open(os.path.join(self.temporary, directory, "ready.json"), encoding="ascii") as file:
             broker = json.load(file)["pid"]
@@ -106,7 +111,7 @@ class Closed(harness.Test):
                 with self.subTest(words):
                     window = self.window(harness.program("lnc"), "consume", "--topic", "t", "--follow",
                                          *words, LANCE_SERVER="%s:%d" % broker.address())
-                    window.wait_for(b"one")
+                    window.wait_shown(b"one")
                     self.assert_ends(window)
             told = broker.lnc("--json", "group", "describe", "readers")
             self.assertEqual(told.json_lines()[0]["members"], [], told)
@@ -127,15 +132,14 @@ class Closed(harness.Test):
         its notice before it ignores SIGHUP."""
         window = self.window("bash", "--norc", "--noprofile", "-i")
         window.type(command)
-        self.assertTrue(harness.wait_until(
-            lambda: os.path.exists(ready) and words in pathlib.Path(ready).read_bytes()))
+        wait_for(lambda: os.path.exists(ready) and words in pathlib.Path(ready).read_bytes())
         (kept,) = children(window.process)
         window.close()
-        self.assertTrue(harness.wait_until(window.ended, ENDS_SECONDS))
+        wait_for(window.ended, seconds=ENDS_SECONDS)
         time.sleep(3)  # longer than between two looks at the terminal
         self.assertTrue(runs(kept))
         os.kill(kept, signal.SIGTERM)
-        self.assertTrue(harness.wait_until(lambda: not runs(kept)))
+        wait_for(lambda: not runs(kept))
 
 
 def children(process):

@@ -12,6 +12,7 @@ from tests.kafka import raw_line
 from tests.kafka.raw import listed, one_partition, text
 from tests.kafka.raw_line import CLUSTER, DENY, GROUP, PREFIXED, TOPIC, acl, after, few, pack, short
 from tests.system.lib import certificates, clusters, harness, keyed_topic, lwp
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 from tests.system.upgrade import released_data_test
 
@@ -265,8 +266,7 @@ class Compaction(Node):
         self.assertEqual((alter(*whole), alter(*incremental), self.status()), (29, 29, {}))
         self.grant(acl("shop", "AlterConfigs", TOPIC, "users"))
         self.assertEqual(alter(*incremental), 0)
-        self.assertTrue(harness.wait_until(lambda: self.status().get("clean_end") == 2,
-                                           keyed_topic.SECONDS, 0.1))
+        wait_for(lambda: self.status().get("clean_end"), equals=2)
 
         self.assertEqual(after(self.line("shop").ask(*fetch("users")), "iisii"), 29)
         self.lnc("shop", "consume", "-t", "users", code=REFUSED)
@@ -326,7 +326,7 @@ class Logins(Node):
         self.access.lnc("token", "revoke", "shop", "--file", copy)
         secret = self.access.lnc("token", "create", "shop", "--file", copy).splitlines()[0]
         os.replace(copy, self.access.tokens)
-        self.assertTrue(harness.wait_until(lambda: self.line().log_in("shop", secret)))
+        wait_for(lambda: self.line().log_in("shop", secret))
         with self.assertRaises(ConnectionError):
             old.ask(3, 1, listed([]))
         other.ask(3, 1, listed([]))
@@ -365,15 +365,13 @@ class Forwarded(Node):
         # The leader refuses an ACL that locks its author out, so it has to know the address.
         only_there = acl("root", "All", CLUSTER, "kafka-cluster", host="127.0.0.5")
         there = self.line("root", source="127.0.0.5")
-        self.assertTrue(harness.wait_until(lambda: there.ask(18, 0, b"").take("hi")[1] > 10, 30))
+        wait_for(lambda: there.ask(18, 0, b"").take("hi")[1], lambda value: value > 10)
         self.assertEqual(self.line("root").create_acls([only_there])[0][0], 42)
         self.assertEqual(there.create_acls([only_there])[0][0], 0)
+        self.cluster.barrier()
         for node in self.cluster:
-            elsewhere = self.line("root", node)
-            self.assertTrue(harness.wait_until(
-                lambda line=elsewhere: line.create_acls([ROOT[1]])[0][0] == 31))
-            allowed = self.line("root", node, source="127.0.0.5")
-            self.assertTrue(harness.wait_until(lambda line=allowed: only_there in line.acls()))
+            self.assertEqual(self.line("root", node).create_acls([ROOT[1]])[0][0], 31)
+            self.assertIn(only_there, self.line("root", node, source="127.0.0.5").acls())
 
 
 class RulesOfOneNode(Node):
@@ -390,8 +388,7 @@ class RulesOfOneNode(Node):
         return self.cluster.start()[1]
 
     def test_a_coordinator_with_other_rules_hides_no_commit(self):
-        self.assertTrue(harness.wait_until(
-            lambda: self.line().ask(18, 0, b"").take("hi")[1] > 10, 30))
+        wait_for(lambda: self.line().ask(18, 0, b"").take("hi")[1], lambda value: value > 10)
         self.line("root").create_topics(["orders"])
         shop = self.line("shop")
 
@@ -402,8 +399,7 @@ class RulesOfOneNode(Node):
         def is_coordinated_elsewhere(group):
             return commits(group) and shop.ask(10, 0, text(group)).take("hi") in ((0, 2), (0, 3))
 
-        group = harness.wait_until(
-            lambda: next(filter(is_coordinated_elsewhere, "abcdefghijkl"), None), 30)
+        group = wait_for(lambda: next(filter(is_coordinated_elsewhere, "abcdefghijkl"), None))
 
         def committed():
             """Returns None while the coordinator changes, which a client retries."""
@@ -411,7 +407,7 @@ class RulesOfOneNode(Node):
             found = told.one_partition("iq")
             return None if after(told, "s") in (14, 15, 16) else found
 
-        self.assertEqual(harness.wait_until(committed), (0, 0))
+        self.assertEqual(wait_for(committed), (0, 0))
 
 
 if __name__ == "__main__":

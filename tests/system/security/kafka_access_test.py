@@ -8,6 +8,7 @@ import time
 
 from tests.kafka import raw, tools
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 SECONDS = 30.0
@@ -160,8 +161,7 @@ class Access(harness.Test):
         rules = self.lnc("acl", "list", "--cluster")
         self.assertIn("User:shop write topic ord --prefixed", rules)
         self.assertEqual(rules.count("User:shop"), 3)
-        self.assertTrue(harness.wait_until(
-            lambda: self.send("orders", 3000, user="shop", secret=shop) is None, SECONDS))
+        wait_for(lambda: self.send("orders", 3000, user="shop", secret=shop) is None)
         self.assertIsNone(self.send("orders-new", user="shop", secret=shop))  # makes the topic
 
         every = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, "User:shop", None,
@@ -172,8 +172,7 @@ class Access(harness.Test):
         (gone,) = told(admin.delete_acls([binding(AclBindingFilter, AclOperation.WRITE)]))
         self.assertEqual([each.operation for each in gone], [AclOperation.WRITE])
         self.assertEqual(self.lnc("acl", "list", "--cluster").count("User:shop"), 2)
-        self.assertTrue(harness.wait_until(
-            lambda: self.send("orders", 3000, user="shop", secret=shop) is not None, SECONDS))
+        wait_for(lambda: self.send("orders", 3000, user="shop", secret=shop) is not None)
 
     def test_log_directories_and_offsets(self):
         from kafka import TopicPartition

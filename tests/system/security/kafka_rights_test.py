@@ -13,6 +13,7 @@ from tests.kafka.differ.records import batch
 from tests.kafka.raw import listed, one_partition, text
 from tests.kafka.raw_line import CLUSTER, GROUP, LITERAL, PREFIXED, TOPIC, after, few, pack, short
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 RESOURCES = {"topic": (TOPIC, "t", PREFIXED), "group": (GROUP, "g", PREFIXED),
@@ -188,7 +189,7 @@ class Rights(harness.Test):
         cls.root.create_users(cls.users, "secret")
         cls.root.create_topics(["t", "hidden", "t.kept", *(f"t.{user}" for user in cls.users)])
         assert {error for error, _ in cls.root.create_acls(acls)} == {0}
-        assert harness.wait_until(lambda: cls.root.acls() == sorted(acls), 30)
+        wait_for(cls.root.acls, equals=sorted(acls))
         cls.root.ask(10, 0, text("g"))  # The first group has the logs of groups created.
 
         def commits(group, topic):
@@ -196,8 +197,8 @@ class Rights(harness.Test):
                     one_partition(topic, "qh", 0, 0))
             return after(cls.root.ask(8, 2, body), "isii") == 0
 
-        assert harness.wait_until(lambda: commits("listed", "t") and commits("g-old", "hidden") and
-                                  commits("g-old", "t.kept"), 60, 0.2)
+        wait_for(lambda: commits("listed", "t") and commits("g-old", "hidden") and
+                 commits("g-old", "t.kept"), seconds=300, every=0.2)
 
     @classmethod
     def start_lance(cls):
@@ -277,7 +278,7 @@ transaction.state.log.num.partitions=1
                 after(self.root.ask(24, 0, body + one_partition(topic, "")), "iisii") == 0
                 for topic in ("hidden", "t.kept"))
 
-        self.assertTrue(harness.wait_until(begins, 60, 0.2))
+        wait_for(begins, seconds=300, every=0.2)
         for user, shown in (("only.id.Describe", True), ("only.cluster.All", False),
                             ("without.id.Describe", False)):
             with self.subTest(user):
@@ -320,7 +321,7 @@ transaction.state.log.num.partitions=1
                 raw_line.acl("roamer", "Describe", TOPIC, "t", host="127.0.1.0/24"),
                 raw_line.acl("*", "All", TOPIC, "*", host="127.0.1.9", permission=raw_line.DENY)]
         self.assertEqual([error for error, _ in self.root.create_acls(acls)], [0, 0, 0])
-        self.assertTrue(harness.wait_until(lambda: acls[2] in self.root.acls()))
+        wait_for(self.root.acls, lambda found: acls[2] in found)
         key, version, body, layout, _ = requests("t")["Metadata"]
         self.assertEqual({source: after(self.line("roamer", source=source).ask(key, version, body),
                                         layout)

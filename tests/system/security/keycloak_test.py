@@ -14,6 +14,7 @@ import time
 from tests.console import browser
 from tests.kafka import tools
 from tests.system.lib import clusters, harness, keycloak
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test, oauth_test
 
 START_S = 600
@@ -52,9 +53,9 @@ class Trial(oauth_test.WithIssuer, browser.Test):
         self.url = browser.url_of(self.broker)
         self.keycloak.launch(self.url)
         self.addCleanup(self.keycloak.stop)
-        self.assertTrue(harness.wait_until(
-            lambda: json.loads(self.broker.http("/api/session")[2])["issuers"][0]["token_endpoint"],
-            START_S, 1), self.keycloak.log.read_text())
+        wait_for(lambda: json.loads(self.broker.http("/api/session")[2])["issuers"][0],
+                 lambda issuer: issuer["token_endpoint"], seconds=harness.SLOWEST * START_S,
+                 every=1, show=self.keycloak.log.read_text)
         self.home = {"XDG_CONFIG_HOME": os.path.join(self.root, "home")}
         self.processes = {}
 
@@ -87,9 +88,8 @@ class Trial(oauth_test.WithIssuer, browser.Test):
                             "--tls-ca", self.made.path("ca.crt"), env=self.home)
         self.assertEqual(saved.code, 0, saved)
         self.launch_lnc("login", "login")
-        asked = harness.wait_until(
-            lambda: re.search(r"open (\S+) and", self.output("login", "err")), 60)
-        self.assertTrue(asked, self.output("login", "err"))
+        asked = wait_for(lambda: re.search(r"open (\S+) and", self.output("login", "err")),
+                         seconds=300, show=lambda: self.output("login", "err"))
         self.page.goto(asked[1])
         self.enter_password()
         self.page.click('[name="accept"]')
@@ -125,8 +125,8 @@ class Trial(oauth_test.WithIssuer, browser.Test):
                                self.keycloak.token_url, name], environment)
         self.launch_lnc("produce", "produce", "-t", "orders")
         self.launch_lnc("consume", "consume", "-t", "orders", "--follow")
-        self.assertTrue(harness.wait_until(lambda: all(self.progress().values()), 120, 1),
-                        {name: self.output(name, "err") for name in self.clients})
+        wait_for(lambda: all(self.progress().values()), seconds=600, every=1,
+                 show=lambda: {name: self.output(name, "err") for name in self.clients})
 
         self.fed = []
         first_key = key_of(self.keycloak.service_token())
@@ -149,8 +149,7 @@ class Trial(oauth_test.WithIssuer, browser.Test):
             self.assertEqual(self.output(name, "err"), "", name)
             print(f"{name}: {sent} records")
         self.assert_ends_well("produce")
-        harness.wait_until(lambda: self.output("consume").split() == self.fed, 60)
-        self.assertEqual(self.output("consume").split(), self.fed)
+        wait_for(lambda: self.output("consume").split(), equals=self.fed, seconds=300)
         self.visit("topics")
         self.expect("franz-go")
         self.launch_lnc("logout", "logout")

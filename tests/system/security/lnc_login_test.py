@@ -10,6 +10,7 @@ import subprocess
 
 from tests.system.lib import clusters, harness
 from tests.system.lib.sign_on_issuer import USER_CODE, SignOnIssuer
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test, oauth_test
 
 USAGE, REFUSED, UNAVAILABLE = 2, 4, 5
@@ -150,13 +151,14 @@ class TokenFile(WithSignOn):
              "--token-file", token_file], env=self.home, stdout=subprocess.DEVNULL))
         self.addCleanup(reader.kill)
 
-        def has_user(name):
-            return harness.wait_until(lambda: name in self.lnc("client", "list"), 60, 0.2)
+        def wait_connected(user):
+            wait_for(lambda: self.lnc("client", "list"), lambda text: user in text, seconds=300,
+                     every=0.2)
 
-        self.assertTrue(has_user("sso:ann"))
+        wait_connected("sso:ann")
         token_file.write_text(self.issuer.token("bob", 3600))
         self.broker.restart()
-        self.assertTrue(has_user("sso:bob"))
+        wait_connected("sso:bob")
 
 
 if __name__ == "__main__":

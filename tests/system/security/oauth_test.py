@@ -17,9 +17,13 @@ import time
 from tests.kafka import raw, raw_line, tools
 from tests.system.lib import certificates, clusters, harness, lwp
 from tests.system.lib.mock_issuer import MockIssuer, encoded
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 SECONDS = 60.0
+WAIT_SECONDS = harness.SLOWEST * SECONDS
+# Errors of an attempt during a node's start or an election.
+NOT_READY = (OSError, lwp.Refused)
 PRODUCE, FETCH, HANDSHAKE, CREATE_ACLS, AUTHENTICATE = 0, 1, 17, 30, 36
 TOPIC_FORBIDDEN, LOGIN_FAILED = 29, 58
 DENY, ALLOW = 2, 3
@@ -131,15 +135,15 @@ class WithIssuer(harness.Test):
     def answered(self, request):
         """Like a client, the method repeats a request whose connection fails. The node closes a
         connection if it lacks the token's key, and if the login takes ten seconds."""
-        deadline = time.monotonic() + 2 * SECONDS
-        while True:
+        def counted():
             try:
                 return request()
-            except OSError as error:
-                if time.monotonic() > deadline:
-                    self.fail(f"the node does not answer: {error}")
+            except OSError:
                 self.repetitions += 1
-                time.sleep(0.1)
+                raise
+
+        return wait_for(counted, lambda _: True, what="the node answers", every=0.1,
+                        retry_on=OSError)
 
     def attempt(self, token):
         """Returns a connection and the answer to its login."""
@@ -177,19 +181,15 @@ class WithIssuer(harness.Test):
         self.assertEqual(answer.take("iih")[2], 0, answer.text())
 
     def assert_produce_gives(self, line, error):
-        self.assertTrue(harness.wait_until(lambda: line.produce() == error, SECONDS, 0.1))
+        wait_for(line.produce, equals=error, seconds=WAIT_SECONDS)
 
     def http(self, path, token):
         """Returns status and body. The node answers 503 while it fetches keys."""
-        answers = []
+        def request():
+            return self.broker.http(path, headers={"Authorization": f"Bearer {token}"})
 
-        def decided():
-            answers.append(self.answered(
-                lambda: self.broker.http(path, headers={"Authorization": f"Bearer {token}"})))
-            return answers[-1][0] != 503
-
-        harness.wait_up_to(decided, SECONDS, 0.1)
-        return answers[-1][::2]
+        return wait_for(lambda: self.answered(request), lambda answer: answer[0] != 503,
+                        every=0.1)[::2]
 
     def assert_problem(self, kind, present=True):
         def listed():
@@ -197,7 +197,8 @@ class WithIssuer(harness.Test):
             return status == 200 and present == any(
                 each["id"].partition(":")[0] == kind for each in json.loads(body)["problems"])
 
-        self.assertTrue(harness.wait_until(listed, SECONDS, 0.2), kind)
+        wait_for(listed, what=f"{kind} is {'listed' if present else 'not listed'}",
+                 seconds=WAIT_SECONDS, every=0.2)
 
 
 class Tokens(WithIssuer):
@@ -244,8 +245,8 @@ class Tokens(WithIssuer):
                     self.assertIn(reason, body)
         self.assert_login_refused("opaque", "no signed JWT")
         counts = range(4, 5 + self.repetitions)  # The node may have counted a repeated login twice.
-        self.assertTrue(harness.wait_until(lambda: self.answered(self.broker.metrics).value(
-            "lance_auth_failures_total", reason="expired_token") in counts, every=0.1))
+        wait_for(lambda: self.answered(self.broker.metrics).value(
+            "lance_auth_failures_total", reason="expired_token"), lambda count: count in counts)
         self.assert_logged("token:sso:shop.*login failed", self.broker)
         self.broker.stop()
         for token in (good, *wrong.values()):
@@ -473,18 +474,20 @@ class Expiry(WithIssuer):
             "security.protocol": "SASL_SSL", "ssl.ca.location": self.made.path("ca.crt"),
             "sasl.mechanism": "OAUTHBEARER", "oauth_cb": fresh_token,
             "on_delivery": lambda error, _: outcomes.append(error)}
-        producers = harness.wait_until(bootstrapped, SECONDS / 2, 0.1)
-        self.assertTrue(producers)
-        (producer,) = producers
+        (producer,) = wait_for(bootstrapped, every=0.1)
         self.issuer.add_key("second")
-        sent, deadline = 0, time.monotonic() + 2 * SECONDS
-        while (len(issued) < 4 or len(outcomes) < sent) and time.monotonic() < deadline:
+        sent = 0
+
+        def produce_more():
+            nonlocal sent
             if len(issued) < 4:
                 producer.produce("orders", "x")
                 sent += 1
             producer.poll(0)
-            time.sleep(0.1)
-        self.assertGreaterEqual(len(issued), 4)
+            return len(issued) >= 4 and len(outcomes) >= sent
+
+        wait_for(produce_more, seconds=2 * SECONDS, every=0.1,
+                 show=lambda: f"{len(issued)} tokens, {sent} records, outcomes: {outcomes}")
         self.assertEqual(outcomes, [None] * sent)
 
 
@@ -503,7 +506,7 @@ class Keys(WithIssuer):
         self.logged_in(token)
         self.issuer.withdraw("first")
         # The problem alone may be left from the time before the first fetch.
-        self.assertTrue(harness.wait_until(lambda: self.attempt(token)[1][0], SECONDS, 0.2))
+        wait_for(lambda: self.attempt(token)[1][0], seconds=WAIT_SECONDS, every=0.2)
         self.assert_problem("issuer_without_keys")
         self.assert_login_refused(token, "does not publish")
         self.issuer.away = True
@@ -513,8 +516,8 @@ class Keys(WithIssuer):
     def test_a_node_restarts_while_its_issuer_is_away(self):
         self.start(self.issuer.config(refresh_s=1))
         self.logged_in(self.issuer.token("shop"))  # A file from before this may lack the keys.
-        self.assertTrue(harness.wait_until(
-            lambda: glob.glob(os.path.join(self.broker.data_dir, "issuer-*.json")), SECONDS))
+        wait_for(lambda: glob.glob(os.path.join(self.broker.data_dir, "issuer-*.json")),
+                 seconds=WAIT_SECONDS)
         self.issuer.away = True
         self.issuer.answers.clear()
         self.broker.restart()
@@ -530,8 +533,8 @@ class Keys(WithIssuer):
         self.start(self.issuer.config(refresh_s=1))
         self.assert_problem("issuer_without_keys")
         self.assertRaises(OSError, self.answered(self.connect).log_in, self.issuer.token("shop"))
-        self.assertTrue(self.answered(
-            lambda: self.broker.wait_metric("lance_issuer_fetch_failures_total", 1, SECONDS)))
+        self.answered(
+            lambda: self.broker.wait_metric("lance_issuer_fetch_failures_total", 1, SECONDS))
         self.issuer.away = False
         self.logged_in(self.issuer.token("shop"))
 
@@ -590,17 +593,6 @@ class ThreeNodes(clusters.Test):
         leader = self.cluster.wait_leader(self.log, SECONDS)
         return next(node for node in self.cluster if node is not leader)
 
-    def eventually(self, attempt):
-        """A node that has just started, or an election, may fail an attempt."""
-        def succeeds():
-            with contextlib.suppress(OSError, lwp.Refused):
-                return attempt()
-            return None
-
-        found = harness.wait_until(succeeds, SECONDS, 0.1)
-        self.assertTrue(found)
-        return found
-
     def test_a_forwarded_fetch_ends_with_its_login(self):
         def attempt():
             address = self.follower().client_address
@@ -621,7 +613,7 @@ class ThreeNodes(clusters.Test):
                 return reply.code == lwp.BATCHES_REPLY and (ended, lwp.Batches(reply.payload))
 
         for _ in range(3):  # A node that stands still may not end the fetch before the late record.
-            ended, batches = self.eventually(attempt)
+            ended, batches = wait_for(attempt, seconds=WAIT_SECONDS, every=0.1, retry_on=NOT_READY)
             if ended:
                 break
         self.assertEqual(batches.payloads, [])
@@ -636,13 +628,16 @@ class ThreeNodes(clusters.Test):
                     line.ask(FETCH, 11, raw.rack_fetch_body("orders", 0, f"rack-{node.number}")))
                 return error, bool(batches)
 
-        self.eventually(lambda: fetch("shop") == (0, True) and any(
-            node.metrics().value("lance_follower_read_bytes_total") for node in self.cluster))
+        wait_for(lambda: fetch("shop") == (0, True) and any(
+            node.metrics().value("lance_follower_read_bytes_total") for node in self.cluster),
+            seconds=WAIT_SECONDS, retry_on=NOT_READY)
         retried = [(error, False) for error in (UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER)]
-        self.assertEqual(self.eventually(lambda: (got := fetch("guest")) not in retried and got),
-                         (TOPIC_FORBIDDEN, False))
+        answer = wait_for(lambda: fetch("guest"), lambda got: got not in retried,
+                          seconds=WAIT_SECONDS, retry_on=NOT_READY)
+        self.assertEqual(answer, (TOPIC_FORBIDDEN, False))
         self.lnc("acl", "add", "User:shop", "read", "topic", "orders", "--deny")
-        self.eventually(lambda: fetch("shop") == (TOPIC_FORBIDDEN, False))
+        self.cluster.barrier()
+        self.assertEqual(fetch("shop"), (TOPIC_FORBIDDEN, False))
 
 
 if __name__ == "__main__":

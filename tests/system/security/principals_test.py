@@ -10,6 +10,7 @@ import urllib.request
 
 from tests.kafka import raw, raw_line, subjects
 from tests.system.lib import certificates, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 USAGE, REFUSED = 2, 4  # lnc exits with these codes.
@@ -85,16 +86,15 @@ class Subjects(Secured):
             self.assertEqual(subjects.describe(line, "orders"), subjects.TOPIC_REFUSED)
             self.as_root("user", "remove", "ann")
             with self.assertRaises(OSError):  # The connection is a stranger's, so it is closed.
-                harness.wait_until(lambda: subjects.describe(line, "orders") == 0, 60, 0.1)
+                wait_for(lambda: subjects.describe(line, "orders"), equals=0, seconds=300)
 
     def allow_all_users(self):
         self.as_root("topic", "create", "orders")
         self.as_root("acl", "add", "User:*", "read", "topic", "orders")
 
     def assert_learns_why(self, reason):
-        self.assertTrue(harness.wait_until(
-            lambda: "certificate_without_user" in self.as_root("client", "refused", "--json").text,
-            60, 0.2))
+        wait_for(lambda: self.as_root("client", "refused", "--json").text,
+                 lambda text: "certificate_without_user" in text, seconds=300, every=0.2)
         refused = self.with_certificate("shop", "topic", "list")
         self.assertEqual(refused.code, REFUSED, refused)
         self.assertIn("'CN=shop' names no user", refused.errors)
@@ -182,7 +182,7 @@ class Passwords(Secured):
         self.as_root("acl", "add", "User:Ann Lee", "all", "topic", "orders")
         self.assertNotIn("Of the running node", support())
         self.as_root("acl", "allow", "User:Ann Lee", "all", "*", "--cluster")
-        self.assertTrue(harness.wait_until(lambda: "Of the running node" in support(), 60, 0.5))
+        wait_for(support, lambda text: "Of the running node" in text, seconds=300, every=0.5)
         self.assertIn("--user 'Ann Lee'",
                       json.dumps(self.ask_console("Ann Lee", "open sesame", "topic?name=orders")))
 

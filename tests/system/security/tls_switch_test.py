@@ -8,6 +8,7 @@ import signal
 
 from tests.system.cluster.shard_pairs_test import SEGMENTS, on_cores
 from tests.system.lib import certificates, clusters, harness
+from tests.system.lib.waiting import Timeout, wait_for
 
 
 class Switch(clusters.Test):
@@ -32,7 +33,7 @@ class Switch(clusters.Test):
             status = node.lnc(*options, "--json", "cluster", "status")
             return status.code == 0 and status.json_lines()[0]["healthy_nodes"] == 3
 
-        self.assertTrue(harness.wait_until(connected, 30, 0.2), node.log_tail())
+        wait_for(connected, every=0.2, show=node.log_tail)
         lines = [os.urandom(2000).hex() for _ in range(300)]
         done = node.lnc(*options, "produce", "--topic", "orders", "--idempotent",
                         stdin="\n".join(lines).encode())
@@ -77,7 +78,7 @@ class Switch(clusters.Test):
         before = [node.metrics().value(failures) for node in others]
         stranger.launch()
         for node, count in zip(others, before, strict=True):
-            self.assertTrue(node.wait_metric(failures, count + 8, 30))
+            node.wait_metric(failures, count + 8, 30)
         self.assertNotIn("peer_connected", stranger.log().rpartition("\n--- ")[2])
 
 
@@ -100,26 +101,26 @@ class Returns(clusters.Test):
         self.cluster = clusters.Cluster(3)
         self.addCleanup(self.cluster.kill)
         last = self.cluster.start()[1]
-        self.assertTrue(harness.wait_until(lambda: last.http("/health/ready")[0] == 200, 30))
+        wait_for(lambda: last.http("/health/ready")[0], equals=200)
         self.cluster.wait_healthy()
         for number in (2, 3):
             harness.freeze(self.cluster[number].process)
-        self.assertTrue(harness.wait_until(lambda: last.http("/health/ready")[0] == 503, 30))
+        wait_for(lambda: last.http("/health/ready")[0], equals=503, every=0.02)
         for number in (2, 3):
             self.cluster[number].process.send_signal(signal.SIGCONT)
         self.cluster.wait_healthy()
-        self.assertTrue(harness.wait_until(
-            lambda: '"coordinator_ready":true' in last.http("/health/ready")[2], 30, 0.2))
+        wait_for(lambda: last.http("/health/ready")[2],
+                 lambda text: '"coordinator_ready":true' in text, every=0.2)
         self.cluster.kill([2, 3])
-        self.assertTrue(harness.wait_until(
-            lambda: last.metrics().value("lance_cluster_leader_ready") == 0, 30, 0.2))
+        wait_for(lambda: last.metrics().value("lance_cluster_leader_ready"), equals=0, every=0.2)
 
         def ready_alone():  # The node may be unready between the ends of the two others.
             status, _, body = last.http("/health/ready")
             return status == 200 and '"coordinator_ready":false' in body
 
-        self.assertTrue(harness.wait_until(ready_alone, 30, 0.2), last.http("/health/ready"))
-        self.assertFalse(harness.wait_up_to(lambda: not ready_alone(), 1.5, 0.2))
+        wait_for(ready_alone, every=0.2, show=lambda: last.http("/health/ready"))
+        with self.assertRaises(Timeout):
+            wait_for(lambda: not ready_alone(), seconds=1.5, every=0.2)
 
 
 if __name__ == "__main__":

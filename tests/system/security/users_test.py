@@ -8,6 +8,7 @@ import pathlib
 import tomllib
 
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import acl_test, auth_test
 
 USAGE, NOT_FOUND, REFUSED = 2, 3, 4
@@ -108,31 +109,23 @@ class FirstAdministrator(harness.Test):
             return {"env": {"LANCE_AUTH_TOKEN_FILE": access.tokens}} if number == 3 else {}
 
         def succeeds(node, token, *words):
-            def attempt():
-                told = node.lnc("--token-file", folder / token, *words)
-                return told if told.code == 0 else None
-
-            told = harness.wait_until(attempt, clusters.FORM_SECONDS, 0.2)
-            self.assertTrue(told, words)
-            return told
+            return wait_for(lambda: node.lnc("--token-file", folder / token, *words),
+                            lambda outcome: outcome.code == 0, every=0.2)
 
         def create_administrator():
             """Each attempt has a new name, because one that an election fails may take effect."""
-            told = nodes[3].lnc("--token-file", folder / "setup", "token", "create",
+            return nodes[3].lnc("--token-file", folder / "setup", "token", "create",
                                 f"admin{next(numbers)}", "--cluster")
-            return told if told.code == 0 else None
 
         numbers = itertools.count()
         with clusters.Cluster(3, more=clusters.SMALL_NODES + "[auth]\nenabled = true\n",
                               each=of_node) as nodes:
             succeeds(nodes[3], "setup", "token", "list", "--cluster")
-            made = harness.wait_until(create_administrator, clusters.FORM_SECONDS, 0.2)
-            self.assertTrue(made)
+            made = wait_for(create_administrator, lambda outcome: outcome.code == 0, every=0.2)
             (folder / "admin").write_text(made.text, encoding="ascii")
-            self.assertTrue(harness.wait_until(
-                lambda: "refuses your login" in nodes[3].lnc(
-                    "--token-file", folder / "setup", "cluster", "balance", "--dry-run").errors,
-                clusters.FORM_SECONDS, 0.2))
+            balance = ("--token-file", folder / "setup", "cluster", "balance", "--dry-run")
+            wait_for(lambda: nodes[3].lnc(*balance).errors,
+                     lambda text: "refuses your login" in text, every=0.2)
             nodes[3].kill()
             for number in (1, 2):
                 self.assertIn("admin", succeeds(nodes[number], "admin", "token", "list",

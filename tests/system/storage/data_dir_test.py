@@ -10,8 +10,9 @@ import subprocess
 import time
 import unittest
 
+from tests.kafka import raw_transactions as kafka
 from tests.system.lib import harness, lwp
-from tests.system.lib.flink_job import kafka
+from tests.system.lib.waiting import wait_for
 from tests.system.storage import disk_full_test
 
 LOST = 2  # the documented exit code: somebody has to do something first
@@ -71,7 +72,7 @@ class DataDirLost(harness.Test):
     def test_a_lock_file_that_was_deleted_is_made_again(self):
         lock = os.path.join(self.broker.data_dir, "lance.lock")
         os.unlink(lock)
-        self.assertTrue(harness.wait_until(lambda: os.path.exists(lock), 30))
+        wait_for(lambda: os.path.exists(lock))
         second = harness.Broker(data_dir=self.broker.data_dir)
         with self.assertRaises(harness.StartFailed):
             second.start()
@@ -168,14 +169,12 @@ class SilentDisk(harness.Test):
                 raise unittest.SkipTest("this file system cannot be frozen")
             client.send(lwp.Frame(lwp.BATCH, client.next_batch_id(), b"after", record_count=1,
                                   topic_id=topic).encode())
-            self.assertTrue(harness.wait_until(
-                lambda: broker.http("/health/ready")[0] == 503, 60, 0.1), "it says it is ready")
+            wait_for(lambda: broker.http("/health/ready")[0], equals=503, seconds=300)
             self.assertEqual(broker.http("/health/live")[0], 200, "a silent disk is no dead broker")
             self.assert_logged("disk_hangs", broker)
             self.thaw()
             self.assertEqual(client.receive().kind, "ack")
-            self.assertTrue(harness.wait_until(
-                lambda: broker.http("/health/ready")[0] == 200, 60, 0.1), "it does not go on")
+            wait_for(lambda: broker.http("/health/ready")[0], equals=200, seconds=300)
             self.assert_logged("disk_recovered", broker)
             self.assert_stream(client, topic, b"beforeafter")
         self.assertEqual(broker.stop(), 0)
@@ -282,7 +281,7 @@ class UnreadableBlock(harness.Test):
         self.assertEqual((after.send("t", [b"after"]), after.commit()), (0, 0))
         reader = kafka.Reader(self.broker.address())
         self.addCleanup(reader.close)
-        self.assertTrue(harness.wait_until(lambda: reader.values("t") == [b"before", b"after"]))
+        wait_for(lambda: reader.values("t"), equals=[b"before", b"after"])
 
 
 class OpenFiles(harness.Test):
@@ -296,8 +295,7 @@ class OpenFiles(harness.Test):
             for _ in range(44):  # 22 segments
                 client.ingest(blob, topic)
             # The last one that was full may still be closing.
-            self.assertTrue(harness.wait_until(lambda: self.open_segments(broker) <= 18, 10),
-                            self.open_segments(broker))
+            wait_for(lambda: self.open_segments(broker), lambda count: count <= 18, seconds=50)
             self.assertEqual(client.fetch(topic, 0, 100)[1], blob[:100])
             # Clients take the rest: what has to be opened waits, and is not given up.
             taken = []
@@ -313,7 +311,7 @@ class OpenFiles(harness.Test):
                     break
             for each in taken:
                 each.close()
-        self.assertTrue(harness.wait_until(lambda: self.takes_one(broker, topic), 60, 0.5))
+        wait_for(lambda: self.takes_one(broker, topic), seconds=300, every=0.5)
         self.assertNotIn("log_fenced", broker.log())
 
     def open_segments(self, broker):

@@ -4,6 +4,7 @@ import os
 
 from tests.kafka import topic_requests as kafka
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 SETTING = "keep.for.groups"
 QUICK = "[retention]\ninterval_s = 1\ngrace_s = 1\n"
@@ -21,9 +22,6 @@ class KeepForTest(harness.Test):
             self.assertEqual(outcome.code, code, outcome)
         return outcome
 
-    def eventually(self, condition):
-        self.assertTrue(harness.wait_until(condition, 30, 0.2))
-
     def first_record(self, topic):
         """Returns None while the partition has no leader."""
         described = self.lnc("--json", "topic", "describe", topic, code=None)
@@ -37,19 +35,18 @@ class KeepForTest(harness.Test):
         self.lnc("group", "reset", group, "-t", "orders", "--to", position, "--create")
 
     def await_health(self, words):
-        def said():
-            outcome = self.lnc("cluster", "health", code=None)
-            return words in outcome.text + outcome.errors
-        self.eventually(said)
+        wait_for(lambda: self.lnc("cluster", "health", code=None),
+                 lambda outcome: words in outcome.text + outcome.errors, every=0.2)
 
     def assert_kept_from(self, record):
         """A topic that waits for no group shows that retention has run since the call."""
         self.produce("witness")
         self.witnessed += 10
-        self.eventually(lambda: (self.first_record("witness") or 0) >= self.witnessed)
-        seen = []
-        self.eventually(lambda: seen.append(self.first_record("orders")) or seen[-1] is not None)
-        self.assertEqual(seen[-1], record)
+        wait_for(lambda: self.first_record("witness") or 0, lambda first: first >= self.witnessed,
+                 every=0.2)
+        kept_from = wait_for(lambda: self.first_record("orders"), lambda first: first is not None,
+                             every=0.2)
+        self.assertEqual(kept_from, record)
 
     def create(self, *options):
         self.lnc("topic", "create", "witness", "--max-age", "1s")
@@ -82,21 +79,21 @@ class OneNode(KeepForTest):
         self.broker.crash()
         self.assert_kept_from(0)
         self.commit("billing", "latest")
-        self.eventually(lambda: self.first_record("orders") == 10)
+        wait_for(lambda: self.first_record("orders"), equals=10, every=0.2)
 
         self.lnc("group", "delete", "billing", "--yes")
         self.produce("orders")
         self.await_health("group 'billing'. The group does not exist")
         self.assert_kept_from(10)
         self.lnc("topic", "set", "orders", "--no-keep-for")
-        self.eventually(lambda: self.first_record("orders") == 20)
+        wait_for(lambda: self.first_record("orders"), equals=20, every=0.2)
 
     def test_a_low_disk_ends_the_wait(self):
         self.create("--keep-for", "billing")
         self.assert_kept_from(0)
         self.broker.env.update(LOW)
         self.broker.restart()
-        self.eventually(lambda: self.first_record("orders") == 10)
+        wait_for(lambda: self.first_record("orders"), equals=10, every=0.2)
         self.assert_logged("event=retention_gave_way .*group=billing", self.broker)
         self.await_health("was not known to have committed them")
 
@@ -142,15 +139,16 @@ class ThreeNodes(KeepForTest):
             self.cluster.kill([leader])
             self.assert_kept_from(0)
             self.commit("billing", "latest")
-            self.eventually(lambda: self.first_record("orders") == 10)
+            wait_for(lambda: self.first_record("orders"), equals=10, every=0.2)
 
             self.produce("orders")
-            self.eventually(lambda: self.lnc("cluster", "transfer", "orders", str(leader % 3 + 1),
-                                             code=None).code == 0)
+            successor = str(leader % 3 + 1)
+            wait_for(lambda: self.lnc("cluster", "transfer", "orders", successor, code=None),
+                     lambda outcome: outcome.code == 0, every=0.2)
             self.assert_kept_from(10)
             self.cluster[leader].env.update(LOW)
             self.cluster.start([leader])
-            self.eventually(lambda: self.first_record("orders") == 20)
+            wait_for(lambda: self.first_record("orders"), equals=20, every=0.2)
             self.await_health("was not known to have committed them")
 
 

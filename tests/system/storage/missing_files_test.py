@@ -6,6 +6,7 @@ import os
 import shutil
 
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 MIB = harness.MIB
 
@@ -127,7 +128,7 @@ class MissingFiles(harness.Test):
     def test_retention_is_no_other_program(self):
         for again in self.broker.restart, self.broker.crash:
             self.produce(0, 12)
-            self.assertTrue(harness.wait_until(lambda: self.partition()["first_record"] > 0, 30))
+            wait_for(lambda: self.partition()["first_record"], lambda value: value > 0)
             again()
             self.assertNotIn("records_missing", self.broker.log())
             self.assertEqual(self.partition()["state"], "open")

@@ -12,6 +12,7 @@ import struct
 
 from tests.system.lib import busy_partitions, clusters, harness
 from tests.system.lib.busy_partitions import replayed_logs, wal_files
+from tests.system.lib.waiting import wait_for
 
 PARTITIONS = 60
 DAMAGED, UNAVAILABLE = 10, 5
@@ -32,8 +33,7 @@ def shards(count):
 def wait_for_several_writes(node):
     """A replay takes a corrupted last write for a torn one, so corrupt() needs earlier writes. A
     write has at most one commit group of each log."""
-    if not node.wait_metric(busy_partitions.GROUPS, 3 * PARTITIONS, busy_partitions.SECONDS):
-        raise AssertionError(f"the write-ahead log gets too few writes:\n{node.log_tail()}")
+    node.wait_metric(busy_partitions.GROUPS, 3 * PARTITIONS, busy_partitions.SECONDS)
 
 
 def corrupt(path):
@@ -97,7 +97,7 @@ class Starts(Busy):
 
     def test_a_node_starts_with_another_number_of_shards_after_a_crash(self):
         self.begin(**shards(3))
-        self.assertTrue(harness.wait_until(lambda: len(wal_files(self.node)) == 3))
+        wait_for(lambda: len(wal_files(self.node)), equals=3)
         for count in (1, 2):
             self.crash()
             self.node.env = WAL | shards(count)
