@@ -1,4 +1,4 @@
-# docker build -f k8s/Dockerfile -t lance:0.5.0 .
+# docker build -f k8s/Dockerfile -t lance:0.6.0 .
 # Built by the commands that everybody builds with.
 FROM debian:12 AS build
 WORKDIR /source

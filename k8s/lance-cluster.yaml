@@ -283,7 +283,7 @@ spec:
               app.kubernetes.io/name: lance
       containers:
         - name: lance
-          image: lance:0.5.0
+          image: lance:0.6.0
           args: [--config, /etc/lance/lance.toml]
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
@@ -623,7 +623,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: secrets
-          image: lance:0.5.0
+          image: lance:0.6.0
           command: [/usr/share/lance/jobs/secrets]
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
@@ -694,7 +694,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: prepare
-          image: lance:0.5.0
+          image: lance:0.6.0
           command: [/usr/share/lance/jobs/prepare]
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
@@ -782,7 +782,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: update
-          image: lance:0.5.0
+          image: lance:0.6.0
           command: [/usr/share/lance/jobs/update]
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError

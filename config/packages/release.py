@@ -81,7 +81,7 @@ def check_committed() -> None:
 
 def prepare(version: str, sign: bool) -> None:
     if not NUMBERS.fullmatch(version):
-        fail(f"'{version}' is not a version such as 0.5.0")
+        fail(f"'{version}' is not a version such as 0.6.0")
     check_committed()
     if f"v{version}" in tags_here():
         if sign and not git("tag", "--list", f"v{version}", "--format=%(contents:signature)"):

@@ -9,7 +9,7 @@ replicas:
 images:
   - name: lance
     newName: lance
-    newTag: 0.5.0
+    newTag: 0.6.0
 configMapGenerator:
   - name: lance-config
     behavior: replace
