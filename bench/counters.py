@@ -14,6 +14,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterable, Sequence
 
+from borrowed import wait_for
 from broker import Broker
 
 LANE = "lance-lane0"
@@ -75,10 +76,10 @@ def system_calls(lane: int, directory: str, works: Iterable[Work]) -> list[int]:
     tracer = subprocess.Popen(["strace", "-ttt", "-e", "raw=all", "-o", path, "-p", str(lane)],
                               stderr=subprocess.DEVNULL)
     try:
-        while not _traced(lane):
-            if tracer.poll() is not None:
-                raise Unavailable("strace may not trace another process here")
-            time.sleep(0.01)
+        wait_for(lambda: _traced(lane) or tracer.poll() is not None, what="strace is attached",
+                 every=0.01)
+        if tracer.poll() is not None:
+            raise Unavailable("strace may not trace another process here")
         moments = [time.time()]
         for work in works:
             work()

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from broker import cpu_seconds_of, program
-from borrowed import brokers, tools
+from borrowed import Timeout, brokers, tools, wait_for
 
 WINDOW_BYTES = 4 << 20  # in flight, of all producers at full load
 WINDOW_RECORDS_MAX = 1 << 16
@@ -46,15 +46,16 @@ class Target:
         """Waits until the broker has deleted its topics, the disk has discarded their blocks, and
         the kernel has written what the broker left in the page cache: that work must not fall into
         the next measurement."""
-        deadline = time.monotonic() + SETTLE_SECONDS
-        while time.monotonic() < deadline:
+        def is_idle() -> bool:
             cpu, busy_ms = self.cpu_seconds(), device_counter(directory, BUSY_MS) or 0
             time.sleep(SETTLE_STEP_SECONDS)
             cpu = self.cpu_seconds() - cpu
             busy_ms = (device_counter(directory, BUSY_MS) or 0) - busy_ms
-            if (cpu <= IDLE_CORES * len(self.pids) * SETTLE_STEP_SECONDS
-                    and busy_ms <= IDLE_DEVICE_MS * SETTLE_STEP_SECONDS):
-                break
+            return (cpu <= IDLE_CORES * len(self.pids) * SETTLE_STEP_SECONDS
+                    and busy_ms <= IDLE_DEVICE_MS * SETTLE_STEP_SECONDS)
+
+        with contextlib.suppress(Timeout):
+            wait_for(is_idle, seconds=SETTLE_SECONDS, every=0)
         os.sync()
 
 

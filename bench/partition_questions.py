@@ -11,10 +11,11 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 
+from borrowed import wait_for
 from broker import program
 from partition_conditions import BARE_LOOP, KAFKA, LANCE, OTHER_BUILD, Round
 from partition_load import Figures, Load, Loader, Target, apache_kafka
-from scale import Nodes, wait_for
+from scale import PATIENCE_SECONDS, Nodes
 
 CONSUMERS = 2  # in the consumer group behind the steady load
 FAILOVER_RATE = 1_000  # records a second; with many partitions most Raft groups are idle
@@ -137,7 +138,8 @@ class PartitionQuestions:
             began = time.monotonic()
             nodes.start()
             ready = time.monotonic() - began
-            wait_for("all partitions are open", nodes.all_open)
+            wait_for(nodes.all_open, what="all partitions are open", seconds=PATIENCE_SECONDS,
+                     every=0.02)
             return {"ready_s": ready, "all_open_s": time.monotonic() - began}
 
     # -- parts ---------------------------------------------------------------------------------

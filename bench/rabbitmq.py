@@ -7,8 +7,8 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 
+from borrowed import wait_for
 from ports import free_ports
 
 UNPACKED = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "build",
@@ -77,14 +77,17 @@ class RabbitMq:
                 preexec_fn=lambda: _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0))
 
     def _wait_until_open(self, port: int) -> None:
-        deadline = time.monotonic() + START_SECONDS
-        while time.monotonic() < deadline and self.process.poll() is None:
+        def output() -> str:
+            with open(os.path.join(self._directory, "output"), encoding="utf-8") as file:
+                return file.read()[-2000:]
+
+        def is_open() -> bool:
+            if self.process.poll() is not None:
+                sys.exit("RabbitMQ does not start:\n" + output())
             with socket.socket() as probe:
-                if probe.connect_ex(("127.0.0.1", port)) == 0:
-                    return
-            time.sleep(0.1)
-        with open(os.path.join(self._directory, "output"), encoding="utf-8") as file:
-            sys.exit("RabbitMQ does not start:\n" + file.read()[-2000:])
+                return probe.connect_ex(("127.0.0.1", port)) == 0
+
+        wait_for(is_open, what="RabbitMQ listens", seconds=START_SECONDS, every=0.1, show=output)
 
     def stop(self) -> None:
         self.process.terminate()

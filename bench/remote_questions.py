@@ -11,10 +11,11 @@ import time
 from collections.abc import Callable, Iterator
 from statistics import median
 
+from borrowed import wait_for
 from broker import Broker
 from memory_questions import IDLE_GOAL_MB
 from partition_load import Load
-from remote_site import TIERED, RemoteSite, until
+from remote_site import HANG_SECONDS, TIERED, RemoteSite
 
 PARTS = ("beside", "hanging", "replay", "many", "upload", "join", "idle")
 PRODUCER = Load(rate=12_000_000 // 1024, warm_up=1, seconds=5, existing=True, each_second=True)
@@ -132,7 +133,8 @@ class RemoteQuestions:
                 if site.metric("backlog_bytes") == 0:
                     sys.exit("no segment has waited for the store:\n" + site.node.log_tail())
                 site.store.resume()
-                until("the backlog is uploaded", lambda: site.metric("backlog_bytes") == 0)
+                wait_for(lambda: site.metric("backlog_bytes"), equals=0,
+                         what="the backlog is uploaded", seconds=HANG_SECONDS, every=0.25)
                 site.target.settle(site.directory)
             alone += p99_of_seconds(site, "plain")
         yield Figure("a producer at 12 MB/s: p99 of a typical second without uploads, ms", median(alone))
@@ -190,7 +192,8 @@ class RemoteQuestions:
         wanted = site.metric("uploaded_segments_total") + len(closed)
         cpu, began = site.node.cpu_seconds(), time.monotonic()
         site.set(name, TIERED)
-        until(f"{name} is uploaded", lambda: site.metric("uploaded_segments_total") >= wanted, 0.1)
+        wait_for(lambda: site.metric("uploaded_segments_total") >= wanted,
+                 what=f"{name} is uploaded", seconds=HANG_SECONDS, every=0.1)
         seconds, cpu = time.monotonic() - began, site.node.cpu_seconds() - cpu
         site.delete(name)
         site.empty("logs/")
@@ -216,7 +219,8 @@ class RemoteQuestions:
                 return all(len(node.segments("grown-0")) <= JOIN_LOCAL_MIB // SEGMENT_MIB + 2
                            for node in site.nodes[:3])
 
-            until("the replicas have freed their disks", is_offloaded)
+            wait_for(is_offloaded, what="the replicas have freed their disks", seconds=HANG_SECONDS,
+                     every=0.25)
             time.sleep(10)  # Retention runs once more, for the bytes of the active segment.
             (before,), new = site.partitions("grown"), site.nodes[3]
             if before["remote_bytes"] < before["local_bytes"]:

@@ -6,27 +6,18 @@ import os
 import subprocess
 import sys
 import tempfile
-import time
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any
 
 from broker import Broker, Metrics, program
 from partition_load import Load, Loader, Target, build_load
-from borrowed import s3_server
+from borrowed import s3_server, wait_for
 from ports import free_ports
 
 HANG_SECONDS = 600
 DELAY = "30ms"
 FILL_WINDOW = 1 << 16  # So many records are in flight, so that 1,000 partitions get batches too.
 TIERED = {"remote.storage.enable": "true"}
-
-
-def until(what: str, condition: Callable[[], bool], pause: float = 0.25) -> None:
-    deadline = time.monotonic() + HANG_SECONDS
-    while not condition():
-        if time.monotonic() > deadline:
-            sys.exit(f"waited in vain until {what}")
-        time.sleep(pause)
 
 
 class RemoteSite(contextlib.ExitStack):
@@ -93,7 +84,8 @@ class RemoteSite(contextlib.ExitStack):
         self.node.stop()
         self.nodes[0] = self._launch(1)
         self.node.wait_ready()
-        until("the node owns the bucket", lambda: self.metric("writable") > 0)
+        wait_for(lambda: self.metric("writable") > 0, what="the node owns the bucket",
+                 seconds=HANG_SECONDS, every=0.25)
         self.target.settle(self.directory)
 
     def metric(self, name: str, node: Broker | None = None) -> float:
@@ -119,8 +111,9 @@ class RemoteSite(contextlib.ExitStack):
     def offload(self, name: str) -> int:
         """Moves all records of the topic to the bucket, and returns the bytes of its objects."""
         self.set(name, TIERED | {"local.retention.ms": "1"})
-        until(f"{name} is only in the bucket", pause=2, condition=lambda: all(
-            each["local_first_record"] == each["end_record"] for each in self.partitions(name)))
+        wait_for(lambda: self.partitions(name),
+                 lambda rows: all(row["local_first_record"] == row["end_record"] for row in rows),
+                 what=f"{name} is only in the bucket", seconds=HANG_SECONDS, every=2)
         return sum(each["remote_bytes"] for each in self.partitions(name))
 
     def bare_mb_s(self, verb: str, path: str, words: Iterable[str]) -> float:

@@ -12,6 +12,7 @@ import subprocess
 
 from tests.console.api import Api, Refused
 from tests.system.lib import certificates, clusters, harness, lwp
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 CHANGE_ACCESS = 0x59
@@ -229,7 +230,7 @@ class WithAuthentication(Case):
         self.assert_logged(r"audit.*token:shop.*not authorized.*console.*127\.0\.0\.5", broker)
         self.access.lnc("token", "revoke", "shop", "--file", self.access.tokens)
         renewed = Api(broker, self.access.token("shop"))
-        self.assertTrue(harness.wait_until(lambda: renewed.request("GET", "/api/topics").status == 200))
+        wait_for(lambda: renewed.request("GET", "/api/topics").status, equals=200)
         self.refused(401, "log in again", client.get, "topics")
 
     def test_passwords(self):
@@ -250,7 +251,7 @@ class WithAuthentication(Case):
     def test_a_session_expires(self):
         client = Api(self.node("[console]\nsession_s = 1\n"))
         self.assertIn("Max-Age=1;", client.login(user="shop", password=self.shop))
-        self.assertTrue(harness.wait_until(lambda: client.get("session")["identity"] is None))
+        wait_for(lambda: client.get("session")["identity"], equals=None)
         self.refused(401, "log in again", client.get, "topics")
 
     def test_an_ingress_in_front_of_three_nodes(self):

@@ -1,4 +1,4 @@
-"""A client of the console's JSON for tests. Importing it puts tests/system on the module path."""
+"""A client of the console's JSON for tests."""
 
 import http.client
 import json

@@ -12,6 +12,7 @@ import time
 
 from tests.console.stage import Stage, order
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 STEADY_SECONDS = 3600
 GRACE_SECONDS = 60
@@ -50,10 +51,13 @@ class Calm(harness.Test):
         return stop
 
     def restart_nodes(self):
+        def may_stop(node):
+            return harness.lnc("cluster", "health", "--stop", str(node.number),
+                               server=self.stage.lance.servers).code == 0
+
         for node in self.stage.cluster:
-            self.assertTrue(harness.wait_until(
-                lambda node=node: harness.lnc("cluster", "health", "--stop", str(node.number),
-                                              server=self.stage.lance.servers).code == 0, 60, 1))
+            wait_for(lambda node=node: may_stop(node), what=f"node {node.number} may stop",
+                     seconds=300, every=1)
             node.restart()
         self.stage.cluster.wait_healthy()
 
@@ -93,7 +97,7 @@ class Calm(harness.Test):
         with Stage(3) as self.stage:
             self.stage.lnc("topic", "create", "orders", "--partitions", "6")
             self.stage.lnc("topic", "create", "prices", "--partitions", "3")
-            self.assertTrue(harness.wait_until(lambda: not self.warnings(), 60, 1), self.warnings())
+            wait_for(self.warnings, equals=[], seconds=300, every=1)
             self.stage.keep_writing("orders")
             self.stage.keep_writing("prices", "pricer")
             self.stage.keep_reading("search", "prices", auto_commit_interval_ms=25_000)

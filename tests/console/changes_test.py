@@ -12,6 +12,7 @@ from tests.kafka import raw
 from tests.kafka.raw_line import Line, pack
 from tests.system.lib import clusters, harness
 from tests.system.lib.keyed_topic import KeyedTopic
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 
@@ -92,7 +93,7 @@ class Groups(Changes, harness.SharedBroker):
         self.write(name, [json.dumps({"key": "k", "value": each, "record_time_ns": 10**9,
                                       "headers": [{"name": "h", "value": "1"}]}) for each in ("a", "bad", "c")],
                    "--from-json")
-        self.assertTrue(harness.wait_until(lambda: raw.commit(self.broker.address(), name, name, 1, -1) == 0))
+        wait_for(lambda: raw.commit(self.broker.address(), name, name, 1, -1), equals=0)
         return {"group": name, "topic": name, "partition": 0, "record": 1}
 
     def test_a_record_is_copied_and_skipped_once(self):
@@ -134,7 +135,7 @@ class Groups(Changes, harness.SharedBroker):
     def test_a_running_lwp_consumer_is_removed_only_on_request(self):
         skip = self.stuck("running")
         self.start_lnc("consume", "-t", "running", "--group", "running", "-f", stdout=subprocess.DEVNULL)
-        self.assertTrue(harness.wait_until(lambda: self.group("running")["partitions"][0]["owner"], every=0.2))
+        wait_for(lambda: self.group("running")["partitions"][0]["owner"], every=0.2)
         self.assert_needs_kick(skip, "no member has the partition")
 
 
@@ -184,7 +185,7 @@ class Nodes(Changes, harness.Test):
         self.assertEqual(self.policy("t")["replicas"], 1)
         self.api.post("topic/set", name="t", replicas=3)
         self.assertEqual(self.policy("t")["replicas"], 3)
-        self.assertTrue(harness.wait_until(lambda: self.preview("node/drain", node=3)["warnings"], every=0.2))
+        wait_for(lambda: self.preview("node/drain", node=3)["warnings"], every=0.2)
         self.assertNotIn("draining", self.lnc("cluster", "nodes").text)
         self.api.post("node/drain", node=3)
         self.assertIn("draining", self.lnc("cluster", "nodes").text)

@@ -14,6 +14,7 @@ import unittest
 from tests.console import api
 from tests.kafka import raw, raw_line, tools
 from tests.system.lib import certificates, clusters, harness, lwp
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test, tls_test
 
 SECONDS = 30.0
@@ -59,13 +60,8 @@ class Listing(harness.Test):
         return self.lnc("--json", "client", *words).json_lines()
 
     def wait_row(self, words, condition):
-        found = []
-
-        def listed():
-            found[:] = self.rows(*words)
-            return any(map(condition, found))
-
-        self.assertTrue(harness.wait_until(listed, SECONDS, 0.25), found)
+        found = wait_for(lambda: self.rows(*words), lambda rows: any(map(condition, rows)),
+                         every=0.25)
         return next(filter(condition, found))
 
     def client(self, name, condition=lambda row: True):
@@ -292,9 +288,8 @@ class ThreeNodes(Listing):
                          [2, 3])
         cluster.kill([1])
         cluster.launch([1])
-        self.assertTrue(harness.wait_until(
-            lambda: "node 3 is left out" in harness.lnc("client", "list", server=cluster[1].server).errors,
-            SECONDS, 0.25))
+        wait_for(lambda: harness.lnc("client", "list", server=cluster[1].server).errors,
+                 lambda errors: "node 3 is left out" in errors, every=0.25)
 
     @unittest.skipUnless(RELEASED, "LANCE_RELEASED names no directory with the released programs")
     def test_an_older_node_is_named(self):

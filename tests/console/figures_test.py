@@ -5,6 +5,7 @@
 from tests.console.api import Api, Refused
 from tests.console.records_test import Tools
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 
 def column(rows, name):
@@ -12,14 +13,6 @@ def column(rows, name):
 
 
 class Lists(Tools, harness.SharedBroker):
-    def awaited(self, holds, path, **query):
-        """Returns the first answer for which the condition holds."""
-        answers = []
-        harness.wait_until(lambda: answers.append(self.api.get(path, **query)) or holds(answers[-1]),
-                           every=0.3)
-        self.assertTrue(holds(answers[-1]), answers[-1])
-        return answers[-1]
-
     def test_a_hot_partition_on_a_later_page_is_found(self):
         self.lnc("topic", "create", "wide", "--partitions", 12)
         self.write("wide", range(300), "--partition", 9)
@@ -54,8 +47,8 @@ class Lists(Tools, harness.SharedBroker):
         self.write("shared", range(5), "--create")
         for name, place in (("lag-a", "latest"), ("lag-b", "earliest")):
             self.lnc("group", "reset", name, "-t", "shared", "--to", place, "--create")
-        self.awaited(lambda page: column(page["groups"], "lag_records") == [5],
-                     "groups", q="lag-", limit=1, sort="-lag_records")
+        wait_for(lambda: self.api.get("groups", q="lag-", limit=1, sort="-lag_records"),
+                 lambda page: column(page["groups"], "lag_records") == [5])
 
     def test_only_the_written_partition_has_a_rate(self):
         self.lnc("topic", "create", "busy", "--partitions", 2)
@@ -64,14 +57,16 @@ class Lists(Tools, harness.SharedBroker):
             self.write("busy", ["x"], "--partition", 1)
             return topic["partitions"][1].get("records_per_s", 0) > 0
 
-        idle, _ = self.awaited(has_rate, "topic", name="busy")["partitions"]
+        topic = wait_for(lambda: self.api.get("topic", name="busy"), has_rate, every=0.3)
+        idle, _ = topic["partitions"]
         self.assertEqual((idle["records_per_s"], idle["bytes_per_s"]), (0, 0))
 
     def test_a_node_reports_its_process(self):
         [first] = self.api.get("nodes")["nodes"]
         self.assertGreater(first["resident_bytes"], 1 << 20)
         self.assertGreaterEqual(first["cpu_percent"], 0)
-        self.awaited(lambda later: later["nodes"][0]["uptime_ms"] > first["uptime_ms"], "nodes")
+        wait_for(lambda: self.api.get("nodes")["nodes"][0],
+                 lambda later: later["uptime_ms"] > first["uptime_ms"])
 
 
 class Sending(Tools, harness.SharedBroker):

@@ -8,8 +8,9 @@ import shutil
 import subprocess
 
 from tests.console.api import Api, Refused
+from tests.kafka import raw_transactions
 from tests.system.lib import harness
-from tests.system.lib.keyed_topic import KeyedTopic, raw_transactions
+from tests.system.lib.keyed_topic import KeyedTopic
 from tests.system.security import auth_test
 
 

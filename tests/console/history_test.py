@@ -7,6 +7,7 @@ import os
 
 from tests.console.api import Api, Refused
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 FULL_DISK = {"LANCE_DISK_WARN": "0.000001", "LANCE_DISK_STOP_WRITES": "0.000002"}
 
@@ -39,10 +40,6 @@ class HistoryTest(harness.Test):
         self.command(node, "consume", "--topic", topic, "--group", topic, "--commit", **options)
         self.command(node, "produce", "--topic", topic, stdin=line * 300, **options)
 
-    def eventually(self, ask, expected):
-        harness.wait_until(lambda: ask() == expected, 15, 0.5)
-        self.assertEqual(ask(), expected)
-
     def assert_status(self, status, api, path, **query):
         with self.assertRaises(Refused) as caught:
             api.get(path, **query)
@@ -59,12 +56,13 @@ class Alone(HistoryTest):
             for size in ("1000", ""):
                 self.command(node, "topic", "set", "orders", "--setting", f"max.message.bytes={size}")
             node.http("/admin/config", "POST", body=json.dumps({"quota.connections": 50}).encode())
-            self.eventually(lambda: (records(api), highest_lag(api, "orders")), (500, 300))
-            self.eventually(lambda: len(changes(api, q="quota")), 1)
+            wait_for(lambda: (records(api), highest_lag(api, "orders")), equals=(500, 300),
+                     every=0.5)
+            wait_for(lambda: len(changes(api, q="quota")), equals=1)
 
             node.crash()
-            self.eventually(lambda: len(changes(api, q="quota")), 2)
-            self.eventually(lambda: records(api), 500)
+            wait_for(lambda: len(changes(api, q="quota")), equals=2)
+            wait_for(lambda: records(api), equals=500)
             self.assertEqual(records(api, "history/topic", name="orders"), 500)
             self.assertEqual(records(api, "history/topic", name="other"), 0)
             self.assertGreater(highest_lag(api, "orders", "lag_seconds"), 0)
@@ -91,9 +89,11 @@ class Alone(HistoryTest):
 
             node.restart()
             # On a busy machine the node may also note that it has stood still.
-            self.eventually(lambda: [each for each in changes(api, kind="node") if "stood still" not in each], [
-                "Node 0 started", "Node 0 stopped",
-                "Node 0 started; its previous run recorded no clean stop", "Node 0 started"])
+            wait_for(
+                lambda: [each for each in changes(api, kind="node") if "stood still" not in each],
+                equals=["Node 0 started", "Node 0 stopped",
+                        "Node 0 started; its previous run recorded no clean stop",
+                        "Node 0 started"])
 
     def test_a_wrong_parameter_is_named(self):
         with harness.Broker() as node:
@@ -134,12 +134,13 @@ class Cluster(HistoryTest):
                      "--create", env=self.env)
         self.command(self.cluster[1], "token", "create", "payroll", "--cluster", env=self.env)
         for api in map(self.api, self.cluster):
-            self.eventually(lambda api=api: (records(api), highest_lag(api, "payroll")), (500, 300))
-            self.eventually(lambda api=api: changes(api, q="payroll", kind="setting"), [
-                "The token or user payroll was created", "Topic payroll was created with 1 partition"])
+            wait_for(lambda api=api: (records(api), highest_lag(api, "payroll")), equals=(500, 300))
+            wait_for(lambda api=api: changes(api, q="payroll", kind="setting"),
+                     equals=["The token or user payroll was created",
+                             "Topic payroll was created with 1 partition"])
         self.check_rights(self.cluster[2])
         for node in self.cluster:  # The caller may describe this group, but not its topic.
-            self.eventually(lambda node=node: highest_lag(self.api(node), "shop-mixed"), 500)
+            wait_for(lambda node=node: highest_lag(self.api(node), "shop-mixed"), equals=500)
             self.assert_status(403, self.api(node, "shop"), "history/group", name="shop-mixed")
         emptied, witness, dead = sorted(self.cluster, key=lambda node: records(api, node=node.number))
         written = records(api, node=dead.number)
@@ -148,16 +149,16 @@ class Cluster(HistoryTest):
 
         dead.kill()
         taken = f"replaced node {dead.number} as the leader of partition 0 of payroll"
-        self.eventually(lambda: any(changes(self.api(node), q=taken) for node in (witness, emptied)), True)
+        wait_for(lambda: any(changes(self.api(node), q=taken) for node in (witness, emptied)))
         offline = f"Node {dead.number} went offline"
-        self.eventually(lambda: offline in changes(self.api(witness)), True)
+        wait_for(lambda: changes(self.api(witness)), lambda found: offline in found)
 
         # A node with a full disk and without its file gets the dead node's past from the third.
         emptied.kill()
         os.remove(os.path.join(emptied.data_dir, "history"))
         emptied.env = FULL_DISK
         api = self.api(emptied.start())
-        self.eventually(lambda: records(api, node=dead.number), written)
+        wait_for(lambda: records(api, node=dead.number), equals=written)
         self.assertEqual(records(api, "history/topic", name="payroll"), in_topic)
         self.assertEqual(highest_lag(api, "payroll"), 300)
         (shown,) = api.get("history", node=emptied.number)["nodes"]

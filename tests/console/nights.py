@@ -18,7 +18,9 @@ import threading
 import time
 from collections.abc import Callable
 
-from tests.console.stage import Stage, harness, kafka, order
+from tests.console.stage import Stage, kafka, order
+from tests.system.lib import harness
+from tests.system.lib.waiting import Timeout, wait_for
 
 NIGHTS = {}
 EIGHT = ["lagging_group", "poison_record", "no_leader", "full_disk", "slow_acks",
@@ -99,8 +101,8 @@ def shop(stage, *options):
     stage.lnc("topic", "create", "orders", "--partitions", "3", *options)
     stage.keep_writing("orders")
     stage.keep_reading("billing", "orders")
-    if not harness.wait_until(lambda: stage.api.get("groups", topic="orders")["total"], 20, 1):
-        raise AssertionError("the group billing does not begin to read")
+    wait_for(lambda: stage.api.get("groups", topic="orders")["total"],
+             what="the group billing reads", every=1)
     return {"topics": "orders", "groups": "billing", "clients": "checkout"}
 
 
@@ -159,7 +161,8 @@ def no_leader(stage):
     hits = {"topics": "orders", "clients": "checkout"}
     if len(stage.cluster.nodes) == 1:
         repair = stage.disturb_flushes("error=EIO")
-        harness.wait_until(lambda: stage.cluster[1].metrics().value("lance_fenced_logs"), every=0.2)
+        wait_for(lambda: stage.cluster[1].metrics().value("lance_fenced_logs"),
+                 what="a flush has failed", every=0.2)
         repair()
 
         def unfence(_):  # The flushes of the internal logs may have failed, too.
@@ -275,11 +278,12 @@ def killed_consumer(stage):
     stage.lnc("topic", "create", "orders")
     stage.keep_writing("orders")
     process = stage.consumer_process("billing", "orders")
-    if not harness.wait_until(
-            lambda: stage.api.get("groups")["total"] and
-            any(each["committed"] for each in stage.api.get("group", name="billing")["partitions"]),
-            60, 1):
-        raise AssertionError("the group billing does not commit")
+
+    def has_committed():
+        return stage.api.get("groups")["total"] and any(
+            each["committed"] for each in stage.api.get("group", name="billing")["partitions"])
+
+    wait_for(has_committed, what="the group billing commits", seconds=300, every=1)
     process.kill()
     return Night("group_stopped", "has no consumer", "group describe billing", {"groups": "billing"},
                  lambda _: stage.keep_reading("billing", "orders"),
@@ -342,8 +346,8 @@ def two_assignors(stage):
         strategy.clear()
         stage.keep_reading("billing", "orders", client_id="billing-2")
 
-    if not harness.wait_until(lambda: stage.api.get("group", name="billing")["members"], 20, 1):
-        raise AssertionError("the group billing has no member")
+    wait_for(lambda: stage.api.get("group", name="billing")["members"],
+             what="the group billing has a member", every=1)
     stage.repeat(step, 1)
     return Night("client_fails", "shares no assignor with its group", "group describe billing",
                  {"groups": hits["groups"], "clients": "billing-2"}, agree, end_s=60)
@@ -545,8 +549,9 @@ def repeat_until_named(stage, kind, disturb):
     """Disturbs node 3 until the console has the problem, which ends after ten calm minutes."""
     for _ in range(8):
         disturb(stage.cluster[3])
-        if harness.wait_up_to(lambda: any(each["kind"] == kind
-                                          for each in stage.api.get("now")["problems"]), 15, 1):
+        with contextlib.suppress(Timeout):
+            wait_for(lambda: any(each["kind"] == kind for each in stage.api.get("now")["problems"]),
+                     seconds=15, every=1)
             return
     raise AssertionError(f"{kind} is not named: {stage.api.get('now')}")
 

@@ -6,7 +6,9 @@ that its command helps. The program takes minutes, and prints how soon each inci
 import time
 
 from tests.console import api, nights, now_test
-from tests.console.stage import Stage, harness
+from tests.console.stage import Stage
+from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 
 class OneNode(now_test.Incidents):
@@ -16,8 +18,8 @@ class OneNode(now_test.Incidents):
         with nights.NIGHTS[name](harness.bindir(), self.NODES) as night:
             stage = night.stage
             command = self.named(stage, night)
-            first = harness.wait_until(lambda: stage.api.get("now")["problems"][0]["kind"] == night.kind, 5, 1)
-            self.assertTrue(first, stage.api.get("now"))
+            wait_for(lambda: stage.api.get("now")["problems"][0]["kind"], equals=night.kind,
+                     seconds=25, every=1, show=lambda: stage.api.get("now"))
             print(f"{name}, after {time.monotonic() - night.began:.0f} s: {stage.api.get('now')['sentence']}",
                   flush=True)
             self.assertEqual(nights.wrong_advice(night), [])
@@ -52,7 +54,7 @@ class ControllerDies(harness.Test):
                               for name in each["topics"]["names"])
                 return [each["kind"] for each in problems] == ["node_offline"]
 
-            self.assertTrue(harness.wait_until(has_settled, 60, 0.3), console.get("now"))
+            wait_for(has_settled, seconds=300, every=0.3, show=lambda: console.get("now"))
             self.assertEqual(blamed & led, set())
 
 

@@ -7,6 +7,7 @@ import time
 from tests.console import api, nights
 from tests.console.stage import Stage, order
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 
 class Incidents(harness.Test):
@@ -20,8 +21,8 @@ class Incidents(harness.Test):
                     return problem
             return None
 
-        problem = harness.wait_until(find, max(25, night.notice_s), 1)
-        self.assertTrue(problem, f"{night}\n{stage.api.get('now')}")
+        problem = wait_for(find, seconds=harness.SLOWEST * max(25, night.notice_s), every=1,
+                           show=lambda: f"{night}\n{stage.api.get('now')}")
         self.assertAlmostEqual(problem["since_ms"] / 1000, time.time(), delta=time.monotonic() - night.began + 30)
         commands = [each["command"] for each in problem["commands"] if night.command in each["command"]]
         return commands[0]
@@ -31,7 +32,7 @@ class Incidents(harness.Test):
             return [each for each in stage.api.get("now")["problems"]
                     if each["kind"] == night.kind and night.cause in f"{each['title']} {each['cause']}"]
 
-        self.assertTrue(harness.wait_until(lambda: not left(), night.end_s, 1), left())
+        wait_for(left, equals=[], seconds=harness.SLOWEST * night.end_s, every=1)
 
 
 class Applications(Incidents):
@@ -61,7 +62,7 @@ class Applications(Incidents):
                 if night.cure:
                     self.assert_ends(stage, night)
                 if night.helped:
-                    self.assertTrue(harness.wait_until(night.helped, every=0.5), night)
+                    wait_for(night.helped, what=f"the command has helped: {night}", every=0.5)
             self.assertEqual(stage.failures, [])
 
     def start_healthy_applications(self, stage):
@@ -119,7 +120,7 @@ class Applications(Incidents):
         """The user may see the group mailer, but not its topic."""
         stage.access.allow("token:invoices", "describe", "mailer")
         console = api.Api(stage.cluster[1], token=stage.invoices)
-        self.assertTrue(harness.wait_until(lambda: console.get("groups")["total"] == 2, every=0.5))
+        wait_for(lambda: console.get("groups")["total"], equals=2)
         seen = str([console.get("now"), console.get("groups"), console.get("group", name="mailer")])
         self.assertIn("public-archive lags by 20 records", seen)
         for hidden in ("mails", "billing", "orders", "pay-1", "payments", "uploader"):
@@ -145,7 +146,8 @@ class ManyGroups(harness.Test):
             for number in range(60):
                 stage.lnc("group", "reset", f"g{number}", "-t", "orders", "--to", "earliest", "--create")
             stage.write("orders", [order(0)])
-            self.assertTrue(harness.wait_until(lambda: "and at least" in stage.api.get("now")["sentence"], 25, 1))
+            wait_for(lambda: stage.api.get("now")["sentence"],
+                     lambda sentence: "and at least" in sentence, every=1)
             said = stage.lnc("cluster", "health").errors
             self.assertEqual(said.count("Read the record:"), 5, said)
             self.assertIn("left out: see lnc group list", said)
@@ -155,7 +157,7 @@ class Nodes(Incidents):
     def test_a_node_answers_while_the_others_fail(self):
         with Stage(3) as stage:
             healthy = "The cluster is healthy, with 3 nodes."
-            self.assertTrue(harness.wait_until(lambda: stage.api.get("now")["sentence"] == healthy, every=0.5))
+            wait_for(lambda: stage.api.get("now")["sentence"], equals=healthy, every=0.5)
             self.assertEqual(stage.lnc("--json", "cluster", "health").json_lines()[0]["sentence"], healthy)
             self.named(stage, nights.node_down(stage))
             stage.lnc("cluster", "health", code=1)

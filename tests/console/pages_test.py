@@ -7,6 +7,7 @@ import json
 
 from tests.console import browser, shop
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 THROUGH_A_PROXY = {"X-Forwarded-For": "192.0.2.7"}
@@ -28,8 +29,7 @@ class Work(browser.Test):
 
     def assert_offsets(self, numbers):
         expected = [f"record:{number}" for number in numbers]
-        harness.wait_until(lambda: self.page.texts("tbody button") == expected, every=0.2)
-        self.assertEqual(self.page.texts("tbody button"), expected)
+        wait_for(lambda: self.page.texts("tbody button"), equals=expected)
 
     def confirm(self, verb, *previewed):
         self.expect(*previewed, within="dialog")

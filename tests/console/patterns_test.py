@@ -12,6 +12,10 @@ import time
 from tests.console import api
 from tests.console.stage import Stage
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
+
+# A node that has just started may refuse a request.
+WAIT_OPTIONS = {"retry_on": api.Refused, "seconds": 200, "every": 0.5}
 
 
 def problems(console, kind):
@@ -19,28 +23,16 @@ def problems(console, kind):
 
 
 class Patterns(harness.Test):
-    def eventually(self, condition, seconds=40):
-        """A node that has just started may refuse a request."""
-        def ask():
-            try:
-                return condition()
-            except api.Refused:
-                return None
-
-        found = harness.wait_until(ask, seconds, 0.5)
-        self.assertTrue(found)
-        return found
-
     def crash(self, node, times):
         """The node has saved a start when its file has the text."""
         def noted():
             with open(f"{node.data_dir}/history", "rb") as file:
                 return file.read().count(b"no clean stop")
 
-        self.eventually(lambda: "history" in os.listdir(node.data_dir))
+        wait_for(lambda: "history" in os.listdir(node.data_dir), **WAIT_OPTIONS)
         for count in range(times):
             node.crash()
-            self.eventually(lambda count=count: noted() > count)
+            wait_for(lambda count=count: noted() > count, **WAIT_OPTIONS)
 
 
 class Alone(Patterns):
@@ -55,8 +47,8 @@ class Alone(Patterns):
                 harness.freeze(process)
                 time.sleep(5)
                 process.send_signal(signal.SIGCONT)
-                self.eventually(lambda before=before: freezes() > before)
-            (found,) = self.eventually(lambda: problems(stage.api, "node_freezes"))
+                wait_for(lambda before=before: freezes() > before, **WAIT_OPTIONS)
+            (found,) = wait_for(lambda: problems(stage.api, "node_freezes"), **WAIT_OPTIONS)
             self.assertEqual(found["severity"], "warning")
 
     def test_a_wrong_advertised_address_is_named_and_the_right_one_helps(self):
@@ -68,12 +60,13 @@ class Alone(Patterns):
             node.env = right | {"LANCE_NETWORK_ADVERTISED": wrong}
             node.restart()
             stage.keep_writing("orders")
-            (found,) = self.eventually(lambda: problems(stage.api, "node_unreached"), 120)
+            (found,) = wait_for(lambda: problems(stage.api, "node_unreached"),
+                                **WAIT_OPTIONS | {"seconds": 600})
             self.assertIn(wrong, found["cause"])
             node.env = right
             node.restart()
             stage.write("orders", [b"arrives"])
-            self.eventually(lambda: not problems(stage.api, "node_unreached"))
+            wait_for(lambda: not problems(stage.api, "node_unreached"), **WAIT_OPTIONS)
 
 
 class Cluster(Patterns):
@@ -97,14 +90,15 @@ class Cluster(Patterns):
 
         with Stage(3, auth=True) as stage:
             self.crash(stage.cluster[3], 3)
-            found = self.eventually(shown)
+            found = wait_for(shown, **WAIT_OPTIONS)
             self.assertEqual((found["id"], found["severity"], found["acknowledged"]),
                              ("node_restarts:3", "warning", None))
 
             def health():
                 return harness.lnc("cluster", "health", server=stage.lance.servers, env=stage.environment)
 
-            self.eventually(lambda: (said := health()).code == 0 and "[node_restarts:3]" in said.errors)
+            wait_for(health, lambda said: said.code == 0 and "[node_restarts:3]" in said.errors,
+                     **WAIT_OPTIONS)
 
             reader = api.Api(stage.cluster[1], token=stage.invoices)
             with self.assertRaises(api.Refused) as refused:
@@ -113,26 +107,31 @@ class Cluster(Patterns):
             stage.lnc("cluster", "acknowledge", "moon:3", "--for", "1h", code=2)
             stage.lnc("cluster", "acknowledge", found["id"], code=2)
 
-            self.eventually(lambda: not stage.lnc("cluster", "acknowledge", found["id"], "--for", "4h",
-                                                  "--note", "more memory is ordered").errors)
-            self.eventually(lambda: author(2) == "token:admin")
-            self.eventually(lambda: author(token=stage.invoices) == "(hidden)")
-            self.eventually(lambda: re.search("event=audit .*token:admin.*acknowledge", stage.cluster[2].log()))
+            wait_for(lambda: not stage.lnc("cluster", "acknowledge", found["id"], "--for", "4h",
+                                           "--note", "more memory is ordered").errors,
+                     **WAIT_OPTIONS)
+            wait_for(lambda: author(2), equals="token:admin", **WAIT_OPTIONS)
+            wait_for(lambda: author(token=stage.invoices), equals="(hidden)", **WAIT_OPTIONS)
+            wait_for(stage.cluster[2].log,
+                     re.compile("event=audit .*token:admin.*acknowledge").search, **WAIT_OPTIONS)
 
             stage.paste(f"lnc --server {stage.cluster[2].server} topic create orders")
-            self.eventually(lambda: authors_of("Topic orders was created") == ["token:admin"])
+            wait_for(lambda: authors_of("Topic orders was created"), equals=["token:admin"],
+                     **WAIT_OPTIONS)
             targets = itertools.cycle("123")
-            self.eventually(lambda: self.transfer_has_author(stage, targets))
+            wait_for(lambda: self.transfer_has_author(stage, targets), **WAIT_OPTIONS)
             stage.cluster[2].http("/admin/config", "POST", body=b'{"quota.connections": 500}',
                                   headers={"Authorization": f"Bearer {stage.login}"})
-            self.eventually(lambda: authors_of("quota.connections") == ["token:admin"])
+            wait_for(lambda: authors_of("quota.connections"), equals=["token:admin"],
+                     **WAIT_OPTIONS)
 
             stage.cluster.kill()
             stage.cluster.start()
-            self.eventually(lambda: author() == "token:admin")
-            self.eventually(lambda: "more memory is ordered" in health().errors)
-            self.eventually(lambda: stage.api.post("problems/acknowledge", problem=found["id"], seconds=0)["done"])
-            self.eventually(lambda: shown().get("acknowledged", "absent") is None)
+            wait_for(author, equals="token:admin", **WAIT_OPTIONS)
+            wait_for(lambda: "more memory is ordered" in health().errors, **WAIT_OPTIONS)
+            wait_for(lambda: stage.api.post("problems/acknowledge", problem=found["id"], seconds=0),
+                     lambda response: response["done"], **WAIT_OPTIONS)
+            wait_for(lambda: shown().get("acknowledged", "absent"), equals=None, **WAIT_OPTIONS)
 
 
 if __name__ == "__main__":

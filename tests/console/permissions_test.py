@@ -7,6 +7,7 @@ import pathlib
 from tests.console.api import Api, Refused
 from tests.console.records_test import Tools
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 
@@ -32,9 +33,7 @@ class Permissions(Tools, auth_test.Auth):
             check = self.admin.get("access/check", identity="shop", address=address, name="orders")
             return next(each for each in check["actions"] if each["action"] == action)
 
-        harness.wait_until(lambda: ask()["cause"] == cause)
-        self.assertEqual(ask()["cause"], cause)
-        return ask()
+        return wait_for(ask, lambda found: found["cause"] == cause, what=f"the cause is {cause}")
 
     def follow(self, verdict):
         [command] = verdict["commands"]
@@ -73,7 +72,7 @@ class Permissions(Tools, auth_test.Auth):
     def test_only_an_administrator_sees_the_lists(self):
         self.as_root("quota", "set", "token:shop", "--ingest", "1MiB")
         self.as_root("acl", "add", "User:shop", "read", "group", "billing")
-        harness.wait_until(lambda: self.admin.get("access/acls")["total"] == 1)
+        wait_for(lambda: self.admin.get("access/acls")["total"], equals=1)
         for name, member, expected in (("users", "kind", "token"), ("rules", "names", ["ord*"]),
                                        ("acls", "name", "billing"),
                                        ("quotas", "ingest_bytes_per_s", 1 << 20)):
@@ -92,8 +91,7 @@ class Permissions(Tools, auth_test.Auth):
         self.assertEqual(allowed & {"consume", *changes}, {"consume"})
         self.assertNotIn("create_topic", self.shop.get("rights")["allowed"])
         self.as_root("acl", "allow", "token:shop", "create", "shop-*", "--cluster")
-        harness.wait_until(lambda: "create_topic" in self.shop.get("rights")["allowed"])
-        self.assertIn("create_topic", self.shop.get("rights")["allowed"])
+        wait_for(lambda: self.shop.get("rights")["allowed"], lambda now: "create_topic" in now)
 
 
 if __name__ == "__main__":

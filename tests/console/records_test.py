@@ -12,8 +12,10 @@ import subprocess
 import tty
 
 from tests.console.api import Api, Refused
+from tests.kafka import raw_transactions
 from tests.system.lib import clusters, harness
-from tests.system.lib.keyed_topic import NO_GRACE, KeyedTopic, raw_transactions
+from tests.system.lib.keyed_topic import NO_GRACE, KeyedTopic
+from tests.system.lib.waiting import wait_for
 
 
 def places(records):
@@ -278,13 +280,9 @@ class Cluster(Tools, harness.Test):
         for partition in range(6):
             self.write("t", range(5), "--partition", partition, "--idempotent")
         stored = self.assert_like_consume("t", (7,))
-        rows = []
-
-        def are_in_sync():  # The replicas in sync come from the leaders' reports.
-            rows[:] = self.api.get("topic", name="t")["partitions"]
-            return all(each["in_sync"] == each["replicas"] for each in rows)
-
-        self.assertTrue(harness.wait_until(are_in_sync, every=0.2), rows)
+        # The replicas in sync come from the leaders' reports.
+        rows = wait_for(lambda: self.api.get("topic", name="t")["partitions"],
+                        lambda found: all(each["in_sync"] == each["replicas"] for each in found))
         victim = 2 if cluster.status()["leader_id"] == 3 else 3
         lost = [each["partition"] for each in rows if each["leader"] == victim]
         cluster.kill([victim])

@@ -21,6 +21,7 @@ from tests.console.api import Api
 from tests.console.mock_registry import MockRegistry, serializers
 from tests.system.lib import harness
 from tests.system.lib.keyed_topic import KeyedTopic
+from tests.system.lib.waiting import wait_for
 
 SCHEMAS = pathlib.Path(__file__).resolve().parent / "schemas"
 NAMED = json.dumps({"type": "record", "name": "Named", "fields": [
@@ -89,15 +90,11 @@ class WithRegistry(harness.Test):
 
     def page_of(self, topic, condition, **query):
         """Returns the first whole page that meets the condition. A slow machine ends pages early."""
-        last = {}
+        def read():
+            return self.api.get("records", topic=topic, limit=500, value_bytes=1 << 20,
+                                **{"from": "earliest"}, **query)
 
-        def is_met():
-            last["page"] = self.api.get("records", topic=topic, limit=500, value_bytes=1 << 20,
-                                        **{"from": "earliest"}, **query)
-            return not last["page"]["more"] and condition(last["page"])
-
-        self.assertTrue(harness.wait_until(is_met, every=0.1), last)
-        return last["page"]
+        return wait_for(read, lambda page: not page["more"] and condition(page), every=0.1)
 
     def assert_decoded(self, topic, expected):
         self.assertEqual(self.consume(topic).json_lines(), expected)
@@ -224,7 +221,7 @@ class Registry(WithRegistry):
             file = self.api.download("records/download", topic="t", contains='"age":7')
             return b"" if "-partial" in file.headers["Content-Disposition"] else file.body
 
-        file = harness.wait_until(whole_file, every=0.1)
+        file = wait_for(whole_file, every=0.1)
         self.assertEqual([json.loads(each)["record"] for each in file.splitlines()], [7])
         self.assertEqual(self.registry.asked, [])
 

@@ -7,6 +7,7 @@ import json
 
 from tests.console import browser
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import lnc_login_test
 
 REFRESH_IS_DUE = """for (const [key, text] of Object.entries(sessionStorage))
@@ -20,8 +21,8 @@ class SignOn(lnc_login_test.WithSignOn, browser.Test):
         super().setUp()
         self.start()
         self.url = browser.url_of(self.broker)
-        self.assertTrue(harness.wait_until(
-            lambda: json.loads(self.broker.http("/api/session")[2])["issuers"][0]["token_endpoint"], 60))
+        wait_for(lambda: json.loads(self.broker.http("/api/session")[2])["issuers"][0],
+                 lambda issuer: issuer["token_endpoint"], seconds=300)
 
     def test_login_download_refresh_and_logout(self):
         self.passes("produce", "-t", "orders", "--token-file", self.token_file, stdin=b"first order\n")

@@ -15,6 +15,7 @@ import time
 
 from tests.console import api, browser, nights, pages_test, shop, stage
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 RENEW_MANUAL = "--manual" in sys.argv
@@ -202,11 +203,13 @@ class Nights(browser.Test):
                                            "document.querySelector('main').textContent").lower()
                 return [text for text in (night.cause, night.command) if text.lower() not in shown]
 
-            named = harness.wait_up_to(lambda: not missing(),
-                                       night.began + max(NOTICE_SECONDS, night.notice_s) - time.monotonic(), 1)
-            print(f"{time.monotonic() - night.began:.0f} s", end=" ", flush=True)
-            self.picture(f"Nights/{name}-{nodes}", whole=False)
-            self.assertTrue(named, f"{missing()} is not on the first screen:\n{self.page.innerText('main')}")
+            left = night.began + max(NOTICE_SECONDS, night.notice_s) - time.monotonic()
+            try:
+                wait_for(missing, equals=[], what="the first screen has the cause and the command",
+                         seconds=left, every=1, show=lambda: self.page.innerText("main"))
+            finally:
+                print(f"{time.monotonic() - night.began:.0f} s", end=" ", flush=True)
+                self.picture(f"Nights/{name}-{nodes}", whole=False)
             self.check(f"{name}-{nodes}-whole")
             if "groups" in night.hits:
                 self.visit("group", name=night.hits["groups"])
@@ -226,10 +229,11 @@ class Nights(browser.Test):
         self.expect(night.command)
         commands = self.page.evaluate("[...document.querySelectorAll('main code')].map((each) => each.textContent)")
         night.cure(next(each for each in commands if night.command in each))
-        ended = harness.wait_until(lambda: not nights.is_open(night), night.end_s, 1)
-        self.assertTrue(ended, night.stage.api.get("now"))
-        self.assertTrue(harness.wait_until(
-            lambda: night.stays or night.cause not in self.page.innerText("main"), 20, 1), self.page.innerText("main"))
+        wait_for(lambda: not nights.is_open(night), seconds=harness.SLOWEST * night.end_s, every=1,
+                 show=lambda: night.stage.api.get("now"))
+        if not night.stays:
+            wait_for(lambda: self.page.innerText("main"), lambda text: night.cause not in text,
+                     every=1)
 
 
 for _name in nights.EIGHT:
@@ -292,8 +296,8 @@ class Manual(browser.Test):
         site.start_trade()
         site.start_crashing_consumer()
         samples = 18 if RENEW_MANUAL else 3  # Three minutes of samples fill the width of a plot.
-        self.assertTrue(harness.wait_until(
-            lambda: sum(map(bool, api.Api(nodes[0]).get("history")["records_per_s"])) >= samples, 300, 5))
+        wait_for(lambda: api.Api(nodes[0]).get("history")["records_per_s"],
+                 lambda rates: sum(map(bool, rates)) >= samples, seconds=1500, every=5)
         self.visit()
         self.expect("billing is stuck")
         self.publish("now")

@@ -15,6 +15,7 @@ from tests.failover import stage, traffic, trial
 from tests.fault import netns, throttle
 from tests.kafka import raw, raw_line, raw_transactions
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 PAUSE_SECONDS = 4
 AFTERMATH_SECONDS = 10  # Leaderships that a short fault costs are lost within this time.
@@ -69,8 +70,8 @@ def served_again(on: stage.Stage, rate: int, begin_fault: Callable[[], None]) ->
     load = on.offer(rate)
     load.start_reading()
     caught_up = len(load.sent_at)
-    if not harness.wait_up_to(lambda: len(load.read_at) >= caught_up + rate, stage.SET_UP_SECONDS):
-        raise AssertionError("the consumer does not read")
+    wait_for(lambda: len(load.read_at), lambda read: read >= caught_up + rate,
+             what="the consumer reads", seconds=stage.SET_UP_SECONDS)
     on.settle()
     usual_from = time.monotonic()
     on.sleep(2 * stage.QUIET_SECONDS)
@@ -229,13 +230,12 @@ def commit_seconds(consumer: Consumer, places: list[traffic.Place]) -> float:
     began = time.monotonic()
 
     def committed() -> bool:
-        with contextlib.suppress(KafkaException):  # The first coordinator may still be elected.
-            return not any(each.error for each in consumer.commit(
-                offsets=[TopicPartition(*place, 1) for place in places], asynchronous=False))
-        return False
+        return not any(each.error for each in consumer.commit(
+            offsets=[TopicPartition(*place, 1) for place in places], asynchronous=False))
 
-    if not harness.wait_up_to(committed, stage.SET_UP_SECONDS, 0.1):
-        raise AssertionError("the group cannot commit")
+    # The first coordinator may still be elected.
+    wait_for(committed, what="the group commits", retry_on=KafkaException,
+             seconds=stage.SET_UP_SECONDS, every=0.1)
     return time.monotonic() - began
 
 

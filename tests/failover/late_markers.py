@@ -12,6 +12,7 @@ from tests.fault import loop_disk, real_fs
 from tests.kafka import raw, raw_transactions
 from tests.kafka.raw_line import pack
 from tests.system.lib import harness
+from tests.system.lib.waiting import Timeout, wait_for
 
 MEMORY_BYTES = 256 * harness.MIB
 MARKERS = 30_000  # Each producer has all partitions in its transaction.
@@ -83,11 +84,13 @@ def markers(given: trial.Given) -> trial.Row:
         def is_far_above_limit() -> bool:  # The trial must not take the memory of the machine.
             return peak_bytes(node) > 2 * MEMORY_BYTES
 
-        harness.wait_up_to(is_far_above_limit, STALL_SECONDS, 1.0)
+        with contextlib.suppress(Timeout):  # A correct node stays below the limit.
+            wait_for(is_far_above_limit, seconds=STALL_SECONDS, every=1.0)
         stalled = on.metric("lance_transactions_open")
         slow.release()
-        harness.wait_up_to(lambda: is_far_above_limit() or not on.metric("lance_transactions_open"),
-                           END_SECONDS, 1.0)
+        with contextlib.suppress(Timeout):  # The row reports the transactions that stay open.
+            wait_for(lambda: is_far_above_limit() or not on.metric("lance_transactions_open"),
+                     seconds=END_SECONDS, every=1.0)
         left, peak = on.metric("lance_transactions_open"), peak_bytes(node)
         concurrent.futures.wait(commits, 0 if left else END_SECONDS)
         committed = sum(each.done() and each.result() for each in commits)

@@ -10,7 +10,8 @@ import time
 import unittest
 
 from tests.failover import stage, traffic, trial
-from tests.system.lib import clusters, harness
+from tests.system.lib import clusters
+from tests.system.lib.waiting import Timeout, wait_for
 
 CALM_SECONDS = 15
 CALM_PART = 0.95
@@ -149,8 +150,8 @@ def mixed(given: trial.Given) -> trial.Row:
         for number in (2, 3):
             upgrade(on.cluster[number], given.bindir)
             on.cluster[number].wait_ready(stage.SET_UP_SECONDS)
-            harness.wait_up_to(lambda node=on.cluster[number]: on.leaders.led_by(node),
-                               stage.SET_UP_SECONDS, 1.0)
+            wait_for(lambda node=on.cluster[number]: on.leaders.led_by(node),
+                     what=f"node {number} leads again", seconds=stage.SET_UP_SECONDS, every=1.0)
             on.settle()
         # An earlier producer would keep its old leaders, and they would forward a third of the
         # load. The run of 0.4.0 has no such work.
@@ -159,8 +160,11 @@ def mixed(given: trial.Given) -> trial.Row:
         new = kill_and_return(on, load, old.cpus, given.seconds)
         upgrade(last := on.cluster[1], given.bindir)
         began = time.monotonic()
-        ended = harness.wait_up_to(lambda: is_calm(on, load) and os.path.exists(last.ready_path),
-                                   STORM_END_SECONDS)
+        try:
+            ended = wait_for(lambda: is_calm(on, load) and os.path.exists(last.ready_path),
+                             seconds=STORM_END_SECONDS, every=0)
+        except Timeout:
+            ended = False
         took = time.monotonic() - began - CALM_SECONDS
     return trial.Row(
         f"{old.cpus:.3f} CPUs: {new.served:.0%} served (0.4.0: {old.served:.0%}); with all nodes "

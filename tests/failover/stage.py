@@ -10,6 +10,7 @@ from confluent_kafka import admin
 from tests.failover import traffic
 from tests.fault import cpu_limit, leaderships, loop_disk, netns
 from tests.system.lib import clusters, evidence, harness
+from tests.system.lib.waiting import wait_for
 
 TOPIC_PARTITIONS = 100
 SET_UP_SECONDS = 180  # One step of the set-up may take so long.
@@ -55,9 +56,9 @@ class Stage:
     def start(self, partitions: int) -> None:
         self.cluster.start()
         # The cluster itself waits for this only if its nodes are of the tested build.
-        if len(self.cluster.nodes) > 1 and not harness.wait_until(
-                lambda: all("event=formats_raised" in node.log() for node in self.cluster)):
-            raise AssertionError("the new cluster does not raise its format level")
+        if len(self.cluster.nodes) > 1:
+            wait_for(lambda: all("event=formats_raised" in node.log() for node in self.cluster),
+                     what="the new cluster has raised its format level")
         client = admin.AdminClient(traffic.settings(self.cluster.servers))
         for first in range(0, partitions, TOPIC_PARTITIONS):
             name, count = f"t{first // TOPIC_PARTITIONS}", min(TOPIC_PARTITIONS, partitions - first)
@@ -88,9 +89,8 @@ class Stage:
         return self.leaders.changes() - before
 
     def settle(self) -> None:
-        if not harness.wait_up_to(lambda: self.sleep(QUIET_SECONDS) == leaderships.Changes(),
-                                  SET_UP_SECONDS):
-            raise AssertionError(f"leaders still change after {SET_UP_SECONDS} s")
+        wait_for(lambda: self.sleep(QUIET_SECONDS), equals=leaderships.Changes(),
+                 what="no leader changes", seconds=SET_UP_SECONDS, every=0)
 
     def metric(self, name: str, **labels: str) -> float:
         return sum(node.metrics().value(name, **labels) for node in self.cluster)

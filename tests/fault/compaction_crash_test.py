@@ -20,6 +20,7 @@ import time
 
 from tests.fault import campaign, cluster_campaign, dropfs
 from tests.system.lib import clusters, harness, keyed_topic
+from tests.system.lib.waiting import wait_for
 
 TOPIC = "table"
 LIVE_KEYS = 300  # The smallest key map holds fewer keys.
@@ -126,8 +127,8 @@ class Kills(harness.Test):
                 node.process.send_signal(signal.SIGCONT)
             return False
 
-        self.assertTrue(harness.wait_until(is_caught, 20, 0.0005),
-                        f"node {node.number} writes no compacted file: {self.topic.status()}")
+        wait_for(is_caught, what=f"node {node.number} writes a compacted file", every=0.0005,
+                 show=self.topic.status)
         self.cluster.kill(numbers)
         self.counts["interrupted"] += 1
 
@@ -156,13 +157,12 @@ class Kills(harness.Test):
             records = self.topic.records()
             return records == self.topic.records() and self.leads(node) and records
 
-        records = harness.wait_until(read, 20)
-        self.assertTrue(records, f"node {node.number} does not lead, or its records keep changing")
-        return records
+        return wait_for(read, what=f"node {node.number} leads, and its records stay the same",
+                        every=0.02)
 
     def verify(self):
         written, expected = self.topic.written[0], self.topic.expected()
-        self.assertTrue(harness.wait_until(lambda: self.topic.records(offset=written[-1][0]), 20))
+        wait_for(lambda: self.topic.records(offset=written[-1][0]))
         for node in self.cluster:
             records = self.read_replica(node)
             table, offsets = keyed_topic.table_of(records), [record[0] for record in records]
@@ -184,9 +184,9 @@ class Kills(harness.Test):
 
         written, live = self.topic.written[0], len(self.topic.expected())
         for node in self.cluster:
-            self.assertTrue(harness.wait_until(lambda node=node: len(self.read_replica(node)) == live and
-                                               not has_unlisted_file(node), 20),
-                            f"node {node.number} keeps old records or files: {self.topic.status()}")
+            wait_for(
+                lambda at=node: len(self.read_replica(at)) == live and not has_unlisted_file(at),
+                what=f"node {node.number} has no old records or files", show=self.topic.status)
         self.verify()
         self.assertEqual(set(self.cluster.stop().values()), {0})
         for node, words in itertools.product(self.cluster, cluster_campaign.NEVER):
@@ -216,8 +216,8 @@ class PowerCuts(Kills):
         disk.delay(operation, 60_000, pattern, skip=self.rng.randrange(3) if node.running() else 0, times=1)
         if not node.running():
             node.launch()
-        self.assertTrue(harness.wait_until(lambda: any(disk.hits().values()), 20),
-                        f"node {node.number} does not reach {operation} of {pattern}")
+        wait_for(lambda: any(disk.hits().values()), every=0.02,
+                 what=f"node {node.number} reaches {operation} of {pattern}")
         self.counts["interrupted"] += 1
         without_power = [self.disks[number] for number in numbers if self.rng.random() < 0.8]
         for each in without_power:

@@ -8,7 +8,7 @@ import os
 import pathlib
 import unittest
 
-from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 ROOT = pathlib.Path("/sys/fs/cgroup")
 PERIOD_US = 100_000
@@ -80,8 +80,8 @@ class CpuLimit:
 
     def close(self) -> None:
         """Moves the remaining processes into the group of this one, and removes the group."""
-        if self.path.is_dir() and not harness.wait_until(self._remove):
-            raise AssertionError(f"{self.path} stays busy")
+        if self.path.is_dir():
+            wait_for(self._remove, what=f"{self.path} is removed")
 
     def _remove(self) -> bool:
         for pid in (self.path / "cgroup.procs").read_text(encoding="ascii").split():

@@ -9,6 +9,7 @@ import os
 
 from tests.fault import cluster_campaign
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 COPY_SECONDS = 300  # lnc ends by itself when no replica comes nearer
 
@@ -54,7 +55,7 @@ class Run(cluster_campaign.Run):
             (told,) = self.lnc("--json", "topic", "describe", cluster_campaign.TOPIC).json_lines()
             return told["partitions"][0].get("voters", [])
 
-        return len(harness.wait_until(voters, every=0.2))
+        return len(wait_for(voters, every=0.2))
 
     def grow(self):
         for node in self.cluster:

@@ -9,6 +9,7 @@ import subprocess
 import unittest
 
 from tests.system.lib import harness
+from tests.system.lib.waiting import Timeout, wait_for
 
 MEGABYTES = 4096
 MKFS = {"ext4": ("-b", "4096", "-m", "0", "-E", "nodiscard,assume_storage_prezeroed=1"),
@@ -49,10 +50,14 @@ class RealFs:
         self.process = subprocess.Popen([binary, self.fuse, str(MEGABYTES)], stdin=subprocess.DEVNULL,
                                         stderr=subprocess.PIPE, text=True)
         try:
-            harness.wait_until(lambda: self.process.poll() is not None or os.path.exists(self.image))
+            wait_for(lambda: self.process.poll() is not None or os.path.exists(self.image),
+                     what=f"{self.image} exists")
             if self.process.poll() is not None:
                 raise CommandFailed(self.process.communicate()[1].strip())
             self.mount(fresh=True)
+        except Timeout:
+            self.close()
+            raise
         except CommandFailed as reason:
             self.close()
             raise unittest.SkipTest(f"cannot mount {kind} on a loop device: {reason}") from None
@@ -85,8 +90,7 @@ class RealFs:
         if self.mounted:
             command("umount", "--lazy", self.path)
             self.mounted = False
-        if not harness.wait_until(lambda: not self.is_attached(), 30):
-            raise AssertionError(f"the loop device of {self.image} stays busy")
+        wait_for(lambda: not self.is_attached(), what=f"the loop device of {self.image} is free")
 
     def control(self, text: str) -> None:
         descriptor = os.open(os.path.join(self.fuse, "control"), os.O_WRONLY)

@@ -16,7 +16,9 @@ import threading
 import time
 
 from tests.fault import campaign, cluster_campaign, dropfs
+from tests.kafka import mirror_sites
 from tests.system.lib import harness, s3_server, tiered_sites
+from tests.system.lib.waiting import wait_for
 
 TOPIC = "tiered"
 # An offload, and the copy of a list, have these steps: an operation and a pattern of dropfs.
@@ -69,8 +71,8 @@ class PowerCuts(harness.Test):
         disk.delay(operation, 60_000, pattern, skip=self.rng.randrange(3) if node.running() else 0, times=1)
         if not node.running():
             node.launch()
-        self.assertTrue(harness.wait_until(lambda: any(disk.hits().values()), 20),
-                        f"node {node.number} does not reach {operation} of {pattern}")
+        wait_for(lambda: any(disk.hits().values()), every=0.02,
+                 what=f"node {node.number} reaches {operation} of {pattern}")
         without_power = [self.disks[number] for number in numbers if self.rng.random() < 0.8]
         for each in without_power:
             self.counts.update(each.cut(self.rng.choice((None, self.rng.getrandbits(32)))))
@@ -114,8 +116,8 @@ class PowerCuts(harness.Test):
             self.counts["cycles"] += 1
 
         self.topic.wait_offloaded()
-        tiered_sites.eventually("the size of closed segments", lambda: sum(
-            self.topic.local_bytes(number) for number in self.cluster.nodes), 0)
+        wait_for(lambda: sum(map(self.topic.local_bytes, self.cluster.nodes)), equals=0,
+                 what="no node has a closed segment", seconds=mirror_sites.HANG_SECONDS)
         self.verify()
         self.assertEqual(set(self.cluster.stop().values()), {0})
         for node in self.cluster:

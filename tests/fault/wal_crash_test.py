@@ -15,6 +15,7 @@ import time
 from tests.fault import campaign, dropfs, real_fs
 from tests.k8s import confined
 from tests.system.lib import busy_partitions, clusters, harness
+from tests.system.lib.waiting import wait_for
 
 CYCLES, SECONDS = campaign.bounds(cycles=1, seconds=20)
 PARTITIONS = 1000
@@ -122,8 +123,9 @@ class Crashes(harness.Test):
 
         before = indexed_bytes()
         node.launch()
-        harness.wait_until(lambda: indexed_bytes() != before or not node.running() or
-                           not busy_partitions.wal_files(node), harness.START_SECONDS, 0.001)
+        wait_for(lambda: (indexed_bytes() != before or not node.running()
+                          or not busy_partitions.wal_files(node)),
+                 what="the replay has begun", every=0.001, show=node.log_tail)
         self.assertTrue(node.running(), node.log_tail())
         self.crash()
         self.counts["interrupted_replays"] += bool(busy_partitions.wal_files(node))

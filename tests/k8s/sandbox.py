@@ -13,6 +13,7 @@ import time
 from pathlib import Path
 
 from tests.k8s import rendered
+from tests.system.lib.waiting import wait_for
 
 ROOT = Path(rendered.ROOT)
 sys.path.insert(0, str(ROOT / "k8s"))
@@ -87,7 +88,7 @@ class Namespace:
             kubectl config set-context --current --namespace {name}
             kubectl get namespace {name} || kubectl create namespace {name}
             kubectl label namespace {name} pod-security.kubernetes.io/enforce=restricted""")
-        self.until("kubectl get serviceaccount default")
+        self.retry("kubectl get serviceaccount default")
 
     def words(self, script):
         return [SCRIPT, "inside", "env", f"KUBECONFIG={STATE}/kubeconfig-{self.name}",
@@ -107,11 +108,10 @@ class Namespace:
         output = done.stdout + done.stderr
         assert done.returncode != 0 and re.search(reason, output), f"{script}\n{output}"
 
-    def until(self, script):
-        deadline = time.monotonic() + 300
-        while (done := self.attempt(script)).returncode != 0:
-            assert time.monotonic() < deadline, f"{script}\n{done.stdout}{done.stderr}"
-            time.sleep(2)
+    def retry(self, script):
+        """Runs the script until it succeeds."""
+        wait_for(lambda: self.attempt(script), lambda done: done.returncode == 0,
+                 what="the script succeeds", seconds=300, every=2)
 
     def manual(self, step):
         return self.run(COMMANDS[step])
@@ -133,8 +133,8 @@ class Namespace:
         return [pod["metadata"]["uid"] for pod in pods]
 
     def settle(self):
-        self.until("kubectl wait --for condition=Ready pod/lance-{0,1,2}")
-        self.until("kubectl exec lance-0 -- lnc cluster health")
+        self.retry("kubectl wait --for condition=Ready pod/lance-{0,1,2}")
+        self.retry("kubectl exec lance-0 -- lnc cluster health")
 
 
 class Client:

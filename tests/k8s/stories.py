@@ -131,7 +131,7 @@ class Chart(Story):
         self.run(f"""kubectl apply -f -; kubectl wait --for condition=Ready pod/writer --timeout 5m
             {lnc} topic create near --partitions 1 --replicas 3
             {lnc} produce --topic near --data hello""", ACCOUNT_POD)
-        self.until(f"""kubectl exec writer -- python3 -c {reader}
+        self.retry(f"""kubectl exec writer -- python3 -c {reader}
             for node in 0 1 2; do kubectl exec eu-lance-$node -- curl -s 127.0.0.1:9090/metrics; done |
               grep '^lance_follower_read_bytes_total.* [1-9]'""")
         self.run(f"kubectl delete pod writer --now; {lnc} topic delete near --yes")
@@ -187,7 +187,7 @@ class Chart(Story):
         self.run("kubectl annotate pod/lance-{0,1,2} renew=files")  # The kubelet would take a minute.
         for number in range(3):
             login = f"kubectl exec -i lance-{number} -- lnc --token-file /dev/stdin topic list"
-            self.until(f"{fetch} | {login}")
+            self.retry(f"{fetch} | {login}")
             self.refused(f"{login} <old-password", "exit code 4")
         assert self.pod_ids() == pods
 
@@ -285,7 +285,7 @@ class Chart(Story):
         assert self.run(f"{lnc} cluster nodes").count("zone-") == 3
         self.read_from_own_zone(lnc)
         self.run(f"{scale} nodes=1,update.allowFewerReplicas=true; {scale} nodes=3")
-        self.until(f"{lnc} cluster health")
+        self.retry(f"{lnc} cluster health")
         assert self.run(f"{lnc} cluster health") == "healthy: 3 nodes\n"
         assert self.run(f"{lnc} consume --topic own") == "kept\n"
         assert "orders" not in self.run(f"{lnc} topic list")
@@ -365,7 +365,7 @@ class Overlay(Story):
         pods = self.pod_ids()
         release = self.strand_first_pod()
         self.run("kubectl apply -k k8s/overlays/mine")
-        self.until("kubectl logs job/lance-update | grep 'waiting until node 2 may be stopped'")
+        self.retry("kubectl logs job/lance-update | grep 'waiting until node 2 may be stopped'")
         assert self.pod_ids()[1:] == pods[1:]
         self.run(release)
         self.under_load("apply overlay")
@@ -414,14 +414,15 @@ class Manifests(Story):
         self.run("mkdir -p eu; cat >eu/kustomization.yaml; kubectl apply -k eu",
                  "{namePrefix: eu-, resources: [../k8s/overlays/three], "
                  "components: [../k8s/components/renamed]}")
-        self.until("kubectl exec eu-lance-0 -- lnc -s eu-lance-client cluster health | grep '3 nodes'")
+        self.retry("kubectl exec eu-lance-0 -- lnc -s eu-lance-client cluster health |"
+                   "grep '3 nodes'")
 
     def step_api(self):
         """The API server validates the objects for which this cluster has no controller."""
         self.run("""for file in definitions/*-crd.json definitions/*certificates.yaml; do
               kubectl apply --server-side -f $file
             done""")
-        self.until("kubectl wait --for condition=Established crd --all")
+        self.retry("kubectl wait --for condition=Established crd --all")
         accepted = self.run("helm template all k8s/chart -f - --set-file monitoring.rules=alerts.yml |"
                             "kubectl apply --dry-run=server --warnings-as-errors -f -",
                             (sandbox.ROOT / "tests/k8s/all_values.yaml").read_text())

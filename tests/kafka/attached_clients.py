@@ -4,7 +4,7 @@ idempotent producer, and a consumer group of each protocol. Data at rest is stor
 import types
 
 from tests.kafka import faults_test, judge, stored_data, tools
-from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 TOPICS = (faults_test.TOPIC, *stored_data.TOPICS)
 GROUPS = {"workers": "cooperative-sticky", "newer workers": "consumer"}
@@ -48,8 +48,8 @@ class AttachedClients:
                 return stored - {(partition, offset) for each in list(member.events)
                                  if each["event"] == "read" for partition, offset, _ in each["what"]}
 
-            assert harness.wait_until(lambda: not unread(), 30, 0.5), (
-                f"{member.name} has not read {len(unread())} of {len(stored)} records")
+            wait_for(lambda: len(unread()), equals=0, every=0.5,
+                     what=f"{member.name} has read all {len(stored)} records")
             assert member.end(kill=False) == 0
         self.check_data_at_rest()
         return len(stored)

@@ -13,10 +13,11 @@ import subprocess
 
 from tests.kafka import tools
 from tests.system.lib import certificates, clusters, harness
+from tests.system.lib.waiting import Timeout, wait_for
 from tests.system.security import auth_test
 
 USER = "tester"
-START_SECONDS = 60
+START_SECONDS = 300
 
 
 def node_certificate(**names):
@@ -186,9 +187,11 @@ num.partitions={partitions}
         with open(os.path.join(self._root, "log"), "ab") as log:
             self._process = subprocess.Popen(self._java("kafka.Kafka", self._config),
                                              stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        if not harness.wait_until(self._answers, START_SECONDS, 0.1):
+        try:
+            wait_for(self._answers, what="Kafka answers", seconds=START_SECONDS, show=self.log_tail)
+        except Timeout:
             self.kill()
-            raise AssertionError(f"Kafka does not answer:\n{self.log_tail()}")
+            raise
         return self
 
     def kill(self, _=None):

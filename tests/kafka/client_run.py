@@ -33,6 +33,9 @@ class ClientRun:
         except tools.Missing as missing:
             self.verdict, self.why = "skipped", str(missing)
             return
+        except tools.Failed as error:
+            self.verdict, self.why = "FAILED", str(error)
+            return
         began = time.monotonic()
         try:
             self._run(*call)

@@ -176,6 +176,9 @@ def play(name: str) -> list[str]:
     except tools.Missing as missing:
         print(f"{name}: skipped: {missing}", flush=True)
         return ["skipped"] * len(STEPS)
+    except tools.Failed as error:
+        print(f"{name}: FAILED: {error}", flush=True)
+        return ["FAILED", *["not run"] * (len(STEPS) - 1)]
     results: list[str] = []
     began = time.monotonic()
     with brokers.Lance(3, more=keyed_topic.NO_GRACE) as broker, \

@@ -15,9 +15,9 @@ import os
 import signal
 import subprocess
 import threading
-import time
 
 from tests.kafka import copy_verdict, tools
+from tests.system.lib.waiting import wait_for
 
 PROGRAMS = {"librdkafka": lambda: tools.python_program("confluent_copier.py"),
             "franz-go": lambda: tools.go_program("copier")}
@@ -107,6 +107,7 @@ class CopyJob:
         self.lock = threading.Lock()  # The lock guards `instances`, `fed` and `feeding`.
         self.thread = threading.Thread(target=self.attend, daemon=True)
         self.reader = None
+        self.wait_options = {"seconds": PATIENCE, "every": 0.05, "show": self.progress}
 
     def start(self):
         self.reader = CommittedReader(self.client, self.name)
@@ -145,28 +146,35 @@ class CopyJob:
             self.reader.poll()
         self.reader.consumer.close()
 
-    def wait(self, what, condition):
-        deadline = time.monotonic() + PATIENCE
-        while not condition():
-            if time.monotonic() > deadline or not self.thread.is_alive():
-                last = {topic: [each[-1:] for each in partitions]
-                        for topic, partitions in self.reader.records.items()}
-                raise AssertionError(f"waited in vain until {what}. {self.summary()}; last read: {last}")
-            time.sleep(0.05)
+    def supervise(self):
+        assert self.thread.is_alive(), f"the job's thread has ended. {self.progress()}"
+
+    def progress(self):
+        last = {topic: [each[-1:] for each in partitions]
+                for topic, partitions in self.reader.records.items()}
+        return f"{self.summary()}; last read: {last}"
 
     def wait_copied(self):
         """Waits until a committed reader has the copies of the next input, or of the last one."""
         wanted = self.fed if self.feeding else self.fed - 1
-        self.wait(f"input {wanted} is in all outputs", lambda: all(
-            records and records[-1][1] >= wanted
-            for topic in self.outputs for records in self.reader.records[topic]))
+
+        def is_copied():
+            self.supervise()
+            return all(records and records[-1][1] >= wanted
+                       for topic in self.outputs for records in self.reader.records[topic])
+
+        wait_for(is_copied, what=f"input {wanted} is in all outputs", **self.wait_options)
 
     # -- faults -----------------------------------------------------------------------------------
 
     def working_instance(self, slot):
         before = {each: each.commits for each in self.instances}
-        self.wait(f"instance {slot} commits",
-                  lambda: self.instances[slot].commits > before.get(self.instances[slot], 0))
+
+        def has_committed():
+            self.supervise()
+            return self.instances[slot].commits > before.get(self.instances[slot], 0)
+
+        wait_for(has_committed, what=f"instance {slot} commits", **self.wait_options)
         return self.instances[slot]
 
     def kill_instance(self, slot):
@@ -186,7 +194,7 @@ class CopyJob:
         with self.lock:
             fenced, self.instances[slot] = self.instances[slot], Instance(self, slot)
         try:
-            self.wait("the fenced instance fails", fenced.ended)
+            wait_for(fenced.ended, what="the fenced instance fails", **self.wait_options)
         finally:
             fenced.kill()
         self.wait_copied()
@@ -200,12 +208,14 @@ class CopyJob:
 
     def finish(self):
         """Ends the job, and returns the broken promises."""
-        self.wait("a transaction is aborted", lambda: 0 in list(self.outcomes.values()))
+        wait_for(lambda: 0 in list(self.outcomes.values()), what="a transaction is aborted",
+                 **self.wait_options)
         with self.lock:
             self.feeding = False
         self.wait_copied()
         final = CommittedReader(self.client, self.name)
-        self.wait("all partitions are read again", lambda: final.poll() or not final.unfinished)
+        wait_for(lambda: final.poll() or not final.unfinished, what="all partitions are read again",
+                 **self.wait_options)
         final.consumer.close()
         self.close()
         inputs = [[value for _, value in records] for records in final.records.pop(self.input)]

@@ -13,6 +13,7 @@ from tests.fault import dropfs
 from tests.kafka import brokers, copy_job, copy_verdict
 from tests.kafka.raw_transactions import UNSTABLE_OFFSET_COMMIT, Producer, Reader
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 CYCLES = int(os.environ.get("LANCE_CYCLES", "1"))
 SESSION_MS, TIMEOUT_MS = 6000, 8000
@@ -106,9 +107,7 @@ class Kills(WithJobs):
             return ([self.reader.values("steps", each) for each in range(copy_job.PARTITIONS)],
                     self.reader.group_offset(producer.id, "steps"))
 
-        wanted = ([self.committed] * copy_job.PARTITIONS, (0, 1))
-        harness.wait_until(lambda: visible() == wanted)
-        self.assertEqual(visible(), wanted)
+        wait_for(visible, equals=([self.committed] * copy_job.PARTITIONS, (0, 1)))
 
     def crash_after_a_commit(self, turn, numbers):
         """The nodes fail right after a commit, beside an aborted and an open transaction."""
@@ -123,8 +122,7 @@ class Kills(WithJobs):
         self.assertEqual(self.reader.group_offset(still_open.id, "steps")[0], UNSTABLE_OFFSET_COMMIT)
         self.assertEqual(still_open.commit(), 0)
         self.assert_committed(still_open)
-        self.assertTrue(harness.wait_until(
-            lambda: self.reader.group_offset(aborted.id, "steps") == (0, -1)))
+        wait_for(lambda: self.reader.group_offset(aborted.id, "steps"), equals=(0, -1))
         self.in_all_jobs(copy_job.CopyJob.wait_copied)
         if len(numbers) < self.NODES:
             self.broker.start(numbers)

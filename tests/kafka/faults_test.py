@@ -14,6 +14,7 @@ Apache Kafka, which must pass as well.
 """
 
 import collections
+import contextlib
 import json
 import os
 import random
@@ -27,6 +28,7 @@ import time
 from tests.fault import campaign
 from tests.kafka import brokers, judge, tools
 from tests.system.lib import evidence, harness
+from tests.system.lib.waiting import Timeout, wait_for
 
 CYCLES, SECONDS = campaign.bounds(cycles=1000, seconds=15)
 TOPIC, GROUP = "kept", "workers"
@@ -125,15 +127,15 @@ class Member:
     def kill_hanging(self):
         """Returns the last events and the end of the log, which has the stack."""
         self.process.send_signal(signal.SIGUSR1)
-        harness.wait_up_to(lambda: "most recent call first" in "".join(self.log_tail.copy()),
-                           harness.SLOWEST, 0.2)
+        with contextlib.suppress(Timeout):  # The events are useful without the stack, too.
+            wait_for(lambda: "most recent call first" in "".join(self.log_tail.copy()),
+                     seconds=harness.SLOWEST, every=0.2)
         self.process.kill()
         self.logger.join()
         return "".join([f"{str(each)[:200]}\n" for each in self.events[-10:]] + [*self.log_tail])
 
     def end(self, kill):
-        if not harness.wait_up_to(lambda: self.events, PATIENCE):
-            raise AssertionError(f"{self.name} does not start")
+        wait_for(lambda: self.events, what=f"{self.name} starts", seconds=PATIENCE)
         self.process.send_signal(signal.SIGKILL if kill else signal.SIGTERM)
         try:
             code = self.process.wait(PATIENCE)
@@ -260,20 +262,9 @@ class Faults(harness.Test):
         """The answer, once it names a node: for a while after the last fault it may not."""
         from confluent_kafka import KafkaException
 
-        answer = None
-
-        def known():
-            nonlocal answer
-            try:
-                answer = ask()
-            except KafkaException as error:
-                answer = error
-            return answer in self.broker.numbers
-
-        self.assertTrue(harness.wait_up_to(known, PATIENCE, 0.2),
-                        f"no {ask.__name__} after {dict(self.changes)}: {answer}\n"
-                        f"{self.broker.log_tail()}")
-        return answer
+        return wait_for(ask, lambda answer: answer in self.broker.numbers, retry_on=KafkaException,
+                        what=f"there is a {ask.__name__} after {dict(self.changes)}",
+                        seconds=PATIENCE, every=0.2, show=self.broker.log_tail)
 
     def kill_all(self):
         self.kill(list(self.broker.numbers))
@@ -287,9 +278,12 @@ class Faults(harness.Test):
         if len(numbers) == len(self.broker.numbers):
             self.outages.append((began, time.monotonic()))
 
-    def settled(self):
-        """Each partition has an owner among the members that live."""
-        return sum(len(member.owned()) for member in self.members) == PARTITIONS
+    def wait_assigned(self, after):
+        """Waits until each partition has an owner among the members that live."""
+        wait_for(lambda: [member.owned() for member in self.members],
+                 lambda owned: sum(map(len, owned)) == PARTITIONS,
+                 what=f"each partition has an owner after {after}", seconds=PATIENCE, every=0.05,
+                 show=self.broker.log_tail)
 
     def next_change(self):
         possible = [self.kill_leader, self.kill_leader, self.kill_coordinator, self.kill_all,
@@ -305,15 +299,13 @@ class Faults(harness.Test):
             writer.start()
         self.join()
         self.join()
-        self.assertTrue(harness.wait_up_to(self.settled, PATIENCE, 0.05), "the group never forms")
+        self.wait_assigned("the start")
         began, cycles = time.monotonic(), 0
         while cycles < CYCLES and time.monotonic() - began < SECONDS:
             change = self.next_change() if cycles else self.kill_leader  # at least one
             self.changes[change.__name__] += 1
             change()
-            self.assertTrue(harness.wait_up_to(self.settled, PATIENCE, 0.05),
-                            f"after {change.__name__}: {[each.owned() for each in self.members]}\n"
-                            f"{self.broker.log_tail()}")
+            self.wait_assigned(change.__name__)
             time.sleep(self.rng.random())
             cycles += 1
         for writer in self.writers:
@@ -323,8 +315,8 @@ class Faults(harness.Test):
         for writer in self.writers:
             judge.check_log(log, writer.name, writer.sent, writer.acked)
         records = sum(len(some) for some in log.values())
-        self.assertTrue(harness.wait_up_to(lambda: len(self.read()) == records, PATIENCE, 0.2),
-                        f"the group has read {len(self.read())} of {records} records")
+        wait_for(lambda: len(self.read()), equals=records, what="the group has read all records",
+                 seconds=PATIENCE, every=0.2)
         closing = time.monotonic()
         while self.members:
             self.part()

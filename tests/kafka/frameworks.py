@@ -18,6 +18,7 @@ from tests.kafka.frameworks_exactly_once import (ExactSource, ExactStreams, Flin
 from tests.kafka.frameworks_spring import Spring
 from tests.kafka.frameworks_worker import Worker
 from tests.system.lib import clusters, harness, keyed_topic
+from tests.system.lib.waiting import wait_for
 
 MIRROR = "4.3.2"
 MIRROR_CLASSES = "org.apache.kafka.connect.mirror"
@@ -49,7 +50,7 @@ class Streams(Framework):
             counts = last()
             return all(counts.get(word, 0) >= least for word, least in wanted.items())
 
-        self.until(f"counts of {wanted}", counted)
+        wait_for(counted, what=f"the counts reach {wanted}", **self.wait_options)
 
 
 class Connect(Worker):
@@ -69,7 +70,7 @@ class Connect(Worker):
             except OSError:
                 return False
 
-        self.until(f"{len(lines)} lines in the sink", arrived)
+        wait_for(arrived, what=f"the sink has {len(lines)} lines", **self.wait_options)
 
     def add_connectors(self):
         with open(self.path("in"), "w", encoding="ascii"):
@@ -130,7 +131,8 @@ class Mirror(Framework):
                     for error, settings in results]
 
         wanted = set_on(self.kafka, excluded.replace(",", "|"))
-        self.until(f"settings are {wanted}", lambda: set_on(self.broker, "") == wanted)
+        wait_for(lambda: set_on(self.broker, ""), equals=wanted, what="the settings are copied",
+                 **self.wait_options)
         for name in self.CONFIGURED:
             (topic,) = self.broker.lnc("--json", "topic", "describe", name).json_lines()
             assert (len(topic["partitions"]), topic["replicas"]) == (2, min(self.broker.replicas, 3))
@@ -183,7 +185,7 @@ class Mirror(Framework):
                     and any(one.get("committed_record") and one.get("lag_records") == 0
                             for one in places))
 
-        self.until("records and offsets are copied", copied)
+        wait_for(copied, what="records and offsets are copied", **self.wait_options)
 
     def work(self, turn):
         self.moved(50 * (turn - 1), 50)
@@ -217,17 +219,18 @@ class Registry(Framework):
                    QUARKUS_MANAGEMENT_HOST="127.0.0.1",
                    APICURIO_KAFKASQL_BOOTSTRAP_SERVERS=self.broker.servers,
                    QUARKUS_HTTP_PORT=str(self.port), QUARKUS_MANAGEMENT_PORT=str(self.management))
-        self.until("the registry answers", lambda: answer(f"{self.url}/system/info") is not None)
+        wait_for(lambda: answer(f"{self.url}/system/info") is not None, what="the registry answers",
+                 **self.wait_options)
 
     def work(self, turn):
         artifacts = f"{self.url}/groups/default/artifacts"
         schema = {"artifactId": f"order{turn}", "artifactType": "JSON", "firstVersion": {"content": {
             "content": json.dumps({"title": f"turn {turn}"}), "contentType": "application/json"}}}
         # A request that took too long may have been carried out.
-        self.until(f"schema {turn} is stored",
-                   lambda: answer(artifacts, schema) or answer(f"{artifacts}/order{turn}"))
-        self.until("all schemas are known", lambda: all(
-            answer(f"{artifacts}/order{each}") for each in range(1, turn + 1)))
+        wait_for(lambda: answer(artifacts, schema) or answer(f"{artifacts}/order{turn}"),
+                 what=f"schema {turn} is stored", **self.wait_options)
+        wait_for(lambda: all(answer(f"{artifacts}/order{each}") for each in range(1, turn + 1)),
+                 what="all schemas are known", **self.wait_options)
 
 
 class CompactedStreams(AfterPasses, ExactStreams):
@@ -249,7 +252,7 @@ class CompactedConnect(AfterPasses, ExactSource):
             answer(f"{self.url}/{name}", method="DELETE")
             return answer(self.url) == ["Source"]
 
-        self.until("only the source is left", is_deleted)
+        wait_for(is_deleted, what="only the source is left", **self.wait_options)
 
 
 class CompactedRegistry(AfterPasses, Registry):
@@ -273,8 +276,8 @@ ALL = {"streams": Streams, "connect": Connect, "mirror": Mirror, "registry": Reg
 
 
 def run(nodes, names):
-    """What failed; the names of those that cannot be had go to standard output."""
-    failed = []
+    """Prints the result of each framework, and returns the results that occur."""
+    results = set()
     for name in names:
         began = time.monotonic()
         with brokers.Lance(nodes, more=keyed_topic.NO_GRACE) as broker:
@@ -284,7 +287,7 @@ def run(nodes, names):
             except tools.Missing as missing:
                 verdict = f"skipped: {missing}"
             except AssertionError as error:
-                failed.append(name)
                 verdict = f"FAILED: {error}\n{broker.log_tail()}"
         print(f"{name}: {verdict} ({time.monotonic() - began:.0f} s)", flush=True)
-    return failed
+        results.add(verdict.partition(":")[0])
+    return results

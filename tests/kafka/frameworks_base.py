@@ -10,7 +10,7 @@ import subprocess
 import typing
 import urllib.error
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from tests.kafka import brokers, tools, topic_requests
 from tests.system.lib import harness
@@ -83,9 +83,10 @@ class Framework(abc.ABC):
         with open(self.path("log"), encoding="utf-8", errors="replace") as log:
             return "".join(log.readlines()[-lines:])
 
-    def until(self, what: str, condition: Callable[[], object]) -> None:
-        if not harness.wait_until(condition, SECONDS, 0.5):
-            raise AssertionError(f"{what}: not within {SECONDS} s\n{self.log_tail()}")
+    @property
+    def wait_options(self) -> dict[str, typing.Any]:
+        """Options of wait_for. A JVM starts slowly, and most probes start a process."""
+        return {"seconds": harness.SLOWEST * SECONDS, "every": 0.5, "show": self.log_tail}
 
     def topic_settings(self, topic: str) -> dict[str, str]:
         """Returns the settings of a topic as DescribeConfigs shows them on a running node."""

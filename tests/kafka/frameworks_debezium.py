@@ -8,6 +8,7 @@ from tests.kafka import brokers, frameworks_postgres
 from tests.kafka.frameworks_base import answer, jars
 from tests.kafka.frameworks_worker import Worker
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 DEBEZIUM = "3.7.1.Final"
 CHANGES = "shop.public.orders"
@@ -95,8 +96,10 @@ class Debezium(Worker):
         if turn == 1:
             self.add_source()
             # Debezium reports single changes only after its snapshot of the table.
-            self.until("the snapshot arrives", lambda: SNAPSHOT in self.changes())
-        self.until("the heartbeat topic has records", lambda: self.records(HEARTBEATS))
+            wait_for(lambda: SNAPSHOT in self.changes(), what="the snapshot arrives",
+                     **self.wait_options)
+        wait_for(lambda: self.records(HEARTBEATS), what="the heartbeat topic has records",
+                 **self.wait_options)
         heartbeats = len(self.records(HEARTBEATS))
         first, *_, last = rows_of(turn)
         self.database.execute(
@@ -104,8 +107,10 @@ class Debezium(Worker):
             f"UPDATE orders SET state = 'paid' WHERE id >= {first}",
             f"DELETE FROM orders WHERE id = {first}")
         wanted = {SNAPSHOT}.union(*(changes_of(each) for each in range(1, turn + 1)))
-        self.until(f"the changes of {turn} turns arrive", lambda: self.changes() >= wanted)
-        self.until("a new heartbeat arrives", lambda: len(self.records(HEARTBEATS)) > heartbeats)
+        wait_for(lambda: self.changes() >= wanted, what=f"the changes of {turn} turns arrive",
+                 **self.wait_options)
+        wait_for(lambda: len(self.records(HEARTBEATS)) > heartbeats, what="a new heartbeat arrives",
+                 **self.wait_options)
         for topic in (CHANGES, HEARTBEATS):
             settings = self.topic_settings(topic)
             assert TOPIC_SETTINGS.items() <= settings.items(), f"{topic} has {settings}"

@@ -12,6 +12,7 @@ from tests.kafka.frameworks_base import HERE, LOG, Framework, jars, java
 from tests.kafka.frameworks_spring import SPRING_KAFKA
 from tests.kafka.frameworks_worker import Worker
 from tests.kafka.raw_transactions import Reader
+from tests.system.lib.waiting import wait_for
 
 FLINK, FLINK_CONNECTOR = "2.2.1", "5.0.0-2.2"
 PARTITIONS = 3
@@ -68,7 +69,7 @@ class ExactlyOnce(Framework):
             assert not doubled, f"the output has {doubled[:20]} more than once\n{self.log_tail()}"
             return all(number in times for number in range(count))
 
-        self.until(f"the output has the first {count} numbers", complete)
+        wait_for(complete, what=f"the output has the first {count} numbers", **self.wait_options)
 
     def work(self, turn: int) -> None:
         if turn == 1:

@@ -2,6 +2,7 @@
 
 import glob
 import os
+import pathlib
 import pwd
 import re
 import secrets
@@ -12,6 +13,7 @@ import typing
 
 from tests.kafka import brokers, tools
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 USER = DATABASE = "postgres"
 
@@ -20,8 +22,10 @@ def apt_output(*words: str) -> str:
     try:
         return subprocess.run(words, env=os.environ | {"LC_ALL": "C"}, capture_output=True,
                               text=True, check=True).stdout
-    except (OSError, subprocess.CalledProcessError) as error:
-        raise tools.Missing(f"PostgreSQL needs apt and `apt-get update`: {error}") from error
+    except OSError as error:
+        raise tools.Missing(f"PostgreSQL needs apt: {error}") from error
+    except subprocess.CalledProcessError as error:
+        raise tools.Failed(f"{error} Try `apt-get update`.\n{error.stderr}") from error
 
 
 def install(place: str) -> None:
@@ -75,16 +79,15 @@ class Postgres:
         created = self._run("initdb", "--pgdata=data", f"--username={USER}", "--pwfile=password",
                             "--auth=scram-sha-256", "--encoding=UTF8", "--no-locale", "--no-sync")
         assert created.returncode == 0, f"initdb failed: {created.stderr}"
-        with open(os.path.join(self._directory, "log"), "a+b") as log:
+        log_path = pathlib.Path(self._directory, "log")
+        with log_path.open("ab") as log:
             self._process = subprocess.Popen(
                 [os.path.join(self._bin, "postgres"), "-D", "data", "--listen_addresses=127.0.0.1",
                  "--unix_socket_directories=", "--wal_level=logical", "--fsync=off", "--jit=off"],
                 cwd=self._directory, env=self._environment, stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, **self._account)
-            if not harness.wait_until(lambda: self._run("pg_isready").returncode == 0,
-                                      brokers.START_SECONDS, 0.2):
-                log.seek(0)
-                raise AssertionError(f"PostgreSQL does not answer:\n{log.read().decode()}")
+        wait_for(lambda: self._run("pg_isready").returncode, equals=0, what="PostgreSQL answers",
+                 seconds=brokers.START_SECONDS, every=0.2, show=log_path.read_text)
 
     def execute(self, *statements: str) -> None:
         """Runs each statement in a transaction of its own."""

@@ -8,6 +8,7 @@ import time
 from tests.kafka import brokers, tools
 from tests.kafka.frameworks_base import HERE, LOG, Framework, jars, java
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 SPRING_KAFKA = "4.2.0"
 DAY_MS = 86_400_000
@@ -31,7 +32,7 @@ class Spring(Framework):
         self.start([java(), "-cp", f"{place}/*:{place}:classes", f"-Dservers={self.broker.servers}",
                     f"-Dnodes={self.broker.replicas}", f"-Dpartitions={self.starts}",
                     f"-Dretention={self.starts * DAY_MS}", "Topics"])
-        self.until("the application context starts", self.started)
+        wait_for(self.started, what="the application context starts", **self.wait_options)
         os.unlink(self.path("started"))
 
     def started(self) -> bool:
@@ -49,7 +50,7 @@ class Spring(Framework):
                 for log in logs)
 
         time.sleep(2 * clusters.REPORT_SECONDS)  # The status shows the leaders' last reports.
-        self.until("all replicas catch up", caught_up)
+        wait_for(caught_up, what="all replicas catch up", **self.wait_options)
 
     def replicas_of(self, topic: str) -> list[list[int]]:
         (described,) = self.broker.lnc("--json", "topic", "describe", topic).json_lines()
@@ -57,10 +58,13 @@ class Spring(Framework):
         return [partition.get("replicas", [1]) for partition in described["partitions"]]
 
     def expect(self, topic: str, partitions: int, replicas: int, settings: dict[str, str]) -> None:
-        self.until(f"{topic} has {partitions} partitions with {replicas} replicas", lambda: (
-            [len(nodes) for nodes in self.replicas_of(topic)] == [replicas] * partitions))
-        self.until(f"{topic} has the settings {settings}",
-                   lambda: settings.items() <= self.topic_settings(topic).items())
+        wait_for(lambda: [len(nodes) for nodes in self.replicas_of(topic)],
+                 equals=[replicas] * partitions,
+                 what=f"{topic} has {partitions} partitions with {replicas} replicas",
+                 **self.wait_options)
+        wait_for(lambda: self.topic_settings(topic),
+                 lambda found: settings.items() <= found.items(),
+                 what=f"{topic} has the settings {settings}", **self.wait_options)
 
     def work(self, turn: int) -> None:
         if self.starts < turn:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from tests.kafka import brokers, tools
 from tests.kafka.frameworks_base import HERE, LOG, Framework, answer, jars, java
 from tests.system.lib import clusters
+from tests.system.lib.waiting import wait_for
 
 
 def worker_jars() -> str:
@@ -35,7 +36,8 @@ class Worker(Framework):
                 *properties, ""]))
         self.start([java(), "-cp", ":".join([f"{place}/*", place, *class_path]),
                     "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"])
-        self.until("the worker answers", lambda: answer(self.url) is not None)
+        wait_for(lambda: answer(self.url) is not None, what="the worker answers",
+                 **self.wait_options)
 
     def start_lines_worker(self, *properties: str) -> None:
         """Starts a worker that has the connectors of frameworks/Lines.java."""
@@ -54,5 +56,5 @@ class Worker(Framework):
                           *properties, class_path=[plugins])
 
     def add_connector(self, name: str, settings: dict[str, str]) -> None:
-        self.until(f"the worker accepts {name}",
-                   lambda: answer(f"{self.url}/{name}/config", settings, "PUT") is not None)
+        wait_for(lambda: answer(f"{self.url}/{name}/config", settings, "PUT") is not None,
+                 what=f"the worker accepts {name}", **self.wait_options)

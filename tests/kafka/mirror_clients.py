@@ -21,7 +21,8 @@ from collections.abc import Callable
 from tests.kafka import mirror_kafka, tools
 from tests.kafka.mirror_leaders import LeaderChanges
 from tests.kafka.mirror_records import committed
-from tests.kafka.mirror_sites import HANG_SECONDS, Site, until
+from tests.kafka.mirror_sites import HANG_SECONDS, Site
+from tests.system.lib.waiting import wait_for
 
 TOPIC, PARTITIONS = "orders", 6
 NOT_IDEMPOTENT = "kafka-go"
@@ -64,16 +65,18 @@ class Program:
         return (f"{self.name} ({self.role}, exit code {self.process.poll()}, {len(self.lines)} "
                 f"lines):\n{self._errors.read()[-2000:]}")
 
-    def wait(self, what: str, condition: Callable[[], bool]) -> None:
-        def attempt() -> bool:
-            assert self.process.poll() is None, f"a program has ended: {self}"
-            return condition()
+    def supervise(self) -> None:
+        assert self.process.poll() is None, f"a program has ended: {self}"
 
-        until(what, attempt, self.__str__)
+    def wait_lines(self, count: int) -> None:
+        wait_for(lambda: self.supervise() or len(self.lines) >= count,
+                 what=f"the program has printed {count} lines", seconds=HANG_SECONDS,
+                 show=self.__str__)
 
     def end(self) -> None:
         self.process.stdin.close()
-        until("a program ends", lambda: self.process.poll() is not None, self.__str__)
+        wait_for(lambda: self.process.poll() is not None, what="a program ends",
+                 seconds=HANG_SECONDS, show=self.__str__)
         assert self.process.returncode == 0, f"a program has failed: {self}"
         self._collector.join(HANG_SECONDS)
 
@@ -113,15 +116,18 @@ class Move:
                 for line in list(each.lines)]
 
     def wait_until_read(self, values: set[str]) -> None:
+        def unread(library: str) -> int:
+            self.running[library, "read"].supervise()
+            return len(values.difference(self.read_by(library)))
+
         for library in LIBRARIES:
-            self.running[library, "read"].wait(
-                f"{library} has read all", lambda name=library: values <= set(self.read_by(name)))
+            wait_for(lambda name=library: unread(name), equals=0, what=f"{library} has read all",
+                     seconds=HANG_SECONDS, every=0.2, show=self.running[library, "read"].__str__)
 
     def wait_for_work(self) -> None:
         writers = [self.running[library, "write"] for library in LIBRARIES]
         for writer, goal in [(each, len(each.lines) + 3 * self.rate) for each in writers]:
-            writer.wait(f"{writer.library} writes",
-                        lambda each=writer, goal=goal: len(each.lines) >= goal)
+            writer.wait_lines(goal)
         self.wait_until_read(self.written())
 
     def restart_one_by_one(self) -> None:
@@ -193,6 +199,6 @@ def with_changing_leaders(kafka: mirror_kafka.Kafka, site: Site) -> str:
         move.begin(kafka.servers)
         with contextlib.closing(LeaderChanges(kafka, TOPIC, PARTITIONS)) as leaders:
             move.restart_one_by_one()
-            leaders.wait_for(changes=20, restarts=2)
+            leaders.wait_changed(changes=20, restarts=2)
             site.operate("cutover", "old", TOPIC)
         return f"{leaders}; {move.judge(reads_once=False)}"

@@ -10,8 +10,9 @@ import threading
 
 from tests.kafka import mirror_kafka, tools
 from tests.kafka.frameworks_exactly_once import PARTITIONS, ExactStreams, ExactlyOnce, Flink
-from tests.kafka.mirror_sites import HANG_SECONDS, Site, until
+from tests.kafka.mirror_sites import HANG_SECONDS, Site
 from tests.kafka.raw_transactions import PRODUCER_FENCED, Producer
+from tests.system.lib.waiting import wait_for
 
 # With these settings Flink logs each transaction that it takes from a checkpoint.
 FLINK_LOG = tools.LOG4J.replace("error", "warn", 1) + """logger.sink.level = info
@@ -43,8 +44,9 @@ class Moving(ExactlyOnce):
     def cut_over(self) -> None:
         """The command fails while Kafka has not aborted the transactions of the killed program."""
         words = ("mirror", "cutover", "old", "*", "--with-groups", "--yes", "--timeout", "60s")
-        until("the cut-over succeeds", lambda: self.site.lnc(*words, code=None).code == 0,
-              lambda: self.site.status("old"))
+        wait_for(lambda: self.site.lnc(*words, code=None).code, equals=0,
+                 what="the cut-over succeeds", seconds=HANG_SECONDS, every=0.2,
+                 show=lambda: self.site.status("old"))
 
     def work_through_faults(self) -> None:
         self.work(1)

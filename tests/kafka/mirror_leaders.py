@@ -6,9 +6,10 @@ import itertools
 import threading
 
 from tests.kafka import mirror_kafka
-from tests.kafka.mirror_sites import Endpoint, until
+from tests.kafka.mirror_sites import HANG_SECONDS, Endpoint
 from tests.kafka.raw import listed, text
 from tests.kafka.raw_line import few, pack, short
+from tests.system.lib.waiting import wait_for
 
 ELECT_LEADERS, ALTER_REASSIGNMENTS = 43, 45
 ELECTION_SECONDS, RESTART_SECONDS = 1, 5
@@ -31,7 +32,7 @@ class LeaderChanges:
         for each in self._running:
             each.result()
 
-    def wait_for(self, changes: int, restarts: int) -> None:
+    def wait_changed(self, changes: int, restarts: int) -> None:
         def has_reached(restarted: int) -> bool:
             for each in self._running:
                 if each.done():
@@ -39,7 +40,8 @@ class LeaderChanges:
             return self.restarts >= restarted and (restarted < restarts or self.changes >= changes)
 
         for count in range(1, restarts + 1):
-            until("the leaders have changed", lambda count=count: has_reached(count), self.__str__)
+            wait_for(lambda count=count: has_reached(count), what="the leaders have changed",
+                     seconds=HANG_SECONDS, show=self.__str__)
 
     def __str__(self) -> str:
         return f"{self.changes} changes of leaders, {self.restarts} restarts of brokers"
@@ -80,6 +82,6 @@ class LeaderChanges:
             broker.start()
             self.restarts += 1
             # Only a broker that is in sync again can lead.
-            until("the broker leads a partition", lambda broker=broker: (
-                self._ending.is_set() or broker.direct in self._leaders(watcher)))
+            wait_for(lambda at=broker.direct: self._ending.is_set() or at in self._leaders(watcher),
+                     what="the broker leads a partition", seconds=HANG_SECONDS)
         watcher.disconnect()

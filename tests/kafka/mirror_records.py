@@ -7,8 +7,9 @@ import time
 import types
 
 from tests.kafka import mirror_kafka, tools, topic_requests
-from tests.kafka.mirror_sites import HANG_SECONDS, Endpoint, Site, require_same, until
+from tests.kafka.mirror_sites import HANG_SECONDS, Endpoint, Site, require_same
 from tests.system.lib import harness, keyed_topic
+from tests.system.lib.waiting import wait_for
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # The order is that of their numbers.
 PARTITIONS, KEYS, DAY_MS = 2, 200, 86_400_000
@@ -85,8 +86,8 @@ class Trial:
                 self.write("table", codec)
             time.sleep(2)
         for topic in topics:
-            until(f"Kafka has compacted {topic}",
-                  lambda topic=topic: committed(self.kafka, topic, 0)[0][0] > 0)
+            wait_for(lambda topic=topic: committed(self.kafka, topic, 0)[0][0] > 0,
+                     what=f"Kafka has compacted {topic}", seconds=HANG_SECONDS, every=0.2)
             for name in ("min.compaction.lag.ms", "delete.retention.ms"):
                 assert topic_requests.alter_setting(self.kafka.brokers[0].direct, topic, name,
                                                     str(DAY_MS)) == 0

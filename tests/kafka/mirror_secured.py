@@ -6,8 +6,9 @@ import json
 
 from tests.kafka import mirror_kafka, tools
 from tests.kafka.mirror_records import librdkafka
-from tests.kafka.mirror_sites import HANG_SECONDS, Site, fence, full_rights, require_same, until
+from tests.kafka.mirror_sites import HANG_SECONDS, Site, fence, full_rights, require_same
 from tests.kafka.raw_line import CLUSTER, GROUP, TOPIC, TRANSACTIONAL_ID, acl
+from tests.system.lib.waiting import wait_for
 
 LINK, NAME, JOB = "old", "orders", "job"
 USER, PASSWORD = mirror_kafka.USER, mirror_kafka.PASSWORD
@@ -54,9 +55,9 @@ class Trial:
             told = self.site.refused(*dry_run)
             assert "the user or the password" in told, told
             self.use(mechanism)
-            (survey,) = until(f"{mechanism} is accepted",
-                              lambda: self.site.lnc(*dry_run, code=None).json_lines(),
-                              lambda: self.site.lnc(*dry_run, code=None))
+            (survey,) = wait_for(lambda: self.site.lnc(*dry_run, code=None).json_lines(),
+                                 what=f"{mechanism} is accepted", seconds=HANG_SECONDS, every=0.2,
+                                 show=lambda: self.site.lnc(*dry_run, code=None))
             (topic,) = survey["topics"]
             assert (topic["name"], topic["bytes"] > 0, survey["groups"]) == (NAME, True, 1), survey
             for missing in ("need Write", "needs Alter", "lack Describe on all transactional"):
@@ -66,8 +67,10 @@ class Trial:
         self.site.lnc("mirror", "create", LINK, *self.flags)
         self.site.wait_copied(LINK)
         require_same(self.kafka, self.site, NAME)
-        until("the offset is copied", lambda: self.site.position("nightly", NAME) == (2, "note"))
-        until("the ACLs are copied", lambda: TO_FOLLOW[0] in self.site.acls())
+        wait_for(lambda: self.site.position("nightly", NAME), equals=(2, "note"),
+                 what="the offset is copied", seconds=HANG_SECONDS)
+        wait_for(lambda: TO_FOLLOW[0] in self.site.acls(), what="the ACLs are copied",
+                 seconds=HANG_SECONDS)
         assert "123456789" in self.site.lnc("--json", "topic", "describe", NAME).text
 
     def move_a_group(self) -> None:
@@ -79,7 +82,8 @@ class Trial:
         with contextlib.closing(member):
             member.subscribe([NAME])
             member.commit(member.poll(HANG_SECONDS), asynchronous=False)
-            until("the offset is copied", lambda: self.site.position("readers", NAME)[0] == 1)
+            wait_for(lambda: self.site.position("readers", NAME)[0], equals=1,
+                     what="the offset is copied", seconds=HANG_SECONDS)
             assert self.site.try_commit("readers", NAME, 3) != 0
             facts = self.site.wait_link(
                 LINK, lambda link: "readers" in link["facts"]["groups_waiting"])["facts"]

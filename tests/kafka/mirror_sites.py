@@ -10,7 +10,7 @@ import os
 import struct
 import time
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 from tests.kafka import brokers, raw_line, topic_requests
 from tests.kafka.differ.codec import Bytes
@@ -19,6 +19,7 @@ from tests.kafka.raw_line import (CLUSTER, DENY, GROUP, TOPIC, TRANSACTIONAL_ID,
                                   pack)
 from tests.kafka.raw_transactions import GROUP_KEY, Producer, Reader, compact
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 HANG_SECONDS = 180
@@ -33,16 +34,8 @@ PATIENCE = ("--timeout", f"{HANG_SECONDS - 20}s")
 WITH_PATIENCE = {"cutover", "failover", "return", "recopy"}
 ROOT = "root"
 
-T = TypeVar("T")
 Json = dict[str, Any]
 Address = tuple[str, int]
-
-
-def until(what: str, attempt: Callable[[], T], shown: Callable[[], object] = str) -> T:
-    """Returns the first true result. A failure prints what `shown` returns."""
-    if found := harness.wait_up_to(attempt, HANG_SECONDS, 0.2):
-        return found
-    raise AssertionError(f"waited in vain until {what}: {shown()}")
 
 
 def full_rights(user: str) -> list[tuple]:
@@ -94,7 +87,8 @@ class Endpoint:
                     return self.connect(address)
             return None
 
-        return contextlib.closing(until(f"{self.servers} takes a connection", attempt))
+        return contextlib.closing(
+            wait_for(attempt, what=f"{self.servers} takes a connection", seconds=HANG_SECONDS))
 
     def producer(self, transactional_id: str | None = None, protocol: int = 1) -> Producer:
         return self._client(Producer, transactional_id, protocol).start()
@@ -121,14 +115,10 @@ class Endpoint:
         writer = self.adopt(producer or self.producer())
         writer.seconds = 0
 
-        def attempt() -> tuple[int] | None:
-            with contextlib.suppress(OSError):
-                error = writer.produce(topic, [b"probe"], attributes=0)
-                return None if error in NOT_READY else (error,)
-            return None
-
         with contextlib.closing(writer):
-            return until(f"the leader of {topic} answers", attempt)[0]
+            return wait_for(lambda: writer.produce(topic, [b"probe"], attributes=0),
+                            lambda error: error not in NOT_READY, retry_on=OSError,
+                            what=f"the leader of {topic} answers", seconds=HANG_SECONDS)
 
     def try_create(self, topic: str, partitions: int = 1, settings: dict[str, str] | None = None,
                    replicas: int = -1) -> int:
@@ -140,10 +130,9 @@ class Endpoint:
     def create(self, topic: str, partitions: int = 1, settings: dict[str, str] | None = None,
                replicas: int = -1) -> None:
         """An attempt whose answer was late may have created the topic."""
-        def attempt() -> int:
-            return self.try_create(topic, partitions, settings, replicas)
-
-        until(f"{topic} is created", lambda: attempt() in (0, TOPIC_EXISTS), attempt)
+        wait_for(lambda: self.try_create(topic, partitions, settings, replicas),
+                 lambda error: error in (0, TOPIC_EXISTS), what=f"{topic} is created",
+                 seconds=HANG_SECONDS)
         for partition in range(partitions):
             self.end(topic, partition)
 
@@ -179,8 +168,8 @@ class Endpoint:
 
     def wait_stable(self, topic: str, partition: int = 0) -> None:
         """Waits for the markers of ended transactions. No transaction may be open."""
-        until(f"{topic}/{partition} has its markers",
-              lambda: self.committed.end(topic, partition) == self.end(topic, partition))
+        wait_for(lambda: self.committed.end(topic, partition) == self.end(topic, partition),
+                 what=f"{topic}/{partition} has its markers", seconds=HANG_SECONDS)
 
     def batches(self, topic: str, partition: int = 0) -> dict[int, bytes]:
         """Returns the batches that have records, by their first offset, without leader epochs.
@@ -217,10 +206,8 @@ class Endpoint:
             return once.ask_coordinator(group, GROUP_KEY, (8, 6, body), "iisii")[0]
 
     def commit(self, group: str, topic: str, offset: int, metadata: str = "") -> None:
-        def attempt() -> int:
-            return self.try_commit(group, topic, offset, metadata)
-
-        until(f"{group} commits {offset}", lambda: attempt() == 0, attempt)
+        wait_for(lambda: self.try_commit(group, topic, offset, metadata), equals=0,
+                 what=f"{group} commits {offset}", seconds=HANG_SECONDS)
 
     def position(self, group: str, topic: str) -> tuple[int, str]:
         """Returns the offset and the metadata that the group has for partition 0."""
@@ -260,7 +247,7 @@ class Endpoint:
         with self.line() as line:
             results = line.create_acls(acls)
         assert not any(error for error, _ in results), results
-        until("the ACLs are stored", lambda: set(acls) <= set(self.acls()))
+        wait_for(self.acls, set(acls).issubset, what="the ACLs are stored", seconds=HANG_SECONDS)
 
     def revoke(self, entry: tuple) -> None:
         with self.line() as line:
@@ -274,7 +261,8 @@ def require_same(source: Endpoint, copy: Endpoint, topic: str, partition: int = 
         return [(each.start_of(topic, partition), each.end(topic, partition))
                 for each in (source, copy)]
 
-    until(f"{topic}/{partition} has the same bounds", lambda: len(set(bounds())) == 1, bounds)
+    wait_for(bounds, lambda both: both[0] == both[1],
+             what=f"{topic}/{partition} has the same bounds", seconds=HANG_SECONDS)
     theirs, ours = source.batches(topic, partition), copy.batches(topic, partition)
     differing = sorted(at for at in {*theirs, *ours} if theirs.get(at) != ours.get(at))
     assert not differing, (
@@ -318,6 +306,7 @@ class Site(Endpoint):
         self.cluster.start(numbers)
         if is_first and self.token:
             self.grant(*full_rights(ROOT))
+            self.cluster.barrier()
         return self
 
     def kill(self) -> None:
@@ -374,24 +363,27 @@ class Site(Endpoint):
         return told.json_lines()[0] if told.out else {"links": [], "topics": [], "error": told}
 
     def wait_topic(self, link: str, topic: str, condition: Callable[[Json], object]) -> Json:
-        return until(f"the status of {topic} fits", lambda: next(
-            filter(condition, self.status(link, topic)["topics"]), None), lambda: self.status(link))
+        return wait_for(lambda: next(filter(condition, self.status(link, topic)["topics"]), None),
+                        what=f"the status of {topic} fits", seconds=HANG_SECONDS, every=0.2,
+                        show=lambda: self.status(link))
 
     def wait_state(self, link: str, topic: str, state: str) -> Json:
         return self.wait_topic(link, topic, lambda each: (
             each["row"]["state"], each["row"]["step"]) == (state, "none"))
 
     def wait_link(self, link: str, condition: Callable[[Json], object]) -> Json:
-        return until(f"the status of {link} fits", lambda: next(
-            filter(condition, self.status(link)["links"]), None), lambda: self.status(link))
+        return wait_for(lambda: next(filter(condition, self.status(link)["links"]), None),
+                        what=f"the status of {link} fits", seconds=HANG_SECONDS, every=0.2,
+                        show=lambda: self.status(link))
 
     def wait_problem(self, kind: str, present: bool = True) -> None:
         def kinds() -> list[str] | None:
             told = self.lnc("--json", "cluster", "health", code=None)
             return [each["kind"] for each in json.loads(told.out)["problems"]] if told.out else None
 
-        until(f"health {'has' if present else 'lacks'} {kind}",
-              lambda: (found := kinds()) is not None and (kind in found) == present, kinds)
+        wait_for(kinds, lambda found: found is not None and (kind in found) == present,
+                 what=f"health {'has' if present else 'lacks'} {kind}", seconds=HANG_SECONDS,
+                 every=0.2)
 
     def missing(self, link: str, topic: str) -> list[tuple[int, int, bytes]]:
         """Returns partition, offset and value of each record that only the source has."""

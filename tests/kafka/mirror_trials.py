@@ -66,8 +66,8 @@ def move_from_kafka(name: str) -> str:
 
 
 def lose_a_site() -> str:
-    program = os.path.join(tools.HERE, "..", "system", "mirror_failover_test.py")
-    done = subprocess.run([sys.executable, "-B", program, harness.bindir(), "ThreeNodes"],
+    module = "tests.system.mirrors.mirror_failover_test"
+    done = subprocess.run([sys.executable, "-B", "-m", module, harness.bindir(), "ThreeNodes"],
                           env={"LANCE_CYCLES": "5"} | dict(os.environ), check=False)
     return "FAILED" if done.returncode else "ok"
 

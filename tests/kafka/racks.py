@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from tests.fault import proxy
 from tests.kafka import tools
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 
 TOPIC, PARTITIONS, RECORD_BYTES = "zones", 6, 1000
 NEAR, RACK = 1, "rack-1"
@@ -47,7 +48,8 @@ class Flow:
         self.far: list[int] = []  # Other nodes than NEAR lead these partitions.
         self.delays_ms: list[float] = []
         self.offsets: dict[int, list[int]] = collections.defaultdict(list)
-        assert harness.wait_until(self.find_far_partitions, PATIENCE, 0.2), "no replicas in sync"
+        wait_for(self.find_far_partitions, what="the replicas are in sync",
+                 seconds=harness.SLOWEST * PATIENCE)
         threading.Thread(target=self.listen, args=(lines,), daemon=True).start()
 
     def find_far_partitions(self) -> bool:
@@ -71,8 +73,8 @@ class Flow:
             self.producer.produce(TOPIC, value, partition=self.far[number % len(self.far)])
             self.producer.poll(0)
             time.sleep(pause)
-        assert harness.wait_until(lambda: len(self.delays_ms) >= before + count, PATIENCE), (
-            f"the consumer has {len(self.delays_ms) - before} of {count} records")
+        wait_for(lambda: len(self.delays_ms) - before, lambda read: read >= count,
+                 what=f"the consumer has {count} records", seconds=harness.SLOWEST * PATIENCE)
         assert all(each == list(range(len(each))) for each in self.offsets.values()), (
             "the consumer has skipped or repeated records")
         return self.delays_ms[before:]

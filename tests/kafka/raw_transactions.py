@@ -20,6 +20,7 @@ from tests.kafka.differ.codec import Bytes, uvarint
 from tests.kafka.differ.records import batch
 from tests.kafka.raw import listed, text
 from tests.kafka.raw_line import Line, after, few, pack
+from tests.system.lib.waiting import Timeout, wait_for
 
 UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR = 3, 5, 15, 16
 OUT_OF_ORDER_SEQUENCE, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE = 45, 47, 48
@@ -125,19 +126,22 @@ class Client:
         return error or (0 if address else LEADER_NOT_AVAILABLE), address
 
     def _retry(self, find, retried, request, before_error):
-        deadline = time.monotonic() + self.seconds
-        while True:
-            try:
-                (error, address), answer = (0, self.node) if self.node else find(), None
-                if error == 0:
-                    answer = self.ask(address, *request)
-                    error = before_error(answer) if callable(before_error) else after(answer, before_error)
-                if error not in retried or time.monotonic() >= deadline:
-                    return error, answer
-            except OSError:
-                if time.monotonic() >= deadline:
-                    raise
-            time.sleep(0.02)
+        """Retries as a client does. After `self.seconds`, the last response or error counts."""
+        def attempt():
+            error, address = (0, self.node) if self.node else find()
+            if error != 0:
+                return error, None
+            answer = self.ask(address, *request)
+            error = before_error(answer) if callable(before_error) else after(answer, before_error)
+            return error, answer
+
+        try:
+            return wait_for(attempt, lambda result: result[0] not in retried, retry_on=OSError,
+                            seconds=self.seconds, every=0.02)
+        except Timeout as timeout:
+            if isinstance(timeout.last, OSError):
+                raise timeout.last from None
+            return timeout.last
 
     def ask_coordinator(self, key, key_type, request, before_error):
         """Returns the error code and the rest of the answer. `request` has API key, version and body.

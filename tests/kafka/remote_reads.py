@@ -89,6 +89,9 @@ def run(names: list[str]) -> set[str]:
             calls[name] = READERS[name]()
         except tools.Missing as missing:
             print(f"{name}: skipped: {missing}", flush=True)
+        except tools.Failed as error:
+            print(f"{name}: FAILED: {error}", flush=True)
+            rows[name] = ["FAILED"] * 2
     try:
         rows |= play(calls) if calls else {}
     except unittest.SkipTest as reason:

@@ -16,7 +16,7 @@
     run.py <bindir> --differences [SCENES]                         answers that differ from Kafka's
     run.py <bindir> --suite NAME [--reference [JARS]]              a client's own tests
 
-Exits with 0, with 1 when something failed, with 77 when no client could be had.
+Exits with 1 when something failed, otherwise with 77 when a part was skipped, otherwise with 0.
 """
 
 import argparse
@@ -117,6 +117,10 @@ def table(runs):
     return "\n".join(lines)
 
 
+def exit_code(results):
+    return 1 if "FAILED" in results else SKIP if "skipped" in results else 0
+
+
 def run_clients(given):
     runs = []
     with broker_of(given) as broker:
@@ -127,8 +131,7 @@ def run_clients(given):
         if any(one.verdict == "FAILED" for one in runs):
             print(broker.log_tail())
     print("\n" + table(runs))
-    verdicts = {one.verdict for one in runs}
-    return 1 if "FAILED" in verdicts else SKIP if verdicts == {"skipped"} else 0
+    return exit_code({one.verdict for one in runs})
 
 
 def run_faults(given):
@@ -143,7 +146,7 @@ def run_faults(given):
         left = max(10.0, min(120.0, ends - time.monotonic()))
         bounds = {"LANCE_SEED": str(rng.getrandbits(32)), "LANCE_SECONDS": f"{left:.0f}",
                   "LANCE_CYCLES": "1000000"} | more
-        words = [sys.executable, "-B", os.path.join(tools.HERE, "faults_test.py"), given.bindir]
+        words = [sys.executable, "-B", "-m", "tests.kafka.faults_test", given.bindir]
         code = subprocess.run(words, env=os.environ | bounds, check=False).returncode
         if code == SKIP:
             return SKIP
@@ -177,7 +180,7 @@ def run_delay(given):
 
 
 def run_frameworks(given):
-    return 1 if frameworks.run(given.nodes, given.frameworks.split(",")) else 0
+    return exit_code(frameworks.run(given.nodes, given.frameworks.split(",")))
 
 
 def run_speed(given):
@@ -191,18 +194,15 @@ def run_churn(given):
 
 
 def run_scene(given):
-    results = client_scene.run(given.scene.split(","))
-    return 1 if "FAILED" in results else SKIP if "skipped" in results else 0
+    return exit_code(client_scene.run(given.scene.split(",")))
 
 
 def run_mirror(given):
-    results = mirror_trials.run(given.mirror.split(","))
-    return 1 if "FAILED" in results else SKIP if "skipped" in results else 0
+    return exit_code(mirror_trials.run(given.mirror.split(",")))
 
 
 def run_remote(given):
-    results = remote_reads.run(given.remote.split(","))
-    return 1 if "FAILED" in results else SKIP if "skipped" in results else 0
+    return exit_code(remote_reads.run(given.remote.split(",")))
 
 
 def run_differences(given):

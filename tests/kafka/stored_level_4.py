@@ -5,9 +5,9 @@
 its *.level4 files. The caller puts tools.python_packages() on the path first."""
 
 import hashlib
-import time
 
 from tests.kafka.stored_data import CODECS, SECONDS, done
+from tests.system.lib.waiting import wait_for
 
 COMPACT = {"cleanup.policy": "compact", "segment.ms": "1000", "max.compaction.lag.ms": "1000",
            "min.cleanable.dirty.ratio": "0.01"}
@@ -70,10 +70,8 @@ def fill(servers):
             end = producer.abort_transaction if number % 3 == 2 else producer.commit_transaction
             end(SECONDS)
     group.close()
-    deadline = time.monotonic() + 2 * SECONDS
-    while len(records(servers, "bank.balances")) > ACCOUNTS:
-        assert time.monotonic() < deadline, "bank.balances is not compacted"
-        time.sleep(1)
+    wait_for(lambda: len(records(servers, "bank.balances")), lambda count: count <= ACCOUNTS,
+             what="bank.balances is compacted", every=1)
 
 
 def fill_last(servers):

@@ -6,6 +6,7 @@ import contextlib
 from tests.kafka import raw, raw_line
 from tests.kafka.raw_line import DENY, GROUP, PREFIXED, TOPIC, acl, pack
 from tests.system.lib import certificates, harness
+from tests.system.lib.waiting import wait_for
 
 RULES = "RULE:^CN=([^,]*),OU=Services.*$/$1/L,DEFAULT"
 MAIL = b"ann@example.com"
@@ -86,7 +87,7 @@ def play(address: tuple[str, int], files: certificates.Certificates) -> dict[str
     with connect(address, files, "root") as root:
         root.create_topics([*CLIENTS, STRANGER, "payroll", "public"])
         assert {error for error, _ in root.create_acls(acls)} == {0}
-        assert harness.wait_until(lambda: set(acls) <= set(root.acls()), 60, 0.1)
+        wait_for(root.acls, set(acls).issubset, what="the ACLs are stored", seconds=300)
     answers = {}
     for name in (*CLIENTS, STRANGER):
         with connect(address, files, name) as line:

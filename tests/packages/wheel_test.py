@@ -15,6 +15,7 @@ import zipfile
 
 from tests.kafka import tools
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(SOURCE, "config", "packages"))
@@ -128,7 +129,7 @@ class Installed(harness.Test):
         return process, place, broker, int(guard)
 
     def assert_gone(self, path):
-        self.assertTrue(harness.wait_until(lambda: not os.path.exists(path)), path)
+        wait_for(lambda: not os.path.exists(path), what=f"{path} is gone")
 
     def test_a_killed_suite_leaves_nothing(self):
         process, place, broker, _ = self.hold()

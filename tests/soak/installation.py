@@ -1,6 +1,5 @@
 """The soak's three nodes with TLS, SCRAM and ACLs, and what their operator does with Kafka's tools."""
 
-import contextlib
 import json
 import os
 import re
@@ -14,6 +13,7 @@ from tests.fault import netns
 from tests.kafka import brokers
 from tests.soak import plan, with_librdkafka, with_tokens
 from tests.system.lib import clusters, harness, keyed_topic, mock_issuer, s3_server
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 MEMORY_BYTES = 1 << 30
@@ -118,13 +118,11 @@ class Installation:
                   for n in range(count)]
 
         def committed():
-            with contextlib.suppress(KafkaException):
-                (answer,) = client.alter_consumer_group_offsets(
-                    [ConsumerGroupTopicPartitions(application.group, starts)]).values()
-                return not any(each.error for each in answer.result().topic_partitions)
-            return False
+            (answer,) = client.alter_consumer_group_offsets(
+                [ConsumerGroupTopicPartitions(application.group, starts)]).values()
+            return not any(each.error for each in answer.result().topic_partitions)
 
-        assert harness.wait_up_to(committed, SECONDS, 0.5), f"{application.group} cannot commit"
+        wait_for(committed, what=f"{application.group} commits", retry_on=KafkaException, every=0.5)
 
     def write_backlogs(self):
         failures = []

@@ -33,8 +33,8 @@ def main():
         if size[name] is None:
             size[name] = value
     bindir, seed = size.pop("bindir"), size.pop("seed")
-    program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "soak_test.py")
-    os.execve(sys.executable, [sys.executable, "-B", program, bindir, "Installation"],
+    module = "tests.soak.soak_test"
+    os.execve(sys.executable, [sys.executable, "-B", "-m", module, bindir, "Installation"],
               os.environ | {"LANCE_SOAK": json.dumps(size)} | ({"LANCE_SEED": seed} if seed else {}))
 
 

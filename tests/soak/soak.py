@@ -15,7 +15,7 @@ from tests.fault import cpu_limit, leaderships
 from tests.kafka import copy_job, tools
 from tests.soak import (election_budget, installation, ledger, machinery, plan, tables,
                         with_librdkafka)
-from tests.system.lib import harness
+from tests.system.lib.waiting import Timeout, wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TIMES = {"start": plan.START_SECONDS, "session": plan.SESSION_SECONDS, "life": plan.LIFE_SECONDS,
@@ -100,11 +100,10 @@ class Soak:
     def say(self, text):
         print(f"{time.monotonic() - self.began:7.1f} s  {text}", flush=True)
 
-    def wait(self, condition, seconds, complaint):
-        """A condition looks at all partitions, so long waits pause longer where there are many."""
+    def wait_options(self, seconds=PATIENCE):
+        """A probe looks at all partitions, so long waits pause longer where there are many."""
         pause = max(0.5, sum(self.plan.all_topics.values()) / 1000) if seconds == PATIENCE else 0.5
-        if not harness.wait_up_to(lambda: self.supervise() or condition(), seconds, pause):
-            raise Broken(f"after {seconds} s: {complaint()}")
+        return {"seconds": seconds, "every": pause}
 
     def start_clients(self):
         for process in sorted({each.process for each in self.plan.clients}):
@@ -151,20 +150,24 @@ class Soak:
                 f"{name} ({self.book.last_error.get(name.removesuffix('.complete'))!r})"
                 for name in waiting()[:5])
 
-        if not harness.wait_up_to(lambda: not waiting(), allowed, 0.2):
+        try:
+            wait_for(lambda: not waiting(), seconds=allowed, every=0.2)
+        except Timeout:
             self.late.append(f"{allowed} s {when} fault {self.faults + (when == 'into')}: "
                              f"{complaint()}")
             self.say(self.late[-1])
-            self.wait(lambda: not waiting(), PATIENCE, complaint)
+            wait_for(lambda: not waiting(), show=complaint, **self.wait_options())
         return time.monotonic() - since
 
     def await_health(self, code, seconds):
-        self.wait(lambda: {each.code for each in self.site.health()} == {code}, seconds,
-                  lambda: f"health should end with {code}: {self.site.health()}")
+        wait_for(lambda: self.supervise() or {each.code for each in self.site.health()},
+                 equals={code}, what=f"health exits with {code}", show=self.site.health,
+                 **self.wait_options(seconds))
 
     def await_in_sync(self, numbers, seconds):
-        self.wait(lambda: self.site.shows_only(numbers), seconds,
-                  lambda: f"Metadata should show {numbers} alone: {str(self.site.in_sync())[:300]}")
+        wait_for(lambda: self.supervise() or self.site.shows_only(numbers),
+                 what=f"Metadata shows only {numbers}", show=lambda: str(self.site.in_sync())[:300],
+                 **self.wait_options(seconds))
 
     def before_hit(self, node):
         """Notes what is lost with a node's process, and allows for the elections of its logs."""
@@ -191,7 +194,8 @@ class Soak:
         self.await_health(installation.HEALTHY, PATIENCE)
         pollers = [f"{each.name}.complete" for each in self.plan.clients if each.role == "poll"]
         self.await_success(pollers, ended, allowed)
-        self.wait(self.tables.are_small, PATIENCE, self.tables.summary)
+        wait_for(lambda: self.supervise() or self.tables.are_small(),
+                 what="the tables are compacted", show=self.tables.summary, **self.wait_options())
         self.judge_elections()
         self.site.note_memory()
         if (peak := max(self.site.peak_bytes.values())) > installation.MEMORY_BYTES:
@@ -286,19 +290,21 @@ class Soak:
     def judge(self):
         self.tables.stop()
         # The verdicts below then read from the bucket.
-        self.wait(lambda: not self.site.without_remote_part(), PATIENCE,
-                  lambda: f"these topics have no remote part: {self.site.without_remote_part()}")
+        wait_for(lambda: self.supervise() or self.site.without_remote_part(),
+                 lambda topics: not topics, what="each tiered topic has a remote part",
+                 **self.wait_options())
         of_jobs = [each for found in self.in_all_jobs(copy_job.CopyJob.finish) for each in found]
         for job in self.jobs:
             self.say(job.summary())
         for each in self.workers:
             each.say("stop producing")
-        self.wait(lambda: all(each.produced.is_set() for each in self.workers), PATIENCE,
-                  lambda: "producers still wait for acknowledgements")
+        wait_for(lambda: self.supervise() or all(each.produced.is_set() for each in self.workers),
+                 what="the producers have all acknowledgements", **self.wait_options())
         stored = self.site.stored()
         groups = {topic: each.group for each in self.plan.applications for topic in each.topics}
-        harness.wait_up_to(lambda: not self.book.unread(groups, stored),
-                           max(60, self.progress_seconds), 1.0)
+        with contextlib.suppress(Timeout):  # Unread records are among the findings below.
+            wait_for(lambda: not self.book.unread(groups, stored),
+                     seconds=max(60, self.progress_seconds), every=1.0)
         self.site.note_memory()
         self.judge_elections()
         for error, count in self.book.errors.most_common(8):
@@ -310,8 +316,10 @@ class Soak:
         found += self.election_findings + self.book.judge_producers(
             each.name for each in self.plan.clients if each.role == "produce")
         # The last passes may still be due. No pass repairs a lost or a revived key.
-        if not harness.wait_up_to(lambda: not self.tables.judge(), PATIENCE, 5.0):
-            found += self.tables.judge()
+        try:
+            wait_for(self.tables.judge, lambda findings: not findings, seconds=PATIENCE, every=5.0)
+        except Timeout as timeout:
+            found += timeout.last
         self.say(self.tables.summary())
         found += [f"node {number} has taken {peak} bytes of memory"
                   for number, peak in self.site.peak_bytes.items()

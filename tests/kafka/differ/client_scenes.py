@@ -9,6 +9,7 @@ import typing
 
 from tests.kafka import raw
 from tests.kafka.raw_transactions import Reader, decode_batches
+from tests.system.lib.waiting import wait_for
 
 from .codec import Bytes
 from .records import batch, crc32c
@@ -62,7 +63,7 @@ def compaction_pass(s: Side) -> None:
     s.produce("without a key", t, batch([b"refused"], T0))
     # Kafka compacts a segment only when a record with a later time has ended it.
     s.produce(None, t, batch([b"last"], time.time_ns() // 1_000_000 + 10_000, b"z"))
-    s.until(lambda: all(value != b"old" for _, _, value in stored(s, t)))
+    wait_for(lambda: all(value != b"old" for _, _, value in stored(s, t)))
     for offset in (0, 2, 5, 9):
         compare_stored(s, f"from {offset}", t, offset)
     s.offsets("start", t, -2)
@@ -151,11 +152,11 @@ def least_replicas_in_sync(s: Side) -> None:
     assert made["topics"][0]["error_code"] == 0, made
     s.answers["CreateTopics", key] = {
         "configs": [each for each in made["topics"][0]["configs"] if each["name"] == key]}
-    s.until(lambda: values_of(s, TOPIC, t, key))
+    wait_for(lambda: values_of(s, TOPIC, t, key))
     s.configs("not set", t, key)
     for case, value, operation, shown in (("set", "1", SET, "1"), ("removed", None, DELETE, "2")):
         alter(s, case, TOPIC, t, name=key, config_operation=operation, value=value)
-        s.until(lambda shown=shown: values_of(s, TOPIC, t, key) == [shown])
+        wait_for(lambda: values_of(s, TOPIC, t, key), equals=[shown])
         s.configs(case, t, key)
 
 

@@ -2,8 +2,13 @@
 
 import time
 
+from tests.system.lib.waiting import wait_for
+
 from .records import batch
 from .side import T0, Member, scene
+
+# A group must change within the session timeout of its members, which would change it too.
+CHANGE_SECONDS = 60
 
 
 @scene
@@ -149,7 +154,7 @@ def classic(s):
     s.ask("other protocol", "JoinGroup", **c.body(protocols=["other"]))
     s.ask("other protocol type", "JoinGroup", **c.body(protocol_type="connect"))
     b.begin("second member", protocols=["other", "range"])
-    s.until(lambda: s.state(g) == "PreparingRebalance")
+    wait_for(lambda: s.state(g), equals="PreparingRebalance", seconds=CHANGE_SECONDS)
     s.describe("rebalance", g)
     s.listed("rebalance")
     a.beat("rebalance")
@@ -171,7 +176,7 @@ def classic(s):
     a.join("alone again")
     a.sync(None, a)
     a.leave("last member")
-    s.until(lambda: s.state(g) == "Empty")
+    wait_for(lambda: s.state(g), equals="Empty", seconds=CHANGE_SECONDS)
     s.describe("empty", g)
     s.listed("empty")
     a.commit("after leaving", 6)
@@ -191,7 +196,7 @@ def expiry(s):
     b.sync("the other member is silent", b)
     a.beat("session ended")
     a.commit("session ended", 1)
-    s.until(lambda: s.state(g) in ("Empty", "Dead"))
+    wait_for(lambda: s.state(g), lambda state: state in ("Empty", "Dead"), seconds=CHANGE_SECONDS)
     s.describe("all sessions ended, no offsets", g)
 
 
@@ -327,7 +332,7 @@ def consumer(s):
         s.plain("DeleteGroups", 0, groups_names=[other])
     join("join: empty group name", "X", group_id="")
     join("first member", "A", rack_id="r")
-    s.until(lambda: has("A") == 2)
+    wait_for(lambda: has("A"), equals=2, seconds=CHANGE_SECONDS, every=0.1)
     has("A")  # The last response may have changed the assignment, which the member now reports.
     beat("nothing new", "A", keep=counted)
     describe("stable")
@@ -346,10 +351,11 @@ def consumer(s):
         s.committed("unknown member", g, [(t, [0])], member_id="m", member_epoch=1)
     first = epochs["A"]
     join("second member", "B")
-    s.until(lambda: beat(None, "A") and sum(len(x["partitions"]) for x in owned["A"]) == 1)
+    wait_for(lambda: beat(None, "A") and sum(len(x["partitions"]) for x in owned["A"]) == 1,
+             seconds=CHANGE_SECONDS, every=0.1)
     s.listed("one has to give a partition up")
     commit("also the partition that it has to give up", "A", t, 0, 1)
-    s.until(lambda: has("A") == has("B") == 1)
+    wait_for(lambda: has("A") == has("B") == 1, seconds=CHANGE_SECONDS, every=0.1)
     commit("also the other's partition", "A", t, 0, 1)
     s.ask(
         "its partition, with a former epoch",
@@ -362,21 +368,20 @@ def consumer(s):
     )
     beat("leave", "B", member_epoch=-1)
     beat("leave again", "B", member_epoch=-1)
-    s.until(lambda: has("A") == 2)
+    wait_for(lambda: has("A"), equals=2, seconds=CHANGE_SECONDS, every=0.1)
     beat("other topics", "A", subscribed_topic_names=[u, s.name("none")])
-    s.until(
-        lambda: (
-            has("A") == 1
-            and s.plain("ConsumerGroupDescribe", 0, group_ids=[g])["groups"][0]["group_state"]
-            == "Stable"
-        )
+    wait_for(
+        lambda: has("A") == 1 and s.plain("ConsumerGroupDescribe", 0, group_ids=[g])["groups"],
+        lambda groups: groups and groups[0]["group_state"] == "Stable",
+        seconds=CHANGE_SECONDS,
+        every=0.1,
     )
     describe("subscribed to a topic that does not exist")
     beat("a later epoch", "A", member_epoch=epochs["A"] + 9)
     beat(None, "A", member_epoch=-1)
     describe("empty")
     join("static member", "S", instance_id="one")
-    s.until(lambda: has("S") == 2)
+    wait_for(lambda: has("S"), equals=2, seconds=CHANGE_SECONDS, every=0.1)
     join("its instance is in use", "T", instance_id="one")
     beat("leaves to come back", "S", member_epoch=-2, instance_id="one")
     join("comes back", "T", instance_id="one", keep=counted)

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from tests.kafka import brokers, raw_line
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
 from .codec import Connection
@@ -32,7 +33,7 @@ def prepare(line: raw_line.Line, users: list[str]) -> None:
             for kind in (raw_line.CLUSTER, raw_line.TOPIC, raw_line.GROUP,
                          raw_line.TRANSACTIONAL_ID)]
     assert {error for error, _ in line.create_acls(acls)} == {0}
-    assert harness.wait_until(lambda: line.acls() == sorted(acls), 30)
+    wait_for(line.acls, equals=sorted(acls))
 
 
 @contextlib.contextmanager

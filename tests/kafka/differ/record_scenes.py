@@ -2,6 +2,8 @@
 
 import time
 
+from tests.system.lib.waiting import wait_for
+
 from .records import batch
 from .side import NO_EPOCH, NO_ID, T0, scene
 
@@ -232,7 +234,7 @@ def produce(s):
 def idempotence(s):
     t = s.topic("t", 3)
     fresh = dict(transactional_id=None, transaction_timeout_ms=-1)
-    s.until(lambda: s.plain("InitProducerId", 0, **fresh)["error_code"] == 0)
+    wait_for(lambda: s.plain("InitProducerId", 0, **fresh)["error_code"], equals=0)
     p = s.ask("new", "InitProducerId", **fresh)["producer_id"]
     s.alias[p] = "first"
 

@@ -5,6 +5,8 @@ import struct
 import threading
 import time
 
+from tests.system.lib.waiting import wait_for
+
 from .codec import ZERO, Connection
 from .records import batches
 from .scram import log_in
@@ -167,26 +169,15 @@ class Side:
             self.begin(api, on, version, **body)
             return self.end(case, on, keep, wait_ms)
 
-    def until(self, what, seconds=60):
-        end = time.time() + seconds
-        while not (found := what()):
-            if time.time() > end:
-                raise TimeoutError("waited in vain")
-            time.sleep(0.1)
-        return found
-
     def name(self, word):
         self.topics.add(self.prefix + word)
         return self.prefix + word
 
     def group(self, word):
         self.groups.add(g := self.prefix + word)
-        self.until(
-            lambda: (
-                self.plain("FindCoordinator", 0, key=g)["error_code"] == 0
-                and self.plain("OffsetFetch", 2, group_id=g, topics=None)["error_code"] == 0
-            )
-        )
+        wait_for(lambda: self.plain("FindCoordinator", 0, key=g)["error_code"], equals=0)
+        wait_for(lambda: self.plain("OffsetFetch", 2, group_id=g, topics=None)["error_code"],
+                 equals=0)
         return g
 
     def topic(self, word, partitions=1, **configs):
@@ -208,7 +199,7 @@ class Side:
         return self.ready(t, partitions)
 
     def ready(self, t, partitions):
-        self.until(
+        wait_for(
             lambda: (
                 not any(
                     p["error_code"]
@@ -249,14 +240,9 @@ class Side:
             0,
             resources=[dict(which, configs=[dict(name="segment.ms", value=value)])],
         )
-        self.until(
-            lambda: (
-                self.plain(
-                    "DescribeConfigs", 1, resources=[dict(which, configuration_keys=["segment.ms"])]
-                )["results"][0]["configs"][0]["value"]
-                == value
-            )
-        )
+        asked = [dict(which, configuration_keys=["segment.ms"])]
+        wait_for(lambda: self.plain("DescribeConfigs", 1, resources=asked)["results"][0],
+                 lambda result: result["configs"][0]["value"] == value)
 
     def tidy(self):
         self.plain("DeleteGroups", 0, groups_names=sorted(self.groups))

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from tests.kafka import brokers, tools
 from tests.system.lib import harness, keyed_topic
+from tests.system.lib.waiting import wait_for
 
 from .records import batch
 from .side import T0, Side, tiering_scene
@@ -102,25 +103,25 @@ def tiering_offsets(s: Side) -> None:
         for time in (EARLIEST, NEWEST, EARLIEST_LOCAL, LATEST_TIERED, -1, T0 + 1):
             s.offsets(f"{case}: {time if time < 0 else 'a time'}", topic, time)
 
-    def wait_for(time: int, offset: int) -> None:
-        s.until(lambda: s.plain("ListOffsets", 9, replica_id=-1, topics=[
+    def wait_offset(time: int, offset: int) -> None:
+        wait_for(lambda: s.plain("ListOffsets", 9, replica_id=-1, topics=[
             {"name": topic, "partitions": [{"partition_index": 0, "timestamp": time,
                                             "current_leader_epoch": -1}]},
-        ])["topics"][0]["partitions"][0]["offset"] == offset, 120)
+        ])["topics"][0]["partitions"][0]["offset"], equals=offset)
 
     s.produce("old records", topic, batch([b"a", b"b", b"c"], [T0, T0 + 1, T0 + 2]))
     look("not tiered")
     change(s, "tier", topic, TIERED)
     look("nothing is uploaded")
     change(s, "free the disk", topic, {"local.retention.ms": "1000"})
-    wait_for(EARLIEST_LOCAL, 3)
+    wait_offset(EARLIEST_LOCAL, 3)
     look("only in the bucket")
     s.fetch("only in the bucket", s.wanted((topic, 0, 0)))
     change(s, "keep on the disk", topic, {"local.retention.ms": "-2"})
     s.produce("new records", topic, batch([b"d", b"e"], T0 + 3))
     look("in both parts")
     change(s, "end", topic, ENDED)
-    wait_for(EARLIEST, 3)
+    wait_offset(EARLIEST, 3)
     look("ended")
     s.fetch("ended", s.wanted((topic, 0, 0)))
     s.configs("ended", topic, *NAMES)

@@ -3,6 +3,8 @@ the newest ones are that of KIP-890."""
 
 import time
 
+from tests.system.lib.waiting import wait_for
+
 from .records import batch, batches
 from .side import T0, Member, scene
 
@@ -18,9 +20,11 @@ class Producer:
         self.producer, self.epoch, self.sequences = -1, -1, {}
         self.adds_itself = s.v["EndTxn"] < 5
         # A new broker of Kafka has no producer ids at first, and then gives 0, which errors have too.
-        s.until(lambda: s.plain("InitProducerId", 0, transactional_id=None)["error_code"] == 0)
-        s.until(lambda: s.plain("FindCoordinator", 1, key=self.id, key_type=1)["error_code"] == 0)
-        s.until(lambda: self.described()["error_code"] in (0, 105))
+        wait_for(lambda: s.plain("InitProducerId", 0, transactional_id=None)["error_code"],
+                 equals=0)
+        wait_for(lambda: s.plain("FindCoordinator", 1, key=self.id, key_type=1)["error_code"],
+                 equals=0)
+        wait_for(lambda: self.described()["error_code"], lambda error: error in (0, 105))
 
     def described(self):
         answer = self.s.plain("DescribeTransactions", 0, transactional_ids=[self.id])
@@ -28,7 +32,7 @@ class Producer:
 
     def settle(self):
         """Waits for the markers, because Kafka answers before it has written them."""
-        self.s.until(lambda: not self.described()["transaction_state"].startswith("Prepare"))
+        wait_for(lambda: not self.described()["transaction_state"].startswith("Prepare"))
 
     def who(self, **more):
         return dict(transactional_id=self.id, producer_id=self.producer, producer_epoch=self.epoch) | more
@@ -207,7 +211,8 @@ def transaction_fencing(s):
     new = Producer(s, "p")
     old.init()
     old.send(None, t, b"aborted")
-    s.until(lambda: new.init()["error_code"] == 0)
+    # The wait ends before the timeout of the open transaction, which would abort it too.
+    wait_for(lambda: new.init()["error_code"], equals=0, seconds=60, every=0.1)
     old.produce("fenced", t, b"refused")
     old.add("fenced", (t, [0]))
     old.add_group("fenced", g)
@@ -218,7 +223,7 @@ def transaction_fencing(s):
     late = Producer(s, "late")
     late.init(transaction_timeout_ms=2000)
     late.send(None, t, b"aborted")
-    s.until(lambda: late.described()["transaction_state"] == "CompleteAbort")
+    wait_for(lambda: late.described()["transaction_state"], equals="CompleteAbort", seconds=60)
     late.produce("timed out", t, b"refused")
     late.end("commit after the timeout", True)
     read_both_ways(s, "timed out", t)
@@ -285,7 +290,7 @@ def transaction_tools(s):
         s.ask(case, "ListTransactions", **filters, keep=lambda a: a | {"transaction_states": [
             each for each in a["transaction_states"] if each["transactional_id"].startswith(s.prefix)]})
 
-    s.until(lambda: s.plain("ListTransactions", 0)["error_code"] == 0)
+    wait_for(lambda: s.plain("ListTransactions", 0)["error_code"], equals=0)
     listed("all")
     listed("by state", state_filters=["Ongoing", "Empty", "Dead"])
     listed("unknown state", state_filters=["ongoing"])
