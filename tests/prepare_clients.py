@@ -1,22 +1,18 @@
 """Fetches and builds what the tests of ctest would otherwise fetch and build while they run.
 
-    prepare_clients.py
+    python3 -m tests.prepare_clients
 
-It needs no built lance, and repeats no work. Where a toolchain or a registry is missing, it says so
-and goes on: the test then reports its skip. Each test also prepares for itself.
+It needs no built lance, repeats no work, and ends at the first failure. Each test also prepares for
+itself.
 """
 
-import pathlib
 import time
-import unittest
 from collections.abc import Callable
 
 from tests.console import browser, mock_registry
 from tests.kafka import tools
 from tests.system.clients import install_test, rust_client_test
 from tests.system.lib import harness, s3_server
-
-HERE = pathlib.Path(__file__).resolve().parent
 
 
 def cache_client_library() -> None:
@@ -41,12 +37,8 @@ STEPS: dict[str, Callable[[], object]] = {
 def main() -> None:
     for name, step in STEPS.items():
         began = time.monotonic()
-        try:
-            step()
-        except (tools.Missing, unittest.SkipTest) as missing:
-            print(f"{name}: not prepared, because {missing}", flush=True)
-        else:
-            print(f"{name}: {time.monotonic() - began:.0f} s", flush=True)
+        step()
+        print(f"{name}: {time.monotonic() - began:.0f} s", flush=True)
 
 
 if __name__ == "__main__":

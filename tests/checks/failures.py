@@ -1,8 +1,8 @@
 """Keeps the output of each test that failed under ctest, with its seed and a command that repeats it.
 
-    failures.py BUILD_DIRECTORY
+    failures.py BUILD_DIRECTORY JUNIT_FILE
 
-It reads BUILD_DIRECTORY/junit.xml, and writes one file for each failure to build/failures. The
+It reads the results of ctest, and writes one file for each failure to build/failures. The
 programs in Python add the logs of their brokers there themselves (tests/system/lib/evidence.py).
 """
 
@@ -13,10 +13,10 @@ import sys
 from xml.etree import ElementTree
 
 
-def keep(build: pathlib.Path) -> list[pathlib.Path]:
+def keep(build: pathlib.Path, results: pathlib.Path) -> list[pathlib.Path]:
     """Returns the files that were written."""
     kept = []
-    for test in ElementTree.parse(build / "junit.xml").iter("testcase"):
+    for test in ElementTree.parse(results).iter("testcase"):
         if test.get("status") != "fail":
             continue
         name, output = test.get("name", ""), test.findtext("system-out", "")
@@ -31,5 +31,5 @@ def keep(build: pathlib.Path) -> list[pathlib.Path]:
 
 
 if __name__ == "__main__":
-    for each in keep(pathlib.Path(sys.argv[1])):
+    for each in keep(pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2])):
         print(f"output and command: {each}")

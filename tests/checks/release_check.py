@@ -16,6 +16,7 @@ import time
 SKIP = 77
 # Each part is a list of commands of ./dev.
 PARTS = {
+    "deep": ["test deep"],
     "unit": ["test unit release"],
     "packages": ["package --test"],
     "wheel": ["package --test Wheel"],

@@ -8,12 +8,16 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
+
+from tests.kafka import tools
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 import failures  # noqa: E402  (the path first)
 import registered  # noqa: E402
 import release_check  # noqa: E402
+import tally  # noqa: E402
 import whole_run  # noqa: E402
 
 TWO_CLASSES = """
@@ -57,7 +61,7 @@ class Failures(Tree):
         build = self.root / "build" / "release"
         subprocess.run(["ctest", "--test-dir", build, "--output-junit", "junit.xml"],
                        capture_output=True, check=False)
-        (kept,) = failures.keep(build)
+        (kept,) = failures.keep(build, build / "junit.xml")
         again = subprocess.run(kept.read_text(encoding="utf-8").partition("\n")[0], shell=True,
                                capture_output=True, text=True, check=False).stdout
         self.assertIn("LANCE_SEED=7 then 7", again)
@@ -86,6 +90,61 @@ harness.main()
                          r"^LANCE_SEED=42 .*x_test.py \S+bin Story.test_it\n")
 
 
+class Tally(Tree):
+    """ctest runs small programs, so that the tally reads what ctest and unittest really write."""
+
+    CASES = """import unittest
+class Cases(unittest.TestCase):
+    def test_one(self): pass
+    def test_two(self): pass
+    def test_three(self): {}
+unittest.main(verbosity={})"""
+
+    def tally(self, program, *choice):
+        self.file("CTestTestfile.cmake", f"""
+            add_test(plain true)
+            add_test(tried "{sys.executable}" "{self.file("program.py", program)}")
+            set_tests_properties(tried PROPERTIES SKIP_RETURN_CODE 77)""")
+        subprocess.run(["ctest", "--test-dir", self.root, "--output-junit", "junit.xml", *choice],
+                       capture_output=True, check=False)
+        with contextlib.redirect_stdout(io.StringIO()) as printed:
+            code = tally.main([self.root / "junit.xml"], tally.registered(self.root))
+        return code, printed.getvalue().splitlines()[-1]
+
+    def test_the_cases_of_a_program_are_counted(self):
+        self.assertEqual(self.tally(self.CASES.format("pass", 2)),
+                         (0, "4 passed, 0 failed, 0 skipped"))
+        self.assertEqual(self.tally(self.CASES.format("self.fail()", 2)),
+                         (1, "3 passed, 1 failed, 0 skipped"))
+
+    def test_a_skip_in_a_program_that_passes_needs_a_listed_reason(self):
+        self.assertEqual(self.tally(self.CASES.format("self.skipTest('only root can')", 2)),
+                         (0, "3 passed, 0 failed, 1 skipped"))
+        for reason, verbosity in (("go is missing", 2), ("only root can", 1)):
+            self.assertEqual(self.tally(self.CASES.format(f"self.skipTest({reason!r})", verbosity)),
+                             (1, "3 passed, 1 failed, 0 skipped"))
+
+    def test_each_other_form_of_a_skip_is_seen(self):
+        for form in ("print('SKIPPED setUpClass (A): {}'); exit(77)", "print('skipped: {}')",
+                     r"print('a_test.cpp:7: warning:\n  {}\n')"):
+            self.assertEqual(self.tally(form.format("only root can")),
+                             (0, "1 passed, 0 failed, 1 skipped"), form)
+            self.assertEqual(self.tally(form.format("kcat is missing"))[0], 1, form)
+        self.assertEqual(self.tally("exit(77)")[0], 1)
+
+    def test_a_registered_test_that_did_not_run_fails_the_run(self):
+        self.assertEqual(self.tally("", "-R", "plain")[0], 1)
+
+
+class Helpers(Tree):
+    def test_a_helper_program_that_does_not_compile_fails_with_the_compilers_message(self):
+        self.file("go/go.mod", "module broken\n")
+        self.file("go/copier/main.go", "package main\nfunc main() { ) }\n")
+        with (mock.patch.multiple(tools, PROGRAMS=self.root, PLACE=self.root / "tools"),
+              self.assertRaisesRegex(AssertionError, "main.go:2")):
+            tools.go_program("copier")
+
+
 class WholeRun(Tree):
     def run_stages(self, *stages, keep_going=False):
         with contextlib.redirect_stdout(io.StringIO()) as printed:
@@ -98,7 +157,7 @@ class WholeRun(Tree):
                                        [("writer", "timeout 500 sh -c 'echo word | tee pipe'")]),
                                       ([("later", "grep -q word read")],))
         self.assertEqual(code, 0)
-        for row in ("^word$", "^packages and tools +0.0 +1.5  passed",
+        for row in ("^word$", "^packages +0.0 +1.5  passed",
                     *(rf"^{name} +\d+\.\d +\d+\.\d  passed" for name in ("reader", "writer", "all"))):
             self.assertRegex(table, "(?m)" + row)
 

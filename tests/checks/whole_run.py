@@ -1,6 +1,6 @@
-"""Runs the steps of `./dev test`, some side by side, and prints the time of each.
+"""Runs the steps of `./dev test` or `./dev test deep`, and prints their times and the test counts.
 
-    whole_run.py [SECONDS_OF_SET_UP [--keep-going]]
+    whole_run.py whole|deep SECONDS_OF_SET_UP [--keep-going]
 
 The first step that fails ends the run, unless --keep-going is given. A step in the background writes
 to build/background.log, which is printed when that step has ended.
@@ -15,6 +15,8 @@ import sys
 import threading
 import time
 
+import tally
+
 Step = tuple[str, str]  # A step is a name and a command.
 
 
@@ -26,20 +28,21 @@ class Stage:
     background: list[Step] = dataclasses.field(default_factory=list)
 
 
-STAGES = [
-    # Several checks use one CPU only, and the downloads of clients wait for the network.
-    Stage([("checks and linters", "./dev check"),
-           ("release build", "./dev build release")],
-          [("clients of the tests", "python3 -B -m tests.prepare_clients")]),
+WHOLE = [
+    # Several checks use one CPU only, and downloads wait for the network.
+    Stage([("build of the programs", "./dev build release system_programs")],
+          [("checks and linters", "./dev check"),
+           ("tools of the tests", "tests/install_tools.sh"),
+           ("clients of the tests", "python3 -B -m tests.prepare_clients")]),
     # Tests of the real programs mostly wait, so the compilers take what CPU they leave.
-    Stage([("system and fault tests", "./dev test programs"),
-           ("tests that run alone", "./dev test alone")],
-          [("ASan build", "nice -n 19 ./dev build asan unit_tests"),
-           ("TSan build", "nice -n 19 ./dev build tsan unit_tests")]),
-    Stage([("unit tests under ASan", "./dev test unit asan")],
-          [("simulators, allocations", "./dev test optimized"),
-           ("unit tests under TSan", "./dev test unit tsan")]),
+    Stage([("system and fault tests", "./dev test programs --built"),
+           ("tests that run alone", "./dev test alone --built")],
+          [("build of the unit tests", "nice -n 19 ./dev build release unit_tests benchmarks")]),
+    Stage([("unit tests, simulators", "./dev test unit")]),
 ]
+DEEP = [Stage([("unit tests under ASan", "./dev test unit asan"),
+               ("unit tests under TSan", "./dev test unit tsan"),
+               ("simulators, planted bugs", "./dev test unit planted")])]
 
 
 class Run:
@@ -47,7 +50,7 @@ class Run:
         self.root = root
         self.keep_going = keep_going
         self.began = time.monotonic() - set_up_seconds
-        self.rows = [self.row("packages and tools", 0, set_up_seconds, "passed")]
+        self.rows = [self.row("packages", 0, set_up_seconds, "passed")]
         self.failed = threading.Event()
 
     @staticmethod
@@ -101,5 +104,7 @@ def main(root: pathlib.Path, stages: list[Stage], set_up_seconds: float = 0,
 
 
 if __name__ == "__main__":
-    sys.exit(main(pathlib.Path(__file__).resolve().parents[2], STAGES,
-                  float(sys.argv[1]) if sys.argv[1:] else 0, "--keep-going" in sys.argv))
+    tree, whole = pathlib.Path(__file__).resolve().parents[2], sys.argv[1] == "whole"
+    steps_code = main(tree, WHOLE if whole else DEEP, float(sys.argv[2]), "--keep-going" in sys.argv)
+    expected = tally.registered(tree / "build" / "release") if whole else []
+    sys.exit(tally.main(sorted(tree.glob("build/results/*.xml")), expected) or steps_code)

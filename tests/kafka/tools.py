@@ -82,7 +82,7 @@ def installed(name: str, versions: str, install: Callable[[str], None]) -> str:
                     return place
         shutil.rmtree(place, ignore_errors=True)
         os.makedirs(place)
-        print(f"installing {versions} for Kafka's clients", flush=True)
+        print(f"installing {versions}", flush=True)
         install(place)
         with open(stamp, "w", encoding="utf-8") as file:
             file.write(versions)

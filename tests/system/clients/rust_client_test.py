@@ -1,16 +1,13 @@
 """The own tests of the published Rust client, against one node and against a cluster of three. Its crate is
 fetched and built in build/tools/rust-client; nothing of it is kept here.
 
-    rust_client_test.py <bindir> [TestClass[.test_name] ...]
-
-Ends with 77 without cargo, or when it cannot fetch the crate."""
+    rust_client_test.py <bindir> [TestClass[.test_name] ...]"""
 
 import json
 import os
 import re
 import shutil
 import subprocess
-import unittest
 
 from tests.system.lib import clusters, harness
 
@@ -62,13 +59,8 @@ def build():
 
 def prepare():
     """Fetches the crate unless it is there, and returns what build() returns."""
-    if not shutil.which("cargo"):
-        raise unittest.SkipTest("cargo is missing")
     if not os.path.exists(SOURCES):
-        try:
-            fetch()
-        except subprocess.CalledProcessError as error:
-            raise unittest.SkipTest(f"cargo cannot fetch the crate: {error}") from error
+        fetch()
     return build()
 
 

@@ -1,7 +1,7 @@
 """Real S3 servers on 127.0.0.1 for tests and benchmarks, from Python's standard library.
 
 `Server()` is versitygw. With LANCE_S3=minio in the environment it is MinIO with TLS. Both are
-installed into build/tools on first use; a test is skipped where that is impossible.
+installed into build/tools on first use.
 """
 
 import atexit
@@ -15,7 +15,6 @@ import signal
 import ssl
 import subprocess
 import time
-import unittest
 import urllib.parse
 from xml.etree import ElementTree
 
@@ -59,10 +58,7 @@ class Server:
     def __init__(self, kind=None, root=None, tls=None, host="127.0.0.1"):
         self.host = host
         self.kind = kind or os.environ.get("LANCE_S3", "versitygw")
-        try:
-            self.binary = {"versitygw": versitygw, "minio": minio}[self.kind]()
-        except tools.Missing as missing:
-            raise unittest.SkipTest(f"{self.kind} cannot be had: {missing}") from missing
+        self.binary = {"versitygw": versitygw, "minio": minio}[self.kind]()
         self.root = root or harness.temp_dir()
         self.port = clusters.free_ports(1)[0]
         self.process = None
