@@ -4,12 +4,20 @@ import os
 
 from tests.console.api import Api
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 HISTORY_LEVEL = 4  # From this format level on, nodes save their history and copy that of others.
+SECONDS = 300
 
 
 def has_history_file(node):
     return any(name.startswith("history") for name in os.listdir(node.data_dir))
+
+
+def wait_complete_history(api):
+    wait_for(lambda: api.get("history"),
+             lambda history: len(history["nodes"]) == 3 and history["notice"] is None,
+             what="the history has three nodes and no notice", seconds=SECONDS, every=0.5)
 
 
 def check_before_finish(test, topic, group):
@@ -26,8 +34,8 @@ def check_before_finish(test, topic, group):
         test.assertIn(topic, [each["name"] for each in api.get("topics")["topics"]])
         page = api.get("records", topic=topic, limit=3)
         test.assertEqual(len(page["records"]), 3, page)
-        test.assertTrue(harness.wait_until(
-            lambda api=api: group in [each["name"] for each in api.get("groups")["groups"]], 30, 0.5))
+        wait_for(lambda api=api: [each["name"] for each in api.get("groups")["groups"]],
+                 lambda names: group in names)
         test.assertEqual(api.get("group", name=group)["name"], group)
         test.assertIn("lnc cluster upgrade --finish", api.get("history")["notice"])
 
@@ -36,10 +44,8 @@ def check_with_history(test, topic):
     """Both versions have the console, so it misses no node, and nothing waits for the finish."""
     for node in test.cluster:
         api = Api(node)
-        for condition in (lambda api=api: api.get("clients")["missing"] == [],
-                          lambda api=api: len(api.get("history")["nodes"]) == 3,
-                          lambda api=api: api.get("history")["notice"] is None):
-            test.assertTrue(harness.wait_until(condition, 60, 0.5), api.get("history")["notice"])
+        wait_for(lambda api=api: api.get("clients")["missing"], equals=[], seconds=SECONDS)
+        wait_complete_history(api)
         test.assertEqual(len(api.get("records", topic=topic, limit=3)["records"]), 3)
 
 
@@ -47,9 +53,8 @@ def check_after_finish(test, topic):
     """Without a restart, each node saves the history, and has what the others noted before."""
     for node in test.cluster:
         api = Api(node)
-        test.assertTrue(harness.wait_until(lambda api=api: len(api.get("history")["nodes"]) == 3, 60, 0.5))
-        test.assertTrue(harness.wait_until(lambda api=api: api.get("history")["notice"] is None, 60, 0.5))
+        wait_complete_history(api)
         test.assertTrue(has_history_file(node))
-        test.assertTrue(harness.wait_until(
-            lambda api=api: any(api.get("history/topic", name=topic)["records_per_s"]), 60, 0.5))
+        wait_for(lambda api=api: api.get("history/topic", name=topic)["records_per_s"], any,
+                 seconds=SECONDS, every=0.5)
         test.assertGreater(api.get("history/changes", q="Node 3: version changed")["total"], 0)

@@ -1,13 +1,15 @@
 """Consumer groups have gaps from format level 5 on. upgrade_test.py calls this."""
 
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import upgrade_feature
 
 NAME = "skipping"
 
 
-class Gaps(upgrade_feature.Feature):
-    LEVELS = (3, 4)
+class Gaps(upgrade_feature.GatedFeature):
+    LEVELS = upgrade_feature.since(3)
+    NEEDS = 5
 
     def lnc(self, *words: str) -> harness.Outcome:
         return harness.lnc(*words, server=self.test.cluster.servers)
@@ -22,8 +24,8 @@ class Gaps(upgrade_feature.Feature):
         self.lnc("group", "delete", NAME, "--yes")
         return None if told.code else [gap["cause"] for gap in told.json_lines()[0].get("gaps", [])]
 
-    def check_before_finish(self) -> None:
-        self.test.assertTrue(harness.wait_until(lambda: self.skip() == [], 30, 0.5))
+    def check_refused(self) -> None:
+        wait_for(self.skip, equals=[], every=0.5)
 
-    def check_after_finish(self) -> None:
-        self.test.assertTrue(harness.wait_until(lambda: self.skip() == ["reset"], 30, 0.5))
+    def check_served(self) -> None:
+        wait_for(self.skip, equals=["reset"], every=0.5)

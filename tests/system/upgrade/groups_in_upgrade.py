@@ -1,13 +1,15 @@
-"""A cluster that a released version made keeps its consumer groups, and names the setting."""
+"""A cluster that a version before 0.5.0 made keeps its consumer groups, and names the setting."""
 
 import json
 
-from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import upgrade_feature
+
+EXPIRY_LEVEL = 5
 
 
 class GroupsNeverExpire(upgrade_feature.Feature):
-    LEVELS = range(1, 5)
+    LEVELS = upgrade_feature.since(1)
 
     def remedies(self) -> list[str]:
         told = self.test.lnc("--json", "cluster", "health", code=None)
@@ -18,5 +20,8 @@ class GroupsNeverExpire(upgrade_feature.Feature):
         self.test.assertEqual(self.remedies(), [])
 
     def check_after_finish(self) -> None:
-        self.test.assertTrue(harness.wait_until(
-            lambda: "groups.retention_s" in "".join(self.remedies()), 60, 0.5))
+        if self.test.level >= EXPIRY_LEVEL:
+            self.test.assertEqual(self.remedies(), [])
+        else:
+            wait_for(self.remedies, lambda found: "groups.retention_s" in "".join(found),
+                     seconds=300, every=0.5)

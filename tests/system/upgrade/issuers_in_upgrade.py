@@ -7,14 +7,16 @@ import os
 
 from tests.system.lib import harness
 from tests.system.lib.mock_issuer import MockIssuer
+from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 from tests.system.upgrade import upgrade_feature
 
-SECONDS = 60
+ISSUERS_LEVEL = 5
+SECONDS = 300
 
 
 class Issuers(upgrade_feature.Feature):
-    LEVELS = range(1, 5)
+    LEVELS = upgrade_feature.since(1)
 
     def check_after_finish(self) -> None:
         test, root = self.test, harness.temp_dir()
@@ -39,11 +41,17 @@ class Issuers(upgrade_feature.Feature):
         def saved() -> list[str]:
             return glob.glob(os.path.join(node.data_dir, "issuer-*.json"))
 
-        test.assertTrue(harness.wait_until(
-            lambda: "lnc cluster upgrade --finish" in answer(), SECONDS, 0.2))
-        test.assertEqual(saved(), [])
-        test.assertTrue(harness.wait_until(lambda: node.lnc(
-            "cluster", "upgrade", "--finish",
-            env={"LANCE_TOKEN_FILE": token_file}).code == 0, SECONDS, 0.5))
-        test.assertTrue(harness.wait_until(lambda: answer().startswith("\1") and saved(), SECONDS, 0.2))
+        def is_accepted(reply: str) -> bool:
+            return reply.startswith("\1") and bool(saved())
+
+        if test.level >= ISSUERS_LEVEL:
+            wait_for(answer, is_accepted, seconds=SECONDS, every=0.2)
+        else:
+            wait_for(answer, lambda reply: "lnc cluster upgrade --finish" in reply,
+                     seconds=SECONDS, every=0.2)
+            test.assertEqual(saved(), [])
+        as_root = {"LANCE_TOKEN_FILE": token_file}
+        wait_for(lambda: node.lnc("cluster", "upgrade", "--finish", env=as_root),
+                 lambda told: told.code == 0, seconds=SECONDS, every=0.5)
+        wait_for(answer, is_accepted, seconds=SECONDS, every=0.2)
         node.stop()

@@ -9,6 +9,7 @@ import time
 from tests.kafka import raw, raw_transactions, topic_requests as kafka
 from tests.kafka.differ.records import batch
 from tests.system.lib import harness, keyed_topic
+from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import upgrade_feature
 
 TOPIC = "__served.before"  # Level 3 reads this name, although its version refused it.
@@ -40,12 +41,9 @@ def compact_text(value):
     return b"\0" if value is None else compact_length(len(value)) + value.encode()
 
 
-def settled(ask, code=lambda answer: answer[0]):
-    """Returns the first answer whose error a client would not retry."""
-    deadline = time.monotonic() + SECONDS
-    while code(answer := ask()) in RETRIED and time.monotonic() < deadline:
-        time.sleep(0.2)
-    return answer
+def is_final(answer):
+    """Returns whether a client would not retry the error code with which the answer begins."""
+    return answer[0] not in RETRIED
 
 
 def join(address, topics, pattern):
@@ -84,10 +82,11 @@ class Level4Features(upgrade_feature.Feature):
 
     def create(self, name, validate_only=False, **how):
         topics = [kafka.new_topic(name, **how)]
-        return settled(lambda: kafka.create_topics(self.address, topics, validate_only)[0][1:])
+        return wait_for(lambda: kafka.create_topics(self.address, topics, validate_only)[0][1:],
+                        is_final)
 
     def settings(self, topic):
-        _, found = settled(lambda: kafka.describe_configs(self.address, [topic])[0])
+        _, found = wait_for(lambda: kafka.describe_configs(self.address, [topic])[0], is_final)
         return {name: value for name, (value, source) in found.items()
                 if source == kafka.TOPIC_SOURCE}
 
@@ -96,14 +95,18 @@ class Level4Features(upgrade_feature.Feature):
         line = f"record {len(self.lines)}"
         sent = batch([line.encode()], time.time_ns() // 1_000_000 + ahead_ms)
         # A topic is unknown (3) to a node until that has heard of its creation.
-        error, append_time, _ = settled(lambda: kafka.produce(self.address, topic, sent),
-                                        lambda answer: NOT_LEADER if answer[0] == 3 else answer[0])
+        error, append_time, _ = wait_for(lambda: kafka.produce(self.address, topic, sent),
+                                         lambda answer: answer[0] not in (3, *RETRIED), every=0.2)
         if error == 0 and topic == TOPIC:
             self.lines.append(line)
         return error, append_time
 
     def commit(self, offset):
-        return settled(lambda: (raw.commit(self.address, GROUP, TOPIC, offset, -1),))[0]
+        return wait_for(lambda: raw.commit(self.address, GROUP, TOPIC, offset, -1),
+                        lambda code: code not in RETRIED)
+
+    def subscribe(self, topics, pattern):
+        return wait_for(lambda: join(self.address, topics, pattern), is_final, every=0.2)
 
     def assert_refused(self, answer, code):
         self.test.assertEqual(answer[0], code, answer)
@@ -126,12 +129,11 @@ class Level4Features(upgrade_feature.Feature):
                                        "message.timestamp.type=LogAppendTime", code=None).errors)
         self.assert_refused(self.create("refused", assigned=[[3]]), INVALID_ASSIGNMENT)
         for code, *subscription in NEW_SUBSCRIPTIONS:
-            self.assert_refused(settled(lambda each=subscription: join(self.address, *each)), code)
+            self.assert_refused(self.subscribe(*subscription), code)
         test.assertEqual(self.commit(len(self.lines)), 0)
         test.assertEqual(self.commit(-2), INVALID_REQUEST)
         only_the_leader = [(0, len(self.lines) - 1), (NOT_LEADER, -1), (NOT_LEADER, -1)]
-        test.assertTrue(harness.wait_until(
-            lambda: sorted(map(newest_record, self.addresses)) == only_the_leader, SECONDS, 0.2))
+        wait_for(lambda: sorted(map(newest_record, self.addresses)), equals=only_the_leader)
         self.check_transactions_refused()
         self.check_compaction_refused()
 
@@ -187,9 +189,8 @@ class Level4Features(upgrade_feature.Feature):
             self.lines += [line] * commit
         test.assertEqual(self.produce(TOPIC, 0)[0], 0)
         reader = raw_transactions.Reader(servers)
-        test.assertTrue(harness.wait_until(
-            lambda: [each.decode() for each in reader.values(TOPIC)] == self.lines and
-            reader.group_offset(GROUP, TOPIC) == (0, len(self.lines) - 1)))
+        wait_for(lambda: [each.decode() for each in reader.values(TOPIC)], equals=self.lines)
+        wait_for(lambda: reader.group_offset(GROUP, TOPIC), equals=(0, len(self.lines) - 1))
         reader.close()
         for tool in (self.released_lnc, harness.program("lnc")):
             read = harness.run(tool, "consume", "--topic", TOPIC, env={"LANCE_SERVER": servers})
@@ -200,8 +201,7 @@ class Level4Features(upgrade_feature.Feature):
         self.test.assertEqual(self.test.lnc("consume", "--topic", TOPIC).lines(), self.lines)
         self.test.assertEqual(self.settings(TOPIC), OLD_SETTINGS)
         self.test.assertEqual(self.table.records(), self.table.written[0])
-        self.test.assertTrue(harness.wait_until(
-            lambda: raw.committed(self.address, GROUP, TOPIC)[0] == len(self.lines), SECONDS, 0.2))
+        wait_for(lambda: raw.committed(self.address, GROUP, TOPIC)[0], equals=len(self.lines))
 
     def check_replaced(self, node):
         if self.lines:
@@ -227,10 +227,10 @@ class Level4Features(upgrade_feature.Feature):
         test.assertAlmostEqual(append_time, time.time() * 1000, delta=1000 * SECONDS)
         test.assertEqual([self.produce(TOPIC, ahead) for ahead in (DAY_MS, 0)], [(0, -1)] * 2)
         for address in self.addresses:
-            test.assertEqual(settled(lambda each=address: newest_record(each)),
+            test.assertEqual(wait_for(lambda each=address: newest_record(each), is_final),
                              (0, len(self.lines) - 2))
         for _, *subscription in NEW_SUBSCRIPTIONS:
-            test.assertEqual(settled(lambda each=subscription: join(self.address, *each))[0], 0)
+            test.assertEqual(self.subscribe(*subscription)[0], 0)
         test.assertEqual(self.commit(-2), 0)
         test.assertEqual(raw.committed(self.address, GROUP, TOPIC)[0], -2)
         self.check_transactions()

@@ -4,6 +4,7 @@ upgrade_test.py calls this. Each record is a batch of LWP, within which no membe
 
 from tests.kafka import raw
 from tests.system.lib import clusters, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import level_4_features, upgrade_feature
 
 TOPIC, GROUP = "placed", "placers"
@@ -11,7 +12,7 @@ LINES = [f"record {number}" for number in range(6)]
 
 
 class OffsetsWithoutPlace(upgrade_feature.Feature):
-    LEVELS = (3, 4)
+    LEVELS = upgrade_feature.since(3)
 
     def __init__(self, test: clusters.Test, released_lnc: str) -> None:
         super().__init__(test, released_lnc)
@@ -22,8 +23,9 @@ class OffsetsWithoutPlace(upgrade_feature.Feature):
 
     def commit(self, record: int) -> None:
         address = self.test.cluster[1].client_address
-        answer = level_4_features.settled(lambda: (raw.commit(address, GROUP, TOPIC, record, -1),))
-        self.test.assertEqual(answer, (0,))
+        error = wait_for(lambda: raw.commit(address, GROUP, TOPIC, record, -1),
+                         lambda code: code not in level_4_features.RETRIED)
+        self.test.assertEqual(error, 0)
         self.record = record
 
     def run_released(self, *words: str) -> harness.Outcome:
@@ -39,8 +41,7 @@ class OffsetsWithoutPlace(upgrade_feature.Feature):
             (partition,) = told.json_lines()[0]["partitions"]
             return partition.get("lag_records"), partition.get("lag_bytes") == 0
 
-        wanted = (len(LINES) - self.record, self.record == len(LINES))
-        self.test.assertTrue(harness.wait_until(lambda: lag() == wanted, 30, 0.2), lag())
+        wait_for(lag, equals=(len(LINES) - self.record, self.record == len(LINES)))
 
     def check_before_finish(self) -> None:
         for record in (2, len(LINES)):

@@ -2,7 +2,7 @@
 serve such consumers themselves. upgrade_test.py calls this."""
 
 from tests.kafka import raw
-from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import upgrade_feature
 
 TOPIC = "idle"
@@ -12,8 +12,9 @@ def rack_of(number: int) -> str:
     return f"rack-{number}"
 
 
-class RackReads(upgrade_feature.Feature):
-    LEVELS = (4,)
+class RackReads(upgrade_feature.GatedFeature):
+    LEVELS = upgrade_feature.since(4)
+    NEEDS = 5
 
     def read_replicas(self) -> set[int]:
         """Asks each node for each rack, and returns the read replicas of the answers."""
@@ -22,8 +23,8 @@ class RackReads(upgrade_feature.Feature):
                    for node in cluster.running() for number in cluster.nodes]
         return {replica for error, replica, _ in answers if error == 0}
 
-    def check_before_finish(self) -> None:
-        self.test.assertEqual(harness.wait_until(self.read_replicas, 30, 0.2), {-1})
+    def check_refused(self) -> None:
+        self.test.assertEqual(wait_for(self.read_replicas), {-1})
 
-    def check_after_finish(self) -> None:
-        self.test.assertTrue(harness.wait_until(lambda: self.read_replicas() - {-1}, 30, 0.2))
+    def check_served(self) -> None:
+        wait_for(self.read_replicas, lambda replicas: replicas - {-1})

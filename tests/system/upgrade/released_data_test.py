@@ -9,9 +9,11 @@ import tarfile
 
 from tests.kafka import stored_data, stored_level_4, tools
 from tests.system.lib import busy_partitions, clusters, harness
+from tests.system.lib.waiting import wait_for
 
 RELEASED = os.path.join(harness.source_dir(), "tests", "released")
-LEVELS = {"b5a2e1e": 1, "ab4d1c9": 2, "7cc3a4d": 3, "2b7aa40": 4}  # of formats, by released commit
+# Format level of each released commit.
+LEVELS = {"b5a2e1e": 1, "ab4d1c9": 2, "7cc3a4d": 3, "2b7aa40": 4, "76962d8": 5}
 PIECE = 1 << 20
 MEMBERS = ("partition", "offset", "record", "time_ns", "key", "value")
 
@@ -103,8 +105,7 @@ class Released(harness.Test):
             self.assertEqual(told.code, 0, told)
             self.assertEqual(told.text.startswith("not finished"), not finished, told)
         # The node that answers may hear of it a moment later.
-        self.assertTrue(harness.wait_until(
-            lambda: lnc("cluster", "upgrade").text.startswith("finished"), 10))
+        wait_for(lambda: lnc("cluster", "upgrade"), lambda told: told.text.startswith("finished"))
         return newest
 
 
@@ -159,6 +160,10 @@ class OneNodeOfLevel4(OneNode):
         self.assertNotIn("write-ahead log", finished.errors)
 
 
+class OneNodeOfLevel5(OneNodeOfLevel4):
+    COMMIT = "76962d8"
+
+
 class Secured(Released):
     COMMIT = "2b7aa40"
 
@@ -192,6 +197,64 @@ class Secured(Released):
         self.check_rights()
 
 
+class SecuredOfLevel5(Secured):
+    COMMIT = "76962d8"
+
+
+class Tiered(Released):
+    """A node after kill -9 with its bucket, a tiered topic, a mirror link and a group's gap."""
+
+    COMMIT = "76962d8"
+    TOPICS = ("archive", "orders", "orders-own", "missed")
+
+    def setUp(self):
+        root = harness.temp_dir()
+        unpack(f"{self.COMMIT}/tiered.tar.xz", root)
+        self.site = os.path.join(root, "tiered")
+        with open(self.file("tiered.level5"), encoding="ascii") as file:
+            self.stored = file.read().splitlines()
+
+    def make_broker(self, directory):
+        """The stored link names a port of 127.0.0.1 that any program may have now. So
+        `mirror.targets` leaves that address out, and the node does not connect to it."""
+        config = (f'[remote]\nurl = "file://{self.site}/bucket"\nsegment_s = 2\ncopy_all = true\n'
+                  '[mirror]\ntargets = "127.0.0.2"\n[retention]\ninterval_s = 1\ngrace_s = 0\n')
+        broker = harness.Broker(config=config, data_dir=os.path.join(self.site, directory))
+        self.addCleanup(broker.kill)
+        return broker
+
+    def records(self, broker):
+        for topic in self.TOPICS:
+            read = broker.lnc("--json", "consume", "--topic", topic)
+            self.assertEqual(read.code, 0, read)
+            rows = sorted([record.get(field) for field in ("partition", "record", "key", "value")]
+                          for record in read.json_lines())
+            yield f"{topic} {len(rows)} {hashlib.sha256(repr(rows).encode()).hexdigest()}"
+
+    def check_stored(self, broker):
+        records = list(self.records(broker))
+        (group,) = broker.lnc("--json", "group", "describe", "late").json_lines()
+        states = sorted(line.split()[:2] for line in broker.lnc("mirror", "status", "old").lines()
+                        if line.startswith(("orders ", "orders-own ")))
+        self.assertEqual([*records, f"missed by late: {group['missed_records']}",
+                          f"link old: {states}"], self.stored)
+
+    def test_records_the_link_and_the_gap_are_there_before_and_after_the_finish(self):
+        broker = self.make_broker("data").start()
+        self.check_stored(broker)
+        self.assertEqual(self.format_version(broker.data_dir), self.level)
+        newest = self.finish(broker.lnc)
+        self.assertEqual(self.format_version(broker.data_dir), newest)
+        self.check_stored(broker.crash())
+
+    def test_a_node_is_restored_from_the_bucket_alone(self):
+        broker = self.make_broker("restored")
+        made = harness.run(broker.binary, "new-cluster", "--from-bucket", "--config",
+                           broker.config_path, "--data-dir", broker.data_dir, "--yes")
+        self.assertEqual(made.code, 0, made)
+        self.assertEqual(list(self.records(broker.start())), self.stored[:len(self.TOPICS)])
+
+
 class ThreeNodes(Released):
     def test_everything_is_there_and_goes_on(self):
         root = harness.temp_dir()
@@ -213,8 +276,8 @@ class ThreeNodes(Released):
             # Founded by the released version: nothing newer is written unasked.
             self.assertEqual({self.format_version(node.data_dir) for node in cluster}, {self.level})
             newest = self.finish(lnc)
-            self.assertTrue(harness.wait_until(
-                lambda: {self.format_version(node.data_dir) for node in cluster} == {newest}))
+            wait_for(lambda: {self.format_version(node.data_dir) for node in cluster},
+                     equals={newest})
             cluster.restart()
             self.assertTrue(lnc("cluster", "upgrade").text.startswith("finished"))
             self.check_all(lnc, "three", added="one more")
@@ -234,12 +297,20 @@ class ThreeNodesOfLevel4(ThreeNodes):
     COMMIT = "2b7aa40"
 
 
+class ThreeNodesOfLevel5(ThreeNodes):
+    COMMIT = "76962d8"
+
+
+def commits_of(kind):
+    return {kind.COMMIT}.union(*map(commits_of, kind.__subclasses__()))
+
+
 class Folders(harness.Test):
     def test_each_folder_has_a_level_and_tests(self):
         folders = {entry.name for entry in os.scandir(RELEASED) if entry.is_dir()}
         self.assertEqual(folders, set(LEVELS))
-        for kind in (OneNode, ThreeNodes):
-            self.assertEqual({each.COMMIT for each in (kind, *kind.__subclasses__())}, folders)
+        for kind, first in ((OneNode, 1), (ThreeNodes, 1), (Secured, 4), (Tiered, 5)):
+            self.assertEqual(commits_of(kind), {each for each in folders if LEVELS[each] >= first})
 
 
 if __name__ == "__main__":

@@ -1,17 +1,32 @@
 """Tiered storage needs format level 5. upgrade_test.py calls this module.
 
-The new version runs with a folder as its store, and with copy_all."""
+The nodes run with a folder as their store, and with copy_all."""
 
 import os
 
-from tests.system.lib import harness
-from tests.system.upgrade import upgrade_feature
+from tests.kafka.mirror_sites import Endpoint
+from tests.system.lib import clusters, harness, tiered_sites
+from tests.system.lib.waiting import wait_for
+from tests.system.upgrade import leaders, steady_writer, upgrade_feature
 
 TOPIC = "to-be-tiered"
 TIERED = ("--setting=remote.storage.enable=true", "--setting=local.retention.ms=1")
 
 
+def wait_offloaded(test: clusters.Test, end: int) -> None:
+    """Waits until the leader has the records before `end` only in the bucket."""
+    def status() -> dict:
+        told = test.lnc("--json", "remote", "status", TOPIC, code=None).json_lines()
+        return told[0]["partitions"][0] if told and told[0].get("partitions") else {}
+
+    wait_for(status, lambda row: row.get("local_first_record") == end, every=0.5,
+             what=f"the local log starts at {end}",
+             show=lambda: test.lnc("remote", "status", code=None).text)
+
+
 class Remote(upgrade_feature.Feature):
+    """The released version has no tiered storage, so it is refused until the finish."""
+
     LEVELS = range(1, 5)
 
     def __init__(self, test: harness.Test, released_lnc: str) -> None:
@@ -35,19 +50,13 @@ class Remote(upgrade_feature.Feature):
         return [name for _, _, names in os.walk(os.path.join(self.bucket, below)) for name in names]
 
     def check_before_finish(self) -> None:
-        self.test.assertTrue(harness.wait_until(
-            lambda: "lnc cluster upgrade --finish" in self.tier().errors, 30, 0.5), self.tier())
+        wait_for(self.tier, lambda told: "lnc cluster upgrade --finish" in told.errors)
         self.test.assertEqual(self.objects(), [])
 
     def check_after_finish(self) -> None:
-        def status() -> dict:
-            told = self.test.lnc("--json", "remote", "status", TOPIC, code=None).json_lines()
-            return told[0]["partitions"][0] if told and told[0].get("partitions") else {}
-
-        self.test.assertTrue(harness.wait_until(lambda: self.tier().code == 0, 30, 0.5), self.tier())
-        self.test.assertTrue(harness.wait_until(
-            lambda: status().get("local_first_record") == len(self.lines), 30, 0.5), status())
-        self.test.assertTrue(harness.wait_until(lambda: self.objects("state"), 30, 0.5))
+        wait_for(self.tier, lambda told: told.code == 0, every=0.5)
+        wait_offloaded(self.test, len(self.lines))
+        wait_for(lambda: self.objects("state"), what="the bucket has the cluster's state")
         # The released lnc reads from the bucket what the released version has written.
         told = harness.run(self.released_lnc, "consume", "--topic", TOPIC,
                            env={"LANCE_SERVER": self.test.cluster.servers})
@@ -56,3 +65,39 @@ class Remote(upgrade_feature.Feature):
     def check_restored(self, broker: harness.Broker, counted: dict[str, int]) -> int:
         self.test.assertEqual(counted[TOPIC], len(self.lines))
         return len(self.lines)
+
+
+class TieringAtWork(upgrade_feature.Feature):
+    """The released version creates a tiered topic, which is uploaded and offloaded throughout.
+    A start empties a node's cache, so each version reads the objects that the other one wrote."""
+
+    LEVELS = upgrade_feature.since(5)
+
+    @classmethod
+    def environment(cls) -> dict[str, str]:
+        return tiered_sites.QUICK | {"LANCE_REMOTE_URL": f"file://{harness.temp_dir()}",
+                                     "LANCE_REMOTE_COPY_ALL": "true"}
+
+    def __init__(self, test: clusters.Test, released_lnc: str) -> None:
+        super().__init__(test, released_lnc)
+        test.lnc("topic", "create", TOPIC, *TIERED)
+        self.writer = steady_writer.SteadyWriter(test, test.cluster.servers, TOPIC)
+        self.reader = Endpoint(test.cluster.servers)
+        test.addCleanup(self.reader.disconnect)
+        self.check_replaced(test.cluster[1])
+
+    def check_replaced(self, node: clusters.Node) -> None:
+        """The leader of a partition uploads it, and serves it from the bucket."""
+        leaders.transfer(self.test, node, TOPIC)
+        with self.writer.paused() as end:
+            wait_offloaded(self.test, end)
+            self.writer.verify(self.reader, self.released_lnc)
+
+    def check_after_finish(self) -> None:
+        for node in self.test.cluster:
+            self.check_replaced(node)
+        self.writer.stop()
+        print(f"{len(self.writer.ledger)} records tiered", flush=True)
+
+    def check_restored(self, broker: harness.Broker, counted: dict[str, int]) -> int:
+        return self.writer.verify_restored(broker, counted[TOPIC])

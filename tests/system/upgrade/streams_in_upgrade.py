@@ -10,6 +10,7 @@ import time
 from tests.kafka import raw, raw_transactions
 from tests.kafka.differ import records
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import upgrade_feature
 
 TOPIC = "two-streams"
@@ -25,8 +26,9 @@ def batch_of_two_streams() -> bytes:
     return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, records.crc32c(checked)) + checked
 
 
-class ConcatenatedStreams(upgrade_feature.Feature):
-    LEVELS = (3, 4)
+class ConcatenatedStreams(upgrade_feature.GatedFeature):
+    LEVELS = upgrade_feature.since(3)
+    NEEDS = 5
 
     def __init__(self, test, released_lnc: str) -> None:
         super().__init__(test, released_lnc)
@@ -39,11 +41,17 @@ class ConcatenatedStreams(upgrade_feature.Feature):
         with contextlib.closing(raw_transactions.Client(self.test.cluster.servers)) as client:
             return client.ask_leader(TOPIC, 0, (0, 8, body), "isii")[0]
 
-    def check_before_finish(self) -> None:
+    def check_refused(self) -> None:
         self.test.assertEqual(self.produce(), INVALID_RECORD)
 
-    def check_after_finish(self) -> None:
-        self.test.assertTrue(harness.wait_until(lambda: self.produce() == 0, 30, 0.2))
-        stored = self.test.lnc("consume", "--topic", TOPIC).lines()
+    def check_served(self) -> None:
+        before = len(self.test.lnc("consume", "--topic", TOPIC).lines())
+        wait_for(self.produce, equals=0, every=0.2)
+        added = self.test.lnc("consume", "--topic", TOPIC).out.splitlines()[before:]
         # A request whose outcome is unknown is repeated, and may be stored twice.
-        self.test.assertEqual(stored[:2], [each.decode() for each in VALUES])
+        self.test.assertEqual(added[:2], VALUES)
+
+    def check_restored(self, broker: harness.Broker, counted: dict[str, int]) -> int:
+        stored = broker.lnc("consume", "--topic", TOPIC).out.splitlines()
+        self.test.assertEqual(set(stored), set(VALUES if self.test.level >= self.NEEDS else ()))
+        return len(stored)

@@ -5,17 +5,18 @@ offset. Two writers, one for each protocol, commit and abort without a rest. A t
 transaction open while a node is replaced, so the two versions share its coordination."""
 
 import contextlib
-import sys
 import threading
 
 from tests.kafka import raw_transactions
 from tests.system.lib import harness, keyed_topic
-from tests.system.upgrade import upgrade_feature
+from tests.system.lib.waiting import wait_for
+from tests.system.upgrade import leaders, upgrade_feature
 
 LEDGER, TABLE = "ledger", "balances"
 PARTITIONS = (0, 1)
 KEYS = 5  # Each writer has so many keys in each partition of TABLE.
 SECONDS = 60
+HANG_SECONDS = harness.SLOWEST * SECONDS
 PAUSE_SECONDS = 0.05
 REMOVED = "lance_compaction_removed_records_total"
 SETTINGS = {"max.compaction.lag.ms": 500, "delete.retention.ms": 1000}
@@ -28,7 +29,7 @@ class Writer:
     def __init__(self, servers, name, protocol, table_partitions=PARTITIONS):
         self.name, self.table_partitions = name, table_partitions
         self.producer = raw_transactions.Producer(servers, name, protocol,
-                                                  seconds=harness.SLOWEST * SECONDS).start()
+                                                  seconds=HANG_SECONDS).start()
         self.number = 0  # The transaction that began last has this number.
         self.committed = []
         self.table = {partition: [] for partition in PARTITIONS}  # These records are committed.
@@ -95,7 +96,7 @@ class BusyWriter(Writer):
 
 
 class TransactionsAndCompaction(upgrade_feature.Feature):
-    LEVELS = range(4, sys.maxsize)
+    LEVELS = upgrade_feature.since(4)
 
     def __init__(self, test, released_lnc):
         super().__init__(test, released_lnc)
@@ -182,19 +183,12 @@ class TransactionsAndCompaction(upgrade_feature.Feature):
                     [f"node {node.number}" for node, before in removed.items()
                      if node.metrics().value(REMOVED) <= before])
 
-        harness.wait_until(lambda: not waiting(), SECONDS, 0.2)
-        self.test.assertEqual(waiting(), [])
+        wait_for(waiting, equals=[], seconds=HANG_SECONDS, every=0.2)
 
     def lead_table(self, node):
         """Each replica compacts its own files, and only those of the leader are read."""
-        def leads(partition):
-            self.test.lnc("cluster", "transfer", f"{TABLE}/{partition}", node.number, code=None)
-            return finder.find_leader(TABLE, partition) == (0, node.client_address)
-
-        with contextlib.closing(raw_transactions.Client(node.client_address)) as finder:
-            for partition in PARTITIONS:
-                self.test.assertTrue(
-                    harness.wait_until(lambda at=partition: leads(at), SECONDS, 0.2))
+        for partition in PARTITIONS:
+            leaders.transfer(self.test, node, TABLE, partition)
 
     def committed_records(self, partition):
         return sorted(record for writer in self.writers for record in writer.table[partition])
@@ -217,14 +211,14 @@ class TransactionsAndCompaction(upgrade_feature.Feature):
         test = self.test
         with contextlib.closing(raw_transactions.Reader(test.cluster.servers)) as reader:
             for partition in PARTITIONS:
-                test.assertTrue(harness.wait_until(
-                    lambda at=partition: self.is_whole(reader.values(LEDGER, at), at),
-                    SECONDS, 0.2), f"{LEDGER}/{partition} lacks committed records")
+                wait_for(lambda at=partition: self.is_whole(reader.values(LEDGER, at), at),
+                         what=f"{LEDGER}/{partition} has all committed records",
+                         seconds=HANG_SECONDS, every=0.2)
             for writer in self.writers:
                 wanted = 0, writer.committed[-1] if writer.committed else -1
-                harness.wait_until(
-                    lambda name=writer.name: reader.group_offset(name, LEDGER)[0] == 0, SECONDS)
-                test.assertEqual(reader.group_offset(writer.name, LEDGER), wanted, writer.name)
+                found = wait_for(lambda name=writer.name: reader.group_offset(name, LEDGER),
+                                 lambda answer: answer[0] == 0, seconds=HANG_SECONDS)
+                test.assertEqual(found, wanted, writer.name)
         for partition in PARTITIONS:
             self.judge_table(partition)
 

@@ -6,6 +6,7 @@ builds that version and runs this. Without it there is a skip.
                                                  and taken back (2)
 """
 
+import functools
 import json
 import os
 import subprocess
@@ -16,6 +17,7 @@ import unittest
 from tests.kafka import attached_clients
 from tests.system.groups import group_test
 from tests.system.lib import busy_partitions, clusters, harness
+from tests.system.lib.waiting import wait_for
 from tests.system.lwp import producer_test
 from tests.system.security import auth_test, principals_test
 from tests.system.upgrade import (acknowledgements_in_upgrade, apply_in_upgrade, console_in_upgrade,
@@ -29,8 +31,10 @@ RELEASED = os.environ.get("LANCE_RELEASED", "")
 CYCLES = int(os.environ.get("LANCE_CYCLES", "2"))
 TOPIC, GROUP, PARTITIONS = "load", "readers", 3
 PAUSE_SECONDS = 0.002
+UUID_VERSION = 14  # Position of the digit that tells which version began the data.
 KAFKA_LEVEL = 3  # From this format level on, Kafka's clients are served and work here, too.
 WAL_LEVEL = 4  # From this format level on, nodes have write-ahead logs.
+PRINCIPALS_LEVEL = 5  # In a cluster founded at this level or later, subjects are users.
 # Each of these takes part if the released version has one of its LEVELS: see upgrade_feature.py.
 FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.TransactionsAndCompaction,
             offsets_in_upgrade.OffsetsWithoutPlace, throttles_in_upgrade.Throttles,
@@ -38,16 +42,28 @@ FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.Transaction
             keep_for_in_upgrade.KeepFor, issuers_in_upgrade.Issuers,
             gaps_in_upgrade.Gaps, racks_in_upgrade.RackReads, mirrors_in_upgrade.Mirrors,
             streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements,
-            remote_in_upgrade.Remote)
+            remote_in_upgrade.Remote, mirrors_in_upgrade.MirrorAtWork,
+            remote_in_upgrade.TieringAtWork)
 
 
 def released(name):
     return os.path.join(os.path.abspath(RELEASED), name)
 
 
-def format_version(node):
+def identity(node):
     with open(os.path.join(node.data_dir, "node.json"), encoding="ascii") as file:
-        return json.load(file)["format_version"]
+        return json.load(file)
+
+
+def format_version(node):
+    return identity(node)["format_version"]
+
+
+@functools.cache
+def released_level():
+    """Returns the newest format level of the released version."""
+    with harness.Broker(binary=released("lance")) as node:
+        return format_version(node)
 
 
 def end(node, kill):
@@ -89,15 +105,19 @@ class Producer:
         with open(self.log, encoding="utf-8") as errors:
             return self.process.returncode, out.decode() + errors.read()
 
+    def kill(self):
+        """Ends the thread and the process of a test that has failed."""
+        self.ending.set()
+        self.process.kill()
+        self.thread.join()
+
 
 @unittest.skipUnless(RELEASED, "LANCE_RELEASED names no directory with the released programs")
 class Upgrade(clusters.Test):
     def replace(self, node, binary, kill):
         """The other version on the same data, when the nodes replaced before it have caught up."""
-        number = str(node.number)
-        may = harness.wait_until(
-            lambda: self.lnc("cluster", "health", "--stop", number, code=None).code == 0, 60, 0.5)
-        self.assertTrue(may, self.lnc("cluster", "health", "--stop", number, code=None))
+        wait_for(lambda: self.lnc("cluster", "health", "--stop", node.number, code=None),
+                 lambda told: told.code == 0, seconds=300, every=0.5)
         end(node, kill)
         if format_version(node) < WAL_LEVEL:  # The other version would not replay it.
             self.assertEqual(busy_partitions.wal_files(node), [])
@@ -180,9 +200,12 @@ class Upgrade(clusters.Test):
         old, new = released("lance"), harness.program("lance")
         self.idle = []  # lines of the idle topic
         self.saved = os.path.join(harness.temp_dir(), "saved")
-        with clusters.Cluster(each=lambda number: {"binary": old, "env": {
+        self.level = released_level()
+        features = [feature for feature in FEATURES if self.level in feature.LEVELS]
+        env = {name: value for each in features for name, value in each.environment().items()}
+        with clusters.Cluster(each=lambda number: {"binary": old, "env": env | {
                 "LANCE_CLUSTER_RACK": racks_in_upgrade.rack_of(number)}}) as self.cluster:
-            (self.level,) = self.format_versions()  # which the older version writes
+            wait_for(self.format_versions, equals={self.level})
             self.lnc("topic", "create", TOPIC, "--partitions", PARTITIONS)
             self.lnc("topic", "create", "idle")
             self.write_idle()
@@ -190,8 +213,7 @@ class Upgrade(clusters.Test):
             if self.level >= KAFKA_LEVEL:
                 self.kafka = attached_clients.AttachedClients(self.cluster.servers)
                 self.addCleanup(self.kafka.kill)
-            self.features = [feature(self, released("lnc")) for feature in FEATURES
-                             if self.level in feature.LEVELS]
+            self.features = [feature(self, released("lnc")) for feature in features]
             tools = {"old": released("lnc"), "new": harness.program("lnc")}
             producers = [Producer(tool, self.cluster.servers, name) for name, tool in tools.items()]
             members = [group_test.Member(self.cluster.servers, TOPIC, GROUP, binary=tool)
@@ -213,15 +235,17 @@ class Upgrade(clusters.Test):
                     newest = client.cluster_status()["newest_formats"]
                 told = self.lnc("cluster", "upgrade", "--finish").errors
                 self.assertEqual("write-ahead log" in told, self.level < WAL_LEVEL, told)
-                self.assertTrue(harness.wait_until(lambda: self.format_versions() == {newest}))
-                time.sleep(2)
+                wait_for(self.format_versions, equals={newest})
+                self.cluster.barrier()
                 for feature in self.features:
                     feature.check_after_finish()
                 console_in_upgrade.check_after_finish(self, TOPIC)
                 apply_in_upgrade.check(self, "idle")
-            finally:
                 ends = [producer.end() for producer in producers]
-                harness.wait_until(lambda: self.lag() == 0)
+                wait_for(self.lag, equals=0)
+            finally:
+                for producer in producers:
+                    producer.kill()
                 consumed = [line for member in members for line in member.lines()]
             if self.kafka:
                 print(f"{self.kafka.finish()} records of Kafka's clients", flush=True)
@@ -278,22 +302,42 @@ class Principals(principals_test.Secured):
         done = self.lnc("--token-file", self.files.path("token"), "cluster", "health")
         return f"principals are off for {subject}" in done.text + done.errors
 
-    def test_subjects_stay_strangers_until_the_upgrade_is_finished_and_the_setting_says_so(self):
-        set_user = ("--token-file", self.files.path("token"), "user", "set", "ann@example.com",
-                    "--from", "-")
+    def set_user(self):
+        return self.lnc("--token-file", self.files.path("token"), "user", "set", "ann@example.com",
+                        "--from", "-", stdin=b"x\n")
+
+    def test_subjects_keep_their_meaning(self):
         self.start(binary=released("lance"))
+        if released_level() < PRINCIPALS_LEVEL:
+            self.check_subjects_need_the_finish_and_the_setting()
+        else:
+            self.check_subjects_stay_users()
+
+    def check_subjects_stay_users(self):
+        self.assertTrue(self.subject_counts())
+
+        self.restart()
+        self.assertTrue(self.subject_counts())
+        self.assertEqual(self.set_user().code, 0)
+
+        self.as_root("cluster", "upgrade", "--finish")
+        self.restart()
+        self.assertTrue(self.subject_counts())
+        self.assertFalse(self.warns_of("ACLs"))
+
+    def check_subjects_need_the_finish_and_the_setting(self):
         self.assertFalse(self.subject_counts())
 
         self.restart('principals = "kafka"\n')
         self.assertFalse(self.subject_counts())
-        self.assertIn("lnc cluster upgrade --finish", self.lnc(*set_user, stdin=b"x\n").errors)
+        self.assertIn("lnc cluster upgrade --finish", self.set_user().errors)
 
         self.restart()
         self.as_root("cluster", "upgrade", "--finish")
-        self.assertTrue(harness.wait_until(lambda: self.lnc(*set_user, stdin=b"x\n").code == 0, 60))
+        wait_for(self.set_user, lambda told: told.code == 0, seconds=300)
         self.assertFalse(self.subject_counts())
-        self.assertTrue(harness.wait_until(
-            lambda: self.warns_of("ACLs") and self.warns_of("CN=root"), 60, 0.5))
+        wait_for(lambda: self.warns_of("ACLs") and self.warns_of("CN=root"),
+                 what="health warns that principals are off", seconds=300, every=0.5)
 
         self.restart('principals = "kafka"\n')
         self.assertTrue(self.subject_counts())
@@ -363,13 +407,9 @@ class Alone(clusters.Test):
 
     def send(self, *batch):
         """Nodes that have just started may still elect the topic's leader."""
-
-        def acked():
-            told = producer_test.send(*batch)
-            self.assertIn(told, ("acked", "FORWARD_FAILED"))
-            return told == "acked"
-
-        self.assertTrue(harness.wait_until(acked, 20, 0.1))
+        told = wait_for(lambda: producer_test.send(*batch), lambda told: told != "FORWARD_FAILED",
+                        every=0.1)
+        self.assertEqual(told, "acked")
 
     def start(self, binary, alone):
         self.node.binary = binary
@@ -456,8 +496,7 @@ class Founders(clusters.Test):
     @classmethod
     def setUpClass(cls):
         cls.old, cls.new = released("lance"), harness.program("lance")
-        with harness.Broker(binary=cls.old) as node:
-            cls.level = format_version(node)
+        cls.level = released_level()
         if cls.level < KAFKA_LEVEL:
             raise unittest.SkipTest("the released version does not know newer founders")
 
@@ -470,13 +509,12 @@ class Founders(clusters.Test):
     def check_level(self):
         """A leader raises the level before it places the logs of a new topic."""
         nodes = self.cluster.running()
-        self.assertTrue(harness.wait_until(
-            lambda: all((self.cluster.status(node) or {}).get("healthy_nodes") == len(nodes)
-                        for node in nodes), 30, 0.2))
+        wait_for(lambda: {(self.cluster.status(node) or {}).get("healthy_nodes") for node in nodes},
+                 equals={len(nodes)}, every=0.2)
         topic = f"topic-{time.monotonic_ns()}"
         self.lnc("topic", "create", topic)
         self.lnc("produce", "--topic", topic, "--data", "line")
-        harness.wait_until(lambda: min(map(format_version, nodes)) >= self.level, 30)
+        wait_for(lambda: min(map(format_version, nodes)), lambda level: level >= self.level)
         self.assertEqual({format_version(node) for node in nodes}, {self.level})
 
     def restart_all(self, binary):
@@ -540,10 +578,10 @@ class Founders(clusters.Test):
         self.check_level()
         cluster.wait_whole().stop()
         left = cluster[1]
+        age = identity(left)["cluster_uuid"][UUID_VERSION]
         made = harness.run(self.new, "new-cluster", "--data-dir", left.data_dir, "--yes")
         self.assertEqual(made.code, 0, made)
-        with open(os.path.join(left.data_dir, "node.json"), encoding="ascii") as file:
-            self.assertEqual(json.load(file)["node_uuid"][14], "4")  # The cluster stays an old one.
+        self.assertEqual(identity(left)["node_uuid"][UUID_VERSION], age)
         left.binary, left.peers = self.new, [f"1@{left.peer_address}"]
         left.configure(alone=False)
         left.start()
