@@ -85,15 +85,6 @@ if(LANCE_SERVER)
     message(FATAL_ERROR
       "LANCE needs CAF 0.17 (Debian 12 and 13: libcaf-dev); found: ${LANCE_CAF_VERSION}")
   endif()
-  add_library(caf::core UNKNOWN IMPORTED)
-  set_target_properties(caf::core PROPERTIES
-    IMPORTED_LOCATION "${CAF_CORE_LIBRARY}"
-    INTERFACE_SYSTEM_INCLUDE_DIRECTORIES "${CAF_INCLUDE_DIR}"
-    INTERFACE_LINK_LIBRARIES Threads::Threads)
-  add_library(caf::io UNKNOWN IMPORTED) # the middleman: connections between nodes
-  set_target_properties(caf::io PROPERTIES
-    IMPORTED_LOCATION "${CAF_IO_LIBRARY}"
-    INTERFACE_LINK_LIBRARIES caf::core)
 endif()
 
 add_library(lance_strict INTERFACE)
@@ -131,7 +122,7 @@ if(LANCE_SANITIZE)
   endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # g++ 12 takes instrumented code for uninitialised reads, and warns that the thread sanitizer does
-    # not understand fences, whose users are therefore not run under it (tests/CMakeLists.txt).
+    # not understand fences.
     add_compile_options(-Wno-maybe-uninitialized -Wno-tsan)
   elseif(LANCE_SANITIZE MATCHES "address") # Tests ask for the macros of g++, which clang 19 lacks.
     add_compile_definitions(__SANITIZE_ADDRESS__=1)
@@ -147,6 +138,20 @@ if(LANCE_PRECOMPILE)
 endif()
 if(LANCE_FUZZER)
   add_compile_options(-fsanitize=fuzzer-no-link)
+endif()
+
+if(LANCE_SERVER AND LANCE_SANITIZE MATCHES "thread")
+  include(tests/sanitizers/instrumented_caf.cmake)
+elseif(LANCE_SERVER)
+  add_library(caf::core UNKNOWN IMPORTED)
+  set_target_properties(caf::core PROPERTIES
+    IMPORTED_LOCATION "${CAF_CORE_LIBRARY}"
+    INTERFACE_SYSTEM_INCLUDE_DIRECTORIES "${CAF_INCLUDE_DIR}"
+    INTERFACE_LINK_LIBRARIES Threads::Threads)
+  add_library(caf::io UNKNOWN IMPORTED) # the middleman: connections between nodes
+  set_target_properties(caf::io PROPERTIES
+    IMPORTED_LOCATION "${CAF_IO_LIBRARY}"
+    INTERFACE_LINK_LIBRARIES caf::core)
 endif()
 
 # Makes the units of a unity build from the files of one room each, `most` at most. A change to one

@@ -11,8 +11,8 @@ import os
 import shutil
 import signal
 import sys
-import unittest
 
+from borrowed import tools
 from machine import machine
 from partitions import positive, setting
 from remote_questions import PARTS, RemoteQuestions
@@ -60,7 +60,7 @@ def main() -> int:
                 figures.append(each)
                 print(f"{each.title:68}{each.value:9.2f}  {each.verdict()}", flush=True,
                       file=sys.stderr if chosen.json else sys.stdout)
-    except unittest.SkipTest as reason:
+    except tools.Missing as reason:
         sys.exit(str(reason))
     if chosen.json:
         print(json.dumps({"machine": facts, "settings": dict(chosen.set),

@@ -12,20 +12,15 @@ target_compile_definitions(lance_catch_main PUBLIC LANCE_SOURCE_DIR="${CMAKE_SOU
 target_compile_options(lance_catch_main PRIVATE -O0 -fno-sanitize=all) # not ours, and slow to make
 set_target_properties(lance_catch_main PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 
-# ThreadSanitizer needs every thread's code instrumented, and Debian's CAF is not: what happens inside
-# libcaf_core.so it takes for races of ours. Tests that start an actor system carry the tag [caf]
-# and stay out; they run under AddressSanitizer instead.
-set(lance_test_spec)
-if(LANCE_SANITIZE MATCHES "thread")
-  set(lance_test_spec TEST_SPEC "~[caf]")
-endif()
-
 # Stands in for malloc in the binaries that count what is allocated.
 add_library(lance_count_allocations OBJECT runtime/allocations.cpp)
 target_link_libraries(lance_count_allocations PRIVATE lance_strict)
 
 # Any test that runs so long hangs. No measure of speed: slow machines are ten times slower than ours.
 set(LANCE_HANG_SECONDS 600)
+if(LANCE_SANITIZE)
+  set(LANCE_HANG_SECONDS 1800)
+endif()
 
 # In the release build, optimising test code takes longer than it saves. The product that the tests
 # link stays optimised.
@@ -116,7 +111,7 @@ set_source_files_properties(${wal_tests} storage/log/append_arena_test.cpp
   storage/log/block_gatherer_test.cpp storage/segments/direct_load_test.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 lance_test(storage lance_sim_disk)
-if(NOT LANCE_SANITIZE MATCHES "thread") # the first three know no threads, the last runs on CAF
+if(NOT LANCE_SANITIZE MATCHES "thread") # These have one thread; ./dev sanitize runs the actors.
   lance_test(wire nlohmann_json::nlohmann_json PkgConfig::LZ4)
   lance_test(cluster lance_model_cluster lance_sim_disk nlohmann_json::nlohmann_json)
   lance_test(config)

@@ -34,15 +34,15 @@ apt_with() { # deb|deb-src suffix-of-the-suite apt-argument...
 # The tests need Go 1.26. From 1.21 on, Go downloads and verifies a newer toolchain. Debian 12 has
 # such a version only among its backports.
 install_go() {
-  local go=go version package suffix=
+  local go=go version package suffix= debians=1.24
   rm -rf "$tools/go" "$tools/goroot"
   version=$(go env GOVERSION 2>/dev/null || echo go0)
   ! at_least go1.26 "$version" || return 0
   if ! at_least go1.21 "$version"; then
-    ! grep -q '^12' /etc/debian_version || suffix=-backports
-    apt_with deb "$suffix" download golang-1.24-go golang-1.24-src
+    ! grep -q '^12' /etc/debian_version || suffix=-backports debians=1.23
+    apt_with deb "$suffix" download golang-$debians-{go,src}
     for package in *.deb; do dpkg-deb --extract "$package" .; done
-    go=$PWD/usr/lib/go-1.24/bin/go
+    go=$PWD/usr/lib/go-$debians/bin/go
   fi
   cp -r "$(GOTOOLCHAIN=go1.27.3 "$go" env GOROOT)" "$tools/goroot"
   chmod -R u+w "$tools/goroot"

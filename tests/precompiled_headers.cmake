@@ -20,6 +20,7 @@ set(lance_headers_std <algorithm> <array> <atomic> <charconv> <chrono> <conditio
   <cstring> <deque> <filesystem> <functional> <map> <memory> <mutex> <optional> <random> <set> <span>
   <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector> <tl/expected.hpp>)
 set(lance_headers_catch <catch2/catch.hpp>)
+set(lance_headers_caf <caf/all.hpp>)
 set(lance_headers_storage storage/log/appender.hpp storage/log/log.hpp storage/log/reader.hpp
   runtime/log.hpp)
 set(lance_headers_cluster ${lance_headers_storage} cluster/groups/group_table.hpp
@@ -63,7 +64,9 @@ function(lance_precompile_directory directory)
       list(GET libraries 1 subject)
     endif()
     set(lists)
-    if(subject MATCHES "[_:](actors|doctor)$")
+    if(subject STREQUAL instrumented_caf)
+      set(lists caf)
+    elseif(subject MATCHES "[_:](actors|doctor)$")
       set(lists actors)
     elseif(subject MATCHES "[_:]cluster$|_sim$")
       set(lists cluster)

@@ -333,7 +333,7 @@ std::uint32_t metadata_actor::node_part::founding_formats() const {
 }
 
 // A cluster that began as one node has the uuid of that node's directory. Data of an older cluster
-// that gets a new uuid, as by `lance new-cluster`, gets one of the oldest version.
+// that gets a new uuid, as by `lance new-cluster`, keeps the version of its previous one.
 bool metadata_actor::node_part::is_new_cluster() const {
   return runtime::level_of_directory(version_of(notes_->cluster)) >= runtime::group_expiry_level;
 }

@@ -30,8 +30,8 @@ def server_text(root):
 
 def ignored(root):
     text = re.sub(r"\bremote_\.", "remote.", server_text(root))
-    return [f"{section}.{name}" for section, name in keys(root)
-            if not re.search(rf"\b{section}\.{name}\b", text)]
+    read = set(re.findall(r"\b(\w+)\.(?=(\w+))", text))
+    return [f"{section}.{name}" for section, name in keys(root) if (section, name) not in read]
 
 
 def main():

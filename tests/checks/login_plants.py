@@ -5,36 +5,21 @@
 Without arguments the program only checks that each patch applies and that its test exists.
 
 No released program may hold a switch that weakens logins, so these plants are patches to copies of
-the sources. All patches go into one program, whose other objects come from the build. PLANTED in a
-patch is true while a file with the plant's name exists. Each test must pass without its plant, and
-fail with it at the expected assertion.
+the sources (patched_program.py). Each test must pass without its plant, and fail with it at the
+expected assertion.
 """
 
-import concurrent.futures
-import dataclasses
-import json
 import os
 import re
-import shlex
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from patched_program import ROOT, Plant, build_program, patched_sources
+
 TESTS = ROOT / "tests/system/security/oauth_test.py"
 SKIP = 77
-
-
-@dataclasses.dataclass(frozen=True)
-class Plant:
-    name: str
-    source: str
-    old: str
-    new: str  # In this text, OLD stands for the text that it replaces.
-    test: str
-    assertion: str  # The message of the failed assertion begins with this text.
-
 
 WRONG_TOKENS = "Tokens.test_wrong_tokens_are_refused_with_their_reason_and_stand_in_no_log"
 NAMES = "Rights.test_names_and_groups_belong_to_their_issuer"
@@ -74,81 +59,15 @@ PLANTS = (
           "Expiry.test_a_produce_that_has_begun_is_served", "29 != 0"),
     Plant("restart_forgets_keys", "actors/auth/issuer_watch.cpp",
           '(void)take_keys(text_member(saved, "jwks"), known);', "if (!PLANTED) OLD",
-          "Keys.test_a_node_restarts_while_its_issuer_is_away", "the node does not answer"))
+          "Keys.test_a_node_restarts_while_its_issuer_is_away", "timeout after"))
 
 
-def patched_sources(switches: Path) -> dict[Path, str]:
-    """Returns the new text of each source. The program ends if a plant is out of date."""
-    texts: dict[Path, str] = {}
+def check_plants() -> None:
+    patched_sources(PLANTS, Path())
     tests = TESTS.read_text(encoding="utf-8")
     for plant in PLANTS:
-        path = ROOT / plant.source
-        text = texts.get(path) or "#include <unistd.h>\n" + path.read_text(encoding="utf-8")
-        if (count := text.count(plant.old)) != 1:
-            sys.exit(f"{plant.name}: {plant.source} has `{plant.old}` {count} times, not once: "
-                     f"update the patch in {__file__}")
         if f"def {plant.test.partition('.')[2]}(" not in tests:
             sys.exit(f"{plant.name}: {TESTS} has no {plant.test}: update the name in {__file__}")
-        is_on = f"(::access({json.dumps(str(switches / plant.name))}, F_OK) == 0)"
-        texts[path] = text.replace(
-            plant.old, plant.new.replace("OLD", plant.old).replace("PLANTED", is_on))
-    return texts
-
-
-def with_output(words: list[str], output: Path) -> list[str]:
-    at = words.index("-o")
-    return [*words[:at + 1], str(output), *words[at + 2:]]
-
-
-def compile_commands(build: Path, scratch: Path) -> dict[Path, list[str]]:
-    """Writes the patched sources, and returns the command for each object that has one of them.
-
-    An object is a whole unit of the unity build: its other files may have inlined patched code."""
-    copies = {}
-    for path, text in patched_sources(scratch).items():
-        copies[f'"{path}"'] = scratch / path.name
-        (scratch / path.name).write_text(text, encoding="utf-8")
-    commands, missing = {}, set(copies)
-    for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
-        unit = Path(entry["file"])
-        if unit.parent.parts[-2:] != ("lance_actors.dir", "Unity"):
-            continue
-        text = unit.read_text(encoding="utf-8")
-        if not (included := [name for name in copies if name in text]):
-            continue
-        for name in included:
-            text = text.replace(name, f'"{copies[name]}"')
-        missing -= set(included)
-        (scratch / unit.name).write_text(text, encoding="utf-8")
-        output = scratch / f"{unit.name}.o"
-        words = with_output(shlex.split(entry["command"]), output)
-        words[words.index("-c") + 1] = str(scratch / unit.name)
-        commands[output] = [*words, "-O0", "-g0", "-w"]
-    if missing:
-        sys.exit(f"{build} has no unit with {', '.join(sorted(missing))}: run ./dev build")
-    return commands
-
-
-def link_command(line: str, objects: list[Path], program: Path) -> list[str]:
-    """The objects stand before the archives, so the linker leaves out the units they replace."""
-    (command,) = (part for part in line.split(" && ") if " -o " in part)
-    compiler, *words = with_output(shlex.split(command), program)
-    return [compiler, *map(str, objects),
-            *(word for word in words if "--dependency-file" not in word)]
-
-
-def build_program(build: Path, scratch: Path) -> None:
-    def run(words: list[str]) -> str:
-        return subprocess.run(words, cwd=build, stdout=subprocess.PIPE, text=True,
-                              check=True).stdout
-
-    commands = compile_commands(build, scratch)
-    print(f"compiling {len(commands)} patched units", flush=True)
-    with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", "2"))) as pool:
-        list(pool.map(run, commands.values()))
-    line = run(["ninja", "-t", "commands", "-s", "lance"]).splitlines()[-1]
-    run(link_command(line, list(commands), scratch / "lance"))
-    (scratch / "lnc").symlink_to(build / "lnc")
 
 
 def run_tests(scratch: Path, *names: str) -> subprocess.CompletedProcess[str]:
@@ -163,7 +82,8 @@ def is_found(plant: Plant, scratch: Path) -> bool:
     (scratch / plant.name).touch()
     done = run_tests(scratch, plant.test)
     (scratch / plant.name).unlink()
-    found = (f"\nAssertionError: {plant.assertion}" in done.stdout and
+    found = (any(f"\n{kind}: {plant.symptom}" in done.stdout
+                 for kind in ("AssertionError", "Timeout")) and
              re.search(r"(?m)^FAILED \(failures=\d+\)$", done.stdout) is not None)
     if not found:
         print(done.stdout)
@@ -172,8 +92,8 @@ def is_found(plant: Plant, scratch: Path) -> bool:
 
 
 def main(words: list[str]) -> int:
+    check_plants()
     if not words:
-        patched_sources(Path())
         return 0
     known = {plant.name: plant for plant in PLANTS}
     if unknown := [word for word in words[1:] if word not in known]:
@@ -182,7 +102,7 @@ def main(words: list[str]) -> int:
     build = Path(words[0]).resolve()
     with tempfile.TemporaryDirectory(prefix="login-plants-", dir=build) as place:
         scratch = Path(place)
-        build_program(build, scratch)
+        build_program(PLANTS, build, scratch)
         control = run_tests(scratch, *sorted({plant.test for plant in chosen}))
         if control.returncode != 0:
             print(control.stdout, "The tests do not pass without a plant.", sep="\n")

@@ -18,6 +18,7 @@ SKIP = 77
 PARTS = {
     "deep": ["test deep"],
     "unit": ["test unit release"],
+    "sanitizers": ["sanitize asan", "sanitize tsan"],
     "packages": ["package --test"],
     "wheel": ["package --test Wheel"],
     "arm64": ["arm64", "package --arch arm64 --test"],

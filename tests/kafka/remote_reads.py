@@ -6,7 +6,6 @@ import concurrent.futures
 import contextlib
 import threading
 import time
-import unittest
 from collections.abc import Callable
 
 from tests.kafka import client_scene, tools
@@ -94,7 +93,7 @@ def run(names: list[str]) -> set[str]:
             rows[name] = ["FAILED"] * 2
     try:
         rows |= play(calls) if calls else {}
-    except unittest.SkipTest as reason:
+    except tools.Missing as reason:
         print(f"skipped: {reason}")
     print("\n| client | slow store | absent store |\n|---|---|---|")
     for name, results in rows.items():

@@ -1,7 +1,3 @@
-// Debian's CAF is not instrumented: to ThreadSanitizer everything that passes through a mailbox
-// looks like a race. These stories run under AddressSanitizer instead.
-#if !defined(__SANITIZE_THREAD__)
-
 #include "runtime/lane.hpp"
 
 #include <algorithm>
@@ -703,5 +699,3 @@ TEST_CASE("a steady stream of owned messages allocates nothing", "[lane][caf]") 
 }
 
 } // namespace lance::runtime
-
-#endif

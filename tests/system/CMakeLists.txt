@@ -39,6 +39,10 @@ lance_system_test("the library as a dependency" SCRIPT clients/install_test.py A
 # These tests compile, so their time grows with the load of the tests beside them.
 set_tests_properties("system: installed library" "system: the library as a dependency"
   PROPERTIES TIMEOUT 1800)
+if(LANCE_CCACHE) # The examples are the same objects for the shared and the static library.
+  set_property(TEST "system: installed library" APPEND PROPERTY ENVIRONMENT
+    "CMAKE_CXX_COMPILER_LAUNCHER=${LANCE_CCACHE}")
+endif()
 lance_system_test("lnc" SCRIPT clients/cli_test.py)
 lance_system_test("support, contexts and rates" SCRIPT clients/support_test.py)
 lance_system_test("export and import" SCRIPT clients/export_test.py)

@@ -1,9 +1,6 @@
 // Simulates more consumers than reply buffers. The readers of two shards, their logs and a network
 // actor's fetches are the product's classes. The test carries their messages, steps the disk and
 // plays the clients, in an order that the seed decides. No thread runs, and no timer expires.
-//
-// Debian's CAF is not instrumented, so ThreadSanitizer cannot judge a test with an actor system.
-#if !defined(__SANITIZE_THREAD__)
 
 #include <deque>
 #include <map>
@@ -410,5 +407,3 @@ TEST_CASE("pools: reads that wait for a hanging store keep no buffers from local
 
 } // namespace
 } // namespace lance::actors
-
-#endif

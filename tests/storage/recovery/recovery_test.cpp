@@ -70,7 +70,7 @@ struct written_segment {
   std::uint64_t offset = 0;
 };
 
-// AddressSanitizer judges every seventh byte, and the program test_unsanitized all of them.
+// AddressSanitizer judges every seventh byte, and the release build all of them.
 #if defined(__SANITIZE_ADDRESS__)
 constexpr std::uint64_t judged_every = 7;
 #else

@@ -2,7 +2,6 @@
 
     barrier_test.py <bindir> [TestClass[.test_name] ...]"""
 
-import functools
 import struct
 import time
 from unittest import mock
@@ -126,8 +125,7 @@ class Barrier(clusters.Test):
         self.cluster.barrier([self.leader.number, self.prompt.number])
         self.assertEqual(throttle(self.prompt), changed)
         self.assertNotEqual(throttle(self.lagging), changed)
-        with mock.patch.object(clusters, "wait_for", functools.partial(wait_for, seconds=1)):
-            self.assertRaisesRegex(Timeout, "applied the metadata", self.cluster.barrier)
+        self.assertRaisesRegex(Timeout, "applied the metadata", self.cluster.barrier, seconds=1)
 
         self.between.heal()
         self.assert_after_barrier(throttle, changed)

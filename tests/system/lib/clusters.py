@@ -14,7 +14,7 @@ import socket
 import time
 
 from tests.system.lib import harness, lwp
-from tests.system.lib.waiting import wait_for
+from tests.system.lib.waiting import HANG_SECONDS, wait_for
 
 META = 0xFFFF_FFFF  # the log of topics and nodes
 FIRST_INTERNAL_LOG = 0xFFFF_0000  # The logs of consumer groups have the ids from here on.
@@ -201,7 +201,7 @@ class Cluster:
                 lambda: all("event=formats_raised" in node.log() for node in self), seconds):
             raise AssertionError("the new cluster does not raise its format level")
 
-    def barrier(self, numbers=None):
+    def barrier(self, numbers=None, seconds=HANG_SECONDS):
         """Waits until these nodes, or all that run, have applied each change of the metadata that
         one of them knows as committed: topics, settings, placements, users, ACLs, quotas, tees,
         mirrors and the format level. It does not wait for elections or for replicas. Leave out
@@ -214,7 +214,7 @@ class Cluster:
 
         committed = max(offsets("committed").values())
         wait_for(lambda: offsets("applied"), lambda applied: min(applied.values()) >= committed,
-                 what=f"all nodes have applied the metadata up to {committed}")
+                 what=f"all nodes have applied the metadata up to {committed}", seconds=seconds)
         return self
 
     def kill(self, numbers=None):

@@ -248,9 +248,8 @@ class Readme(Test):
             self.paste(shell, example)
 
     def test_blocks_end_where_the_programs_are_missing(self):
-        if shutil.which("lance"):
-            self.skipTest("lance is installed on this machine")
         shell = self.shell(self.clone(built=False))
+        shell.paste("EXECIGNORE='*/lance:*/lnc'")  # They may be installed on this machine.
         for place, text, _ in readme_examples():
             ended = shell.paste(text, seconds=30)
             self.assertIsNotNone(ended, f"{place} waits for ever without the programs")
