@@ -88,10 +88,17 @@ function(lance_tests_by_file folder)
   endforeach()
 endfunction()
 
+# In a unit of many files, a name may shadow a constant of an unrelated test. A library's options
+# come after those of lance_strict, unlike a target's own.
+add_library(lance_local_shadows INTERFACE)
+target_compile_options(lance_local_shadows INTERFACE
+  "$<$<CXX_COMPILER_ID:GNU>:-Wno-shadow;-Wshadow=local>")
+
 function(lance_test folder)
   lance_test_files(sources ${folder} "${lance_test_pattern}")
   add_executable(test_${folder} ${sources})
-  target_link_libraries(test_${folder} PRIVATE lance_catch_main lance_${folder} ${ARGN})
+  target_link_libraries(test_${folder} PRIVATE lance_catch_main lance_${folder} ${ARGN}
+    lance_local_shadows)
   lance_unit_program(test_${folder})
   lance_discover_tests(${folder} unit ${lance_test_spec})
   if(LANCE_SANITIZE MATCHES "address")
@@ -105,11 +112,6 @@ if(LANCE_SANITIZE MATCHES "thread") # all else of storage runs on one thread: no
   set(lance_test_spec TEST_SPEC "[threads]")
   set(lance_test_pattern "\\[threads\\]")
 endif()
-# Headers of the write-ahead log have parameters that would shadow constants of other tests.
-file(GLOB wal_tests CONFIGURE_DEPENDS storage/wal/*_test.cpp)
-set_source_files_properties(${wal_tests} storage/log/append_arena_test.cpp
-  storage/log/block_gatherer_test.cpp storage/segments/direct_load_test.cpp
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 lance_test(storage lance_sim_disk)
 if(NOT LANCE_SANITIZE MATCHES "thread") # These have one thread; ./dev sanitize runs the actors.
   lance_test(wire nlohmann_json::nlohmann_json PkgConfig::LZ4)

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/mirror/mirror_frames.hpp"
+#include "runtime/types.hpp"
 #include "tests/fuzz/target.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/record_batch.hpp"
