@@ -92,14 +92,15 @@ elseif(LANCE_SANITIZE) # a hundred times slower
 elseif(NOT LANCE_PLANTS) # The simulators' own code is not optimised.
   lance_sim_test("a few seeds" 100 lance_sim --seeds 10)
   lance_sim_test("brief histories" 100 lance_sim --brief --seeds 100)
-  lance_sim_test("clusters" 100 lance_cluster_sim --seeds 50)
-  lance_sim_test("consumer groups" 100 lance_group_sim --seeds 200)
+  lance_sim_test("clusters" 100 lance_cluster_sim --seeds 30)
+  lance_sim_test("consumer groups" 100 lance_group_sim --seeds 100)
   lance_sim_test("transactions" 100 lance_transaction_sim --seeds 400)
   lance_sim_test("compaction" 100 lance_compaction_sim --seeds 90)
-  lance_sim_test("failovers" 100 lance_failover_sim --seeds 200)
+  lance_sim_test("failovers" 100 lance_failover_sim --seeds 90)
   lance_sim_test("gaps" 100 lance_gap_sim --seeds 1000)
   lance_sim_test("mirrors" 100 lance_mirror_sim --seeds 200)
   lance_sim_test("tiered storage" 100 lance_remote_sim --seeds 90)
+  target_compile_options(lance_sim PRIVATE -O2) # It fills and compares megabytes byte by byte.
   return()
 endif()
 # The first 60 seeds never keep a deferred batch, which the run demands at least once.

@@ -175,7 +175,8 @@ inline wire::acl reader_of(const std::string& topic) {
 TEST_CASE("catalog_course: a matching topic gets its row and its shape in one update") {
   catalog_story the;
   the.source.listed->topics.push_back({"other", "id2", {{1, 0}}});
-  CHECK(the.round().topics_ms == the.site.wall_ms());
+  const auto topics_ms = the.round().topics_ms; // The round moves the clock.
+  CHECK(topics_ms == the.site.wall_ms());
   REQUIRE(the.site.updates.size() == 1);
   CHECK(the.site.updates[0].source_cluster == "old");
   CHECK(the.site.updates[0].shapes ==
@@ -289,7 +290,8 @@ TEST_CASE("catalog_course: ACLs stop following when all topics are own") {
   the.round();
   the.change_row(wire::mirror_state::own);
   the.source.entries.clear();
-  CHECK(the.round().access_ms == the.site.wall_ms());
+  const auto access_ms = the.round().access_ms; // The round moves the clock.
+  CHECK(access_ms == the.site.wall_ms());
   CHECK(the.site.stored.size() == 1);
 }
 
