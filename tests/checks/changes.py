@@ -2,7 +2,7 @@
 
     changes.py [--advance] [root]
 
-checked_commit.txt names the commit at which `lint.py --all` and `headers.py --all` last passed.
+checked_commit.txt names the commit at which lint.py and headers.py last passed.
 Without an option this program lists the sources that differ from that commit, committed or not.
 --advance writes HEAD into the file. It is meant to run after both checks have passed, and does
 nothing if they have judged anything but the files of HEAD.
