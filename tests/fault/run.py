@@ -17,6 +17,8 @@ import subprocess
 import sys
 import time
 
+from tests import ROOT
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 SKIP = 77
 # kind -> (program, the class that runs for as long as it is told)
@@ -114,7 +116,8 @@ class Round:
 
     @property
     def replay(self):
-        return " ".join([*(f"{key}={value}" for key, value in self.bounds.items()), *self.words])
+        return " ".join([*(f"{key}={value}" for key, value in self.bounds.items()),
+                         f"PYTHONPATH={ROOT}", *self.words])
 
 
 def table(rounds):

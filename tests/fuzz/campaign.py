@@ -94,7 +94,7 @@ def fuzz(build, target, runs, seconds):
 def fuzz_session(build, seconds):
     story = Story(SESSION)
     begin = time.monotonic()
-    words = [sys.executable, "-B", os.path.join(HERE, "session_fuzz.py"), build, "--seconds",
+    words = [sys.executable, "-B", "-m", "tests.fuzz.session_fuzz", build, "--seconds",
              str(max(1, int(seconds)))]
     done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           env=environment(), check=False)
