@@ -3,8 +3,8 @@
 #
 #   install_tools.sh [TOOL...]    without a name, all that ./dev test needs
 #
-# A tool that cannot be installed is an error. A tool is installed again when its function here,
-# which has its version, has changed.
+# A tool that cannot be installed is an error. A tool is installed again when it is missing, or
+# when its function here, which has its version, has changed.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 tools=$PWD/build/tools
@@ -120,10 +120,24 @@ install_caf_sources() {
   tar -x -C "$tools/caf" --strip-components=1 -f actor-framework_0.17*.orig.tar.*
 }
 
+is_present() { # tool
+  case $1 in
+  go) at_least go1.26 "$(env go env GOVERSION)" ;;
+  node) at_least v20 "$(env node --version)" ;;
+  kustomize) command -v kubectl || [ -x "$tools/kustomize" ] ;;
+  prometheus) ls "$tools"/{prometheus,promtool} ;;
+  schemas) ls "$tools/python" "$tools"/kubernetes/{default,{servicemonitors,prometheusrules}-crd}.json ;;
+  cert_manager_schema) ls "$tools"/kubernetes/cert-manager.* ;;
+  caf_sources) ls "$tools/caf/libcaf_core" ;;
+  *) [ -x "$tools/${1//_/-}" ] ;;
+  esac &>/dev/null
+}
+
 (($#)) || set -- go node clang_format prometheus kustomize helm hadolint schemas
 for tool; do
   recipe=$(declare -f "install_$tool") || { echo "install_tools.sh: there is no tool '$tool'" >&2; exit 2; }
-  [ "$recipe" != "$(cat "$tools/installed/$tool" 2>/dev/null)" ] || continue
+  [ "$recipe" = "$(cat "$tools/installed/$tool" 2>/dev/null)" ] && is_present "$tool" && continue
+  rm -f "$tools/installed/$tool"
   echo "installing $tool into build/tools"
   scratch=$(mktemp -d)
   trap 'tail -n 30 "$scratch/log" >&2; rm -rf "$scratch"; echo "$tool could not be installed" >&2' EXIT
