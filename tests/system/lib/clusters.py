@@ -208,13 +208,17 @@ class Cluster:
         nodes that are paused, cut off, or older than 0.6.0."""
         nodes = [self.nodes[number] for number in numbers] if numbers else self.running()
 
-        def offsets(kind):
-            return {node.number: json.loads(node.http("/admin/info")[2])[f"metadata_{kind}_offset"]
-                    for node in nodes}
+        def offset(node, kind, least=0):
+            return wait_for(
+                lambda: json.loads(node.http("/admin/info")[2])[f"metadata_{kind}_offset"],
+                lambda found: found >= least, retry_on=OSError, seconds=seconds,
+                what=f"node {node.number} reports the metadata as {kind} up to {least}")
 
-        committed = max(offsets("committed").values())
-        wait_for(lambda: offsets("applied"), lambda applied: min(applied.values()) >= committed,
-                 what=f"all nodes have applied the metadata up to {committed}", seconds=seconds)
+        if not nodes:
+            raise AssertionError("no node runs")
+        committed = max(offset(node, "committed") for node in nodes)
+        for node in nodes:
+            offset(node, "applied", committed)
         return self
 
     def kill(self, numbers=None):
