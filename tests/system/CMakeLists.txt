@@ -25,7 +25,9 @@ function(lance_system_test name)
   if(arg_ALONE)
     set(alone ALONE)
   endif()
-  lance_python_test("system: ${name}" ${arg_SCRIPT} ${alone} LABELS system
+  cmake_path(GET arg_SCRIPT PARENT_PATH folder)
+  list(TRANSFORM folder PREPEND system/)
+  lance_python_test("system: ${name}" ${arg_SCRIPT} ${alone} LABELS system ${folder}
     ARGS "${CMAKE_BINARY_DIR}" ${arg_ARGS})
   if(arg_QUICK)
     set_property(TEST "system: ${name}" APPEND PROPERTY LABELS quick)
