@@ -2,46 +2,69 @@
 
     registered.py BUILD_DIRECTORY [root]
 
-A program that is registered with the names of classes must have all its test classes named.
+Each case of a program must be among those that its registrations select. A class whose cases run
+only in its subclasses says so with `ABSTRACT = True`.
 """
 
 import ast
+import contextlib
 import json
 import pathlib
+import runpy
 import subprocess
 import sys
+import unittest
+from collections.abc import Iterator
+from unittest import mock
 
 
-def test_classes(program: pathlib.Path) -> set[str]:
-    """Returns the classes with tests, without those that only serve as a base for others."""
-    classes = [node for node in ast.parse(program.read_text(encoding="utf-8")).body
-               if isinstance(node, ast.ClassDef)]
-    with_tests: set[str] = set()
-    bases: set[str] = set()
+def ends_with_main(program: pathlib.Path) -> bool:
+    statements = ast.parse(program.read_text(encoding="utf-8")).body
+    return bool(statements) and ast.unparse(statements[-1]).startswith("if __name__ == '__main__':")
+
+
+def classes_of(program: pathlib.Path, root: pathlib.Path) -> list[type]:
+    """Loads the program, and returns its own classes; none if it exits meanwhile."""
+    with (mock.patch("sys.path", [str(program.parent), str(root), *sys.path]),
+          contextlib.suppress(SystemExit)):
+        return [each for each in runpy.run_path(str(program), run_name="loaded").values()
+                if isinstance(each, type) and each.__module__ == "loaded"]
+    return []
+
+
+def lost_cases(classes: list[type], runs: list[list[str]]) -> Iterator[str]:
+    """`runs` has the selection of each registration. An empty one selects all cases."""
+    named = {word for words in runs for word in words}
+    if not any(issubclass(each, unittest.TestCase) for each in classes):
+        yield "it defines no test"
     for each in classes:
-        inherited = {base.id for base in each.bases if isinstance(base, ast.Name)}
-        bases |= inherited
-        if inherited & with_tests or any(
-                isinstance(member, ast.FunctionDef) and member.name.startswith("test")
-                for member in each.body):
-            with_tests.add(each.name)
-    return with_tests - bases
+        name, cases = each.__name__, [case for case in dir(each) if case.startswith("test_")]
+        if not issubclass(each, unittest.TestCase):
+            if cases and not each.__subclasses__():
+                yield f"the class {name} never runs: derive it from harness.Test"
+        elif all(runs) and name not in named and not vars(each).get("ABSTRACT"):
+            yield from (f"{name}.{case} never runs: add its class to ARGS in CMakeLists.txt"
+                        for case in cases if f"{name}.{case}" not in named)
 
 
 def unregistered(root: pathlib.Path, commands: list[list[str]]) -> list[str]:
-    """Returns a sentence for each program or class that none of ctest's commands runs."""
+    """Returns a sentence for each program or case that none of ctest's commands runs."""
     by_hand = (root / "dev").read_text(encoding="utf-8")
-    found = []
+    selections: dict[pathlib.Path, list[list[str]]] = {}
+    for words in commands:
+        for at, word in enumerate(words):
+            if word.endswith(".py"):
+                selections.setdefault(pathlib.Path(word).resolve(), []).append(words[at + 2:])
+    found = [f"{program.relative_to(root)} never runs: name it NAME_test.py, and register it"
+             for program in root.glob("tests/**/test_*.py")]
     for program in sorted(root.glob("tests/**/*_test.py")):
-        name = program.relative_to(root).as_posix()
-        runs = [words[at + 2:] for words in commands for at, word in enumerate(words)
-                if word.endswith(".py") and pathlib.Path(word).resolve() == program.resolve()]
-        if not runs and name.removesuffix(".py").replace("/", ".") not in by_hand:
+        name, runs = program.relative_to(root).as_posix(), selections.get(program.resolve())
+        if not ends_with_main(program):
+            found.append(f'{name} must end with `if __name__ == "__main__": harness.main()`')
+        elif runs:
+            found += [f"{name}: {fault}" for fault in lost_cases(classes_of(program, root), runs)]
+        elif name.removesuffix(".py").replace("/", ".") not in by_hand:
             found.append(f"{name} never runs: register it in the CMakeLists.txt beside it")
-        elif runs and all(runs):
-            named = {word.partition(".")[0] for words in runs for word in words}
-            found += [f"{name}: the class {each} never runs: add it to ARGS in CMakeLists.txt"
-                      for each in sorted(test_classes(program) - named)]
     return found
 
 

@@ -20,12 +20,16 @@ import release_check  # noqa: E402
 import tally  # noqa: E402
 import whole_run  # noqa: E402
 
-TWO_CLASSES = """
-class Base:
+MAIN = 'if __name__ == "__main__": unittest.main()\n'
+CLASSES = """import unittest
+class Base(unittest.TestCase):
+    ABSTRACT = True
     def test_it(self): pass
 class One(Base): pass
-class Two(Base): pass
+class Two(One):
+    def test_more(self): pass
 """
+TWO_CLASSES = CLASSES + MAIN
 
 
 class Tree(unittest.TestCase):
@@ -48,9 +52,22 @@ class Registered(Tree):
         self.assertRegex("".join(registered.unregistered(self.root, [])),
                          r"^tests/kafka/a_test.py never runs[^/]*$")
         first = ["python3", program, "build", "One"]
-        self.assertRegex("".join(registered.unregistered(self.root, [first])), "class Two never")
+        self.assertRegex("".join(registered.unregistered(self.root, [first])), "Two.test_it never")
         for commands in ([first, [*first[:3], "Two"]], [first[:3]]):
             self.assertEqual(registered.unregistered(self.root, commands), [])
+
+    def test_each_way_to_lose_a_case_is_named(self):
+        self.file("dev", "")
+        for text, selection, fault in (
+                (CLASSES, [], "must end with"),
+                (TWO_CLASSES + "class Late(One): pass", [], "must end with"),
+                ("raise SystemExit(0)\n" + TWO_CLASSES, [], "defines no test"),
+                ("class Plain:\n def test_it(self): pass\n" + TWO_CLASSES, [], "Plain never runs"),
+                (TWO_CLASSES, ["Two"], "One.test_it never runs"),
+                (TWO_CLASSES, ["One", "Two.test_it"], "Two.test_more never runs")):
+            command = [self.file("tests/a_test.py", text), "build", *selection]
+            (found,) = registered.unregistered(self.root, [command])
+            self.assertIn(fault, found)
 
 
 class Failures(Tree):
@@ -131,6 +148,27 @@ unittest.main(verbosity={})"""
                              (0, "1 passed, 0 failed, 1 skipped"), form)
             self.assertEqual(self.tally(form.format("kcat is missing"))[0], 1, form)
         self.assertEqual(self.tally("exit(77)")[0], 1)
+
+    def test_the_harness_counts_the_cases_that_a_set_up_keeps_from_running(self):
+        for name in ("lance", "lnc"):
+            self.file(name, "")
+        for action, code, counts in (
+                ("raise unittest.SkipTest('only root can')", 0, "2 passed, 0 failed, 2 skipped"),
+                ("raise unittest.SkipTest('go is missing')", 77, "2 passed, 2 failed, 0 skipped"),
+                ("sys.exit(0)", 1, "1 passed, 1 failed, 0 skipped")):
+            program = f"""import sys, unittest
+sys.path.append("{HERE.parents[1]}")
+from tests.system.lib import harness
+class One(harness.Test):
+    def test_it(self): pass
+class Two(One):
+    @classmethod
+    def setUpClass(cls): {action}
+    def test_more(self): pass
+harness.main(["{self.root}"])"""
+            self.assertEqual(self.tally(program), (min(code, 1), counts))
+            self.assertEqual(subprocess.run([sys.executable, "-B", "-c", program], check=False,
+                                            capture_output=True).returncode, code)
 
     def test_a_registered_test_that_did_not_run_fails_the_run(self):
         self.assertEqual(self.tally("", "-R", "plain")[0], 1)

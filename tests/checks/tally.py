@@ -12,11 +12,11 @@ import pathlib
 import re
 import subprocess
 import sys
-import tomllib
 from collections.abc import Sequence
 from xml.etree import ElementTree
 
-SKIPS = pathlib.Path(__file__).with_name("skips.toml")
+from skips import allowed_by
+
 NO_REASON = "(no reason was printed)"
 # The forms in which programs report a skip: unittest, a line of their own, and Catch2's WARN. The
 # first form that occurs counts, because the harness prints two of them.
@@ -24,6 +24,7 @@ SKIP_FORMS = (r"""(?m)(?:^|\.\.\. )skipped ['"](.*)['"]$""",
               r"(?m)^(?:SKIPPED.*?|skipped): (.*)$",
               r"(?m)^(?:\S*\d+: )?warning:\n((?:  .*\n)+)")
 UNITTEST_SUMMARY = re.compile(r"(?m)^Ran (\d+) tests? in .*\n\n(?:OK|FAILED|NO TESTS RAN)(.*)$")
+HARNESS_SUMMARY = re.compile(r"(?m)^(\d+) of (\d+) cases have passed$")
 
 
 @dataclasses.dataclass
@@ -40,20 +41,19 @@ def read_result(test: ElementTree.Element) -> Result:
     output = test.findtext("system-out", "")
     skips = next(filter(None, (re.findall(form, output) for form in SKIP_FORMS)), [])
     cases, details = (UNITTEST_SUMMARY.findall(output) or [("1", "")])[-1]
-    counts = collections.Counter({kind: int(n) for kind, n in re.findall(r"(\w+)=(\d+)", details)})
+    counts = collections.Counter(
+        {kind: int(n) for kind, n in re.findall(r"(\w[\w ]*)=(\d+)", details)})
     # ctest gives the same status to exit code 77 and to a program that it cannot find.
     not_run = test.get("status") not in ("run", "fail")
     skips += [NO_REASON] * (max(counts["skipped"], not_run) - len(skips))
     failed = max(counts["failures"] + counts["errors"], test.get("status") == "fail")
-    return Result(test.get("name", ""), max(int(cases) - failed - len(skips), 0), failed,
-                  [" ".join(reason.split()) for reason in skips])
-
-
-def allowed_by(reason: str) -> str | None:
-    """Returns the heading under which skips.toml lists this reason."""
-    listed: dict[str, list[str]] = tomllib.loads(SKIPS.read_text(encoding="utf-8"))
-    return next((heading for heading, patterns in listed.items()
-                 if any(re.fullmatch(pattern, reason) for pattern in patterns)), None)
+    passed = max(int(cases) - failed - len(skips), 0)
+    # unittest counts a skipped class as one skip, and leaves its cases out.
+    if summaries := HARNESS_SUMMARY.findall(output):
+        passed, total = map(int, summaries[-1])
+        if not failed:
+            skips += (skips[-1:] or [NO_REASON]) * (total - passed - len(skips))
+    return Result(test.get("name", ""), passed, failed, [" ".join(each.split()) for each in skips])
 
 
 def registered(build: pathlib.Path) -> list[str]:
@@ -78,7 +78,7 @@ def main(files: Sequence[pathlib.Path], expected: Sequence[str] = ()) -> int:
                 print(f"skipped in {result.name} [{heading}]: {reason}")
             else:
                 failed += count
-                print(f"FAILED {result.name}: {SKIPS.name} does not allow this skip: {reason}")
+                print(f"FAILED {result.name}: skips.toml does not allow this skip: {reason}")
     if absent := sorted(set(expected) - {result.name for result in results}):
         print(f"{len(absent)} registered tests have not run, such as: {absent[0]}")
     print(f"{sum(result.passed for result in results)} passed, {failed} failed, {skipped} skipped")

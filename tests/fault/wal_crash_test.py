@@ -31,6 +31,7 @@ class Crashes(harness.Test):
     """The subclasses say which file systems the nodes have. None stands for the machine's own, on
     which nodes are only killed."""
 
+    ABSTRACT = True
     KIND = ""
     DISKS = (None,)
 

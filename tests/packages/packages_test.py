@@ -383,7 +383,8 @@ def main():
     if not shutil.which("debootstrap"):
         print("SKIPPED: debootstrap is missing")
         sys.exit(SKIP)
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]], verbosity=2)
+    result = unittest.main(argv=[sys.argv[0], *sys.argv[2:]], verbosity=2, exit=False).result
+    sys.exit(1 if not result.wasSuccessful() else SKIP if result.skipped else 0)
 
 
 if __name__ == "__main__":

@@ -1,14 +1,15 @@
 """Runs the real programs for the system tests: one broker in one temporary directory, its ready
 file, its log, its metrics, the tool, and the frame around a test program.
 
-A test program is called as `<name>.py <bindir> [TestClass[.test_name] ...]`. It exits with 0, with
-1 when something failed, and with 77 when every test was skipped (a machine that lacks what the
-tests need is reported, never passed over). Ports are chosen by the kernel, so that programs may run
-side by side.
+A test program is called as `python3 -m <module> <bindir> [TestClass[.test_name] ...]`. It exits with
+0, with 1 when something failed, and with 77 when every test was skipped, or one for a reason that
+tests/checks/skips.toml does not list. Ports are chosen by the kernel, so that programs may run side
+by side.
 """
 
 import atexit
 import ctypes
+import functools
 import http.client
 import json
 import os
@@ -23,6 +24,7 @@ import time
 import unittest
 
 from tests import ROOT
+from tests.checks import skips
 from tests.system.lib import evidence, lwp
 from tests.system.lib.waiting import Timeout, wait_for
 
@@ -315,6 +317,12 @@ class Broker:
         return sorted(found)
 
 
+@functools.cache
+def _documented_metrics():
+    with open(os.path.join(ROOT, "config", "metrics.md"), encoding="utf-8") as page:
+        return set(re.findall(r"`(\w+)", page.read()))
+
+
 class Metrics:
     """Prometheus text, taken apart. A line that does not parse is an error."""
 
@@ -348,7 +356,11 @@ class Metrics:
         return any(sample[0] == name for sample in self.samples)
 
     def value(self, name, **labels):
-        """The sum of the samples of that name that carry these labels; 0 when there is none."""
+        """The sum of the samples of that name that carry these labels; 0 when there is none.
+        A name that neither the node nor config/metrics.md knows is an error."""
+        family = re.sub(r"_(bucket|count|sum)$", "", name)
+        if not self.has(name) and not {name, family} & _documented_metrics():
+            raise KeyError(f"there is no metric {name}")
         return sum(value for sample, own, value in self.samples
                    if sample == name and labels.items() <= own.items())
 
@@ -500,6 +512,7 @@ class _Result(unittest.TextTestResult):
     SHOWN_LOGS = 9
     SHOWN_CHARACTERS = 1000
     started = 0.0
+    passed = 0
 
     def startTest(self, test):
         self.started = time.monotonic()
@@ -507,6 +520,7 @@ class _Result(unittest.TextTestResult):
 
     def addSuccess(self, test):
         super().addSuccess(test)
+        self.passed += 1
         elapsed = time.monotonic() - self.started
         if elapsed > self.SLOW_SECONDS:
             self.stream.writeln(f"      {elapsed:.1f} s")
@@ -561,8 +575,13 @@ def main(arguments=None):
     loader = unittest.TestLoader()
     suite = (loader.loadTestsFromNames(words[1:], module) if words[1:]
              else loader.loadTestsFromModule(module))
-    result = unittest.TextTestRunner(stream=sys.stdout, verbosity=2, resultclass=_Result,
-                                     warnings="ignore").run(suite)
+    cases = suite.countTestCases()
+    try:
+        result = unittest.TextTestRunner(stream=sys.stdout, verbosity=2, resultclass=_Result,
+                                         warnings="ignore").run(suite)
+    except SystemExit as error:
+        raise AssertionError("a set-up has ended the program before all tests ran") from error
+    print(f"{result.passed} of {cases} cases have passed")
     for test, reason in result.skipped:
         print(f"SKIPPED {test}: {reason}")
     if not result.wasSuccessful():
@@ -570,4 +589,5 @@ def main(arguments=None):
     if result.testsRun == 0 and not result.skipped:
         print("no test ran")
         sys.exit(1)
-    sys.exit(SKIP if result.skipped and len(result.skipped) >= result.testsRun else 0)
+    allowed = all(skips.allowed_by(reason) for _, reason in result.skipped)
+    sys.exit(0 if result.passed and allowed else SKIP)
