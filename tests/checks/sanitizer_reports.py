@@ -25,8 +25,8 @@ PLANTS = {
                   "{ auto& slot = progress_[link]; if (PLANTED) progress_.erase(link); "
                   "slot.swap(logs); }",
                   "Records.test_records_of_lnc_arrive", "AddressSanitizer: heap-use-after-free"),
-    "tsan": Plant("sessions_counted_without_lock", "actors/mirror/kafka_source.cpp",
-                  "session_(link, means) {", "OLD static long sessions; if (PLANTED) ++sessions;",
+    "tsan": Plant("polls_counted_without_lock", "actors/mirror/source_session.cpp",
+                  "return asked->done; });", "static long polls; if (PLANTED) ++polls; OLD",
                   "Records.test_records_of_lnc_arrive", "ThreadSanitizer: data race"),
 }
 
