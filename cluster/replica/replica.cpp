@@ -216,13 +216,16 @@ void replica::set_policy(const storage::log_policy& policy) {
     set_compaction(policy.compaction);
   if (core_)
     core_->set_may_lose(policy_.level != durability::fsync);
-  if (!log_)
-    return;
-  log_->set_level(policy.level, policy.linger_ns);
-  log_->set_retention(policy.retention);
-  log_->set_compaction(policy.compaction);
-  log_->set_remote(policy.remote);
-  log_->set_replicated(policy.replicated);
+  if (log_)
+    apply_policy();
+}
+
+void replica::apply_policy() {
+  log_->set_level(policy_.level, policy_.linger_ns);
+  log_->set_retention(policy_.retention);
+  log_->set_compaction(policy_.compaction);
+  log_->set_remote(policy_.remote);
+  log_->set_replicated(policy_.replicated);
 }
 
 // As a death is to the core: it may come between any two deeds.

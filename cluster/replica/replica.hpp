@@ -299,6 +299,7 @@ class replica final : private runtime::blocking_job {
   [[nodiscard]] bool log_rests() const noexcept;
   [[nodiscard]] bool log_needs_tick() const noexcept;
   void use_log(std::unique_ptr<storage::log> opened);
+  void apply_policy();
   void begin_appending(const storage::append_start& start);
   void start_over(std::string_view why);
   [[nodiscard]] bool skips_to_start();
@@ -387,6 +388,8 @@ class replica final : private runtime::blocking_job {
   result<> job_result_;
   std::unique_ptr<storage::log> job_log_;
   std::optional<opened_replica> job_opened_;
+  /// Copy with which the helper thread opens the log, while set_policy() may change `policy_`.
+  std::unique_ptr<const storage::log_policy> job_policy_;
   storage::segment_removal removal_;
   batch_number settled_end_;                // when it was taken
   storage::producer_table first_producers_; // known at the log's start: for who begins there

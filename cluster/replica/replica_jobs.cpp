@@ -107,8 +107,8 @@ bool replica::let_log_go() {
 
 void replica::use_log(std::unique_ptr<storage::log> opened) {
   log_ = std::move(opened);
-  log_->set_compaction(policy_.compaction);
-  log_->set_remote(policy_.remote);
+  job_policy_.reset();
+  apply_policy(); // It may have changed while the log was being opened.
   if (policy_.compaction || log_->front() != nullptr)
     compaction().copy.forget_list();
   ticked_end_ = {};
@@ -164,6 +164,8 @@ bool replica::skips_to_start() {
 void replica::submit_job(deed what) {
   job_ = what;
   job_done_ = false;
+  if (what == deed::reopen || what == deed::start_over)
+    job_policy_ = std::make_unique<const storage::log_policy>(policy_);
   if (shared_.environment->helper != nullptr)
     return shared_.environment->helper->submit(*this);
   run();
@@ -192,8 +194,8 @@ void replica::run() {
   } else if (job_ == deed::remote) {
     job_result_ = compaction_->upkeep.remote->run(door);
   } else {
-    auto opened =
-        run_skip().and_then([this] { return open_replica(*shared_.environment, policy_, who_); });
+    auto opened = run_skip().and_then(
+        [this] { return open_replica(*shared_.environment, *job_policy_, who_); });
     job_result_ = opened ? result<>{} : tl::unexpected(opened.error());
     if (opened)
       job_opened_ = std::move(*opened);
@@ -204,7 +206,7 @@ result<> replica::run_skip() {
   const auto& environment = *shared_.environment;
   if (!skipped_state_)
     return {};
-  if (const auto done = storage::restore_before_change(environment, policy_); !done)
+  if (const auto done = storage::restore_before_change(environment, *job_policy_); !done)
     return done;
   if (environment.extents != nullptr)
     environment.extents->forget(policy_.log);
@@ -217,7 +219,7 @@ result<> replica::run_reopen() {
   const auto& directory = policy_.directory;
   // The log's acknowledged batches must be in their segment before that is cut.
   auto done = out_.begin_at || out_.truncate_to
-                  ? storage::restore_before_change(*shared_.environment, policy_)
+                  ? storage::restore_before_change(*shared_.environment, *job_policy_)
                   : result<>{};
   if (!done)
     return done;
@@ -245,7 +247,7 @@ result<> replica::run_reopen() {
   }
   if (!done)
     return done;
-  auto opened = open_replicated_log(*shared_.environment, policy_);
+  auto opened = open_replicated_log(*shared_.environment, *job_policy_);
   // A failed write may have left batches that were never reported as durable.
   if (opened && (*opened)->durable_next() > job_end_) {
     opened->reset();
@@ -253,7 +255,7 @@ result<> replica::run_reopen() {
         door, directory, {policy_.log, job_end_, told_committed_, job_state_->base_term});
     if (!cut)
       return tl::unexpected(cut.error());
-    opened = open_replicated_log(*shared_.environment, policy_);
+    opened = open_replicated_log(*shared_.environment, *job_policy_);
   }
   if (!opened)
     return tl::unexpected(opened.error());

@@ -100,12 +100,12 @@ void replica::take_appender_back() {
 
 // A former leader that could not take its appender back gets one from the recovery of its log.
 bool replica::do_reopen() {
+  if (job_ == deed::reopen) // The helper thread owns `job_log_` until finish_job() ends the job.
+    return false;
   const bool lost = out_.changed && !copies_;
   if (!out_.begin_at && !out_.truncate_to && !lost && !job_log_)
     return true;
   if (!job_log_) {
-    if (job_ == deed::reopen)
-      return false;
     stop_leading();
     if (!let_log_go())
       return false;
@@ -118,7 +118,7 @@ bool replica::do_reopen() {
     ++counts_.reopened;
     submit_job(deed::reopen);
     finish_job();
-    if (!job_log_)
+    if (job_ == deed::reopen || !job_log_)
       return false;
   }
   first_producers_ = std::move(*std::exchange(job_producers_, std::nullopt));

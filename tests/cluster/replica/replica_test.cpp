@@ -691,6 +691,42 @@ struct slow_helper final : runtime::job_runner {
   std::vector<runtime::blocking_job*> waiting;
 };
 
+TEST_CASE("reopening: the log is used after the job has ended, with the newest retention") {
+  replica_bench here{both};
+  here.policy.retention.max_age_ns = s_in_ns;
+  here.start();
+  here.be_elected();
+  here.append(100);
+  here.one->log()->end_segment(here.ingestion->end_segment().value());
+  here.settle();
+  slow_helper helper;
+  here.environment.helper = &helper;
+  here.receive(beat{batch_number{1}, 1}, 8);
+  REQUIRE(helper.waiting.size() == 1);
+  auto* const job = std::exchange(helper.waiting, {}).front();
+  job->run();
+  const auto previous = std::exchange(here.policy.retention, {});
+  here.one->set_policy(here.policy);
+  here.settle();
+  CHECK(here.one->log() == nullptr);
+
+  job->finish();
+  do {
+    helper.work();
+    here.settle();
+  } while (!helper.waiting.empty());
+  here.environment.helper = nullptr;
+  auto* const log = here.one->log();
+  REQUIRE(log != nullptr);
+  const auto now = [&] {
+    return storage::moment{here.clock.wall_ns(), storage::elapsed_ns(here.clock)};
+  };
+  (void)log->plan_retention(now());
+  here.clock.advance_ns(3600 * s_in_ns);
+  CHECK(log->plan_retention(now(), previous) != storage::retention_plan{});
+  CHECK(log->plan_retention(now()) == storage::retention_plan{});
+}
+
 TEST_CASE("no new start is told before its producers are known") {
   replica_bench here{{{node_id{1}}, {node_id{2}}}};
   here.start();
