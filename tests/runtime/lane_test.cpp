@@ -516,7 +516,6 @@ TEST_CASE("an owned message may be kept, and returns when let go", "[lane][caf]"
         message->buffer = memory->take();
         pool.send(actor, std::move(message), nullptr);
         REQUIRE(await([&] { return memory->lent() == 0; }));
-        shelf.kept.clear();
       }
     }
     SECTION("taken and never sent") {
