@@ -50,10 +50,10 @@ install_go() {
 }
 
 # Helm and kustomize do little work in a test, so a quick compilation is worth more than quick code.
-go_install() { # module@version
+go_install() { # module@version [linker-flag...]
   local host flags=()
   for host in github.com k8s.io sigs.k8s.io helm.sh; do flags+=("-gcflags=$host/...=-N -l -dwarf=false"); done
-  GOBIN=$tools go install "${flags[@]}" -ldflags='-s -w' "$1"
+  GOBIN=$tools go install "${flags[@]}" -ldflags="-s -w ${*:2}" "$1"
 }
 
 files_of_module() { # module@version file... into build/tools/kubernetes
@@ -90,8 +90,9 @@ install_kustomize() {
 install_helm() {
   if micromamba create -q -y --always-copy -p "$PWD/helm" -c conda-forge kubernetes-helm=3.19; then
     mv helm/bin/helm "$tools/"
-  else
-    go_install helm.sh/helm/v3/cmd/helm@v3.19.0
+  else # Helm's Makefile sets the version of Kubernetes for which charts are rendered; without it, 1.20.
+    go_install helm.sh/helm/v3/cmd/helm@v3.19.0 \
+      -X=helm.sh/helm/v3/pkg/{chartutil,lint/rules}.k8sVersionMinor=34
   fi
 }
 
