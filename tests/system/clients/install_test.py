@@ -192,7 +192,9 @@ class Installed(WithBroker):
         self.assertEqual(len(self.files("LICENSE")), 1)
         for path in self.files("lance.pc") + self.files("lanceTargets.cmake"):
             with open(path, encoding="utf-8") as text:
-                self.assertNotIn(harness.source_dir(), text.read(), "a place of the build")
+                # A clone in /lance must not be found in ${prefix}/lib/cmake/lance.
+                place = rf"(?:-[IL]|[\s\"=;:,]){re.escape(harness.source_dir())}\b"
+                self.assertNotRegex(text.read(), place, "a place of the build")
 
 
 PROJECT = """
