@@ -113,11 +113,13 @@ class Programs(Tree):
         self.assertIn("io.depth is a key", self.check(1, "config_keys.py"))
 
     def test_registered(self):
-        program = self.file("tests/one_test.py", "")
+        text = ("import unittest\nclass One(unittest.TestCase):\n    def test_it(self): pass\n"
+                'if __name__ == "__main__": unittest.main()\n')
+        program = self.file("tests/one_test.py", text)
         build = self.file("build/CTestTestfile.cmake",
                           f'add_test(one "{sys.executable}" "{program}")').parent
         self.check(0, "registered.py", build)
-        self.file("tests/two_test.py", "")
+        self.file("tests/two_test.py", text)
         self.assertIn("tests/two_test.py never runs", self.check(1, "registered.py", build))
 
     def test_coverage(self):

@@ -125,7 +125,7 @@ class Barrier(clusters.Test):
         self.cluster.barrier([self.leader.number, self.prompt.number])
         self.assertEqual(throttle(self.prompt), changed)
         self.assertNotEqual(throttle(self.lagging), changed)
-        self.assertRaisesRegex(Timeout, "applied the metadata", self.cluster.barrier, seconds=1)
+        self.assertRaisesRegex(Timeout, "metadata as applied", self.cluster.barrier, seconds=1)
 
         self.between.heal()
         self.assert_after_barrier(throttle, changed)
