@@ -38,7 +38,7 @@ def lost_cases(classes: list[type], runs: list[list[str]]) -> Iterator[str]:
     if not any(issubclass(each, unittest.TestCase) for each in classes):
         yield "it defines no test"
     for each in classes:
-        name, cases = each.__name__, [case for case in dir(each) if case.startswith("test_")]
+        name, cases = each.__name__, [case for case in dir(each) if case.startswith("test")]
         if not issubclass(each, unittest.TestCase):
             if cases and not each.__subclasses__():
                 yield f"the class {name} never runs: derive it from harness.Test"

@@ -11,6 +11,7 @@ import unittest
 from unittest import mock
 
 from tests.kafka import tools
+from tests.system.lib import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
@@ -63,6 +64,7 @@ class Registered(Tree):
                 (TWO_CLASSES + "class Late(One): pass", [], "must end with"),
                 ("raise SystemExit(0)\n" + TWO_CLASSES, [], "defines no test"),
                 ("class Plain:\n def test_it(self): pass\n" + TWO_CLASSES, [], "Plain never runs"),
+                (TWO_CLASSES.replace("test_it", "testIt"), ["Two"], "One.testIt never runs"),
                 (TWO_CLASSES, ["Two"], "One.test_it never runs"),
                 (TWO_CLASSES, ["One", "Two.test_it"], "Two.test_more never runs")):
             command = [self.file("tests/a_test.py", text), "build", *selection]
@@ -175,6 +177,10 @@ harness.main(["{self.root}"])"""
 
 
 class Helpers(Tree):
+    def test_a_misspelt_metric_does_not_read_as_zero(self):
+        self.assertEqual(harness.Metrics("").value("lance_connections_active"), 0)
+        self.assertRaises(KeyError, harness.Metrics("").value, "lance_conections_active")
+
     def test_a_helper_program_that_does_not_compile_fails_with_the_compilers_message(self):
         self.file("go/go.mod", "module broken\n")
         self.file("go/copier/main.go", "package main\nfunc main() { ) }\n")
