@@ -15,6 +15,8 @@ namespace {
 
 /// With fewer voters no majority exists without this node.
 constexpr std::size_t voters_to_give_up = 3;
+/// A connection that is silent from its beginning ends within so many election timeouts.
+constexpr std::uint64_t short_link_units = 10;
 
 slow_disk_watch::replica_ends replica_ends_of(log_id log, const raft& core) {
   const auto& own = core.log();
@@ -84,14 +86,22 @@ void impairment_judge::received(const message& what, const raft& core) {
 }
 
 void impairment_judge::linked(node_id node) {
-  if (!std::exchange(others_[node].linked, true))
-    batches_.linked(node);
+  if (std::exchange(others_[node].linked, true))
+    return;
+  others_[node].linked_ns = now_ns_;
+  batches_.linked(node);
 }
 
 // The node may return with an older build, which does not replace what it has said.
 void impairment_judge::unlinked(node_id node) {
-  if (std::exchange(others_[node], other_node{}).linked)
-    batches_.unlinked(node);
+  const auto before = std::exchange(others_[node], other_node{});
+  if (!before.linked)
+    return;
+  batches_.unlinked(node);
+  // A node that has resigned sends no batches. But its first long packet still stops a connection.
+  if (verdict_ == wire::impairment::bad_links &&
+      now_ns_ - before.linked_ns < short_link_units * unit_ns_)
+    note(wire::impairment::bad_links);
 }
 
 void impairment_judge::heard(node_id node, const wire::node_condition& condition) {

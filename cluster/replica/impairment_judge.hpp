@@ -80,6 +80,7 @@ class impairment_judge {
 
  private:
   struct other_node {
+    std::uint64_t linked_ns = 0;
     bool linked = false;
     bool impaired = false;
     bool disk_full = false;

@@ -86,6 +86,21 @@ TEST_CASE("impairment: a leader whose appends are lost resigns") {
   CHECK(leader.should_resign() == leader.loses_appends);
 }
 
+TEST_CASE("impairment: connections that end soon after they began renew the verdict of bad links") {
+  judged_leader leader;
+  leader.loses_appends = true;
+  leader.nodes.append();
+  leader.pass(8);
+  leader.loses_appends = false;
+  const std::uint64_t lifetime_s = GENERATE(3U, 30U);
+  for (std::uint64_t seconds = 0; seconds < 120; seconds += lifetime_s) {
+    leader.pass(lifetime_s);
+    leader.judge.unlinked(node_id{2});
+    leader.judge.linked(node_id{2});
+  }
+  CHECK(leader.judge.verdict().has_value() == (lifetime_s == 3));
+}
+
 TEST_CASE("impairment: followers that drop appends for their full disks prove no bad links") {
   judged_leader leader;
   leader.judge.heard(node_id{2}, {.disk_full = true});
