@@ -54,6 +54,7 @@
 //                          tiered storage: remote parts of logs, their messages, the entries and
 //                          commands of the bucket, and all objects in it
 //       6  (0.6.0)         data directories and clusters with a uuid of version 12
+//                          term queries, which nodes send to those that read this level
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 //
@@ -67,6 +68,10 @@
 #include "runtime/released_formats.hpp"
 
 namespace lance::runtime {
+
+inline constexpr std::uint32_t term_queries_level = 6;
+/// Clusters that were founded at this level close idle connections of Kafka's clients by default.
+inline constexpr std::uint32_t idle_connections_level = 6;
 
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9, 2b7aa40 wrote 10, 76962d8 wrote 11.

@@ -227,6 +227,7 @@ constexpr metric_table table{
         raft_message(counter::raft_sent_piece_request, "piece_request"),
         raft_message(counter::raft_sent_piece_reply, "piece_reply"),
         raft_message(counter::raft_sent_read_report, "read_report"),
+        raft_message(counter::raft_sent_term_query, "term_query"),
         raft_message(counter::raft_sent_resignation, "resignation"),
         row(counter::peer_bytes_in, "lance_peer_bytes_in_total",
             "Bytes received from other nodes, as sent over the network."),

@@ -109,6 +109,7 @@ enum class counter : std::uint8_t {
   raft_sent_piece_request,
   raft_sent_piece_reply,
   raft_sent_read_report,
+  raft_sent_term_query,
   raft_sent_resignation,
   peer_bytes_in,
   peer_bytes_out,

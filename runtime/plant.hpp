@@ -146,6 +146,8 @@ enum class plant : std::uint8_t {
   session_renewed_unconfirmed,    ///< A coordinator renews sessions without a recent round.
   slow_round_starves,             ///< A round that took over an election timeout renews no session.
   out_of_range_unconfirmed,       ///< A leader calls a position out of range without a round.
+  idle_time_counts_as_answer,     ///< A leader that leaves the idle state acknowledges at L1.
+  any_term_confirmed,             ///< A follower confirms the term of a former leader.
   // The next bugs are in the gaps of consumer groups.
   gap_left_out_of_snapshot, ///< The next coordinator lacks the gaps that are still open.
   reset_counts_again,       ///< A reset lists records that are listed or were read.

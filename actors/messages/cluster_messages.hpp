@@ -190,9 +190,10 @@ struct log_led {
   term in_term;
   std::optional<node_id> leader{}; ///< none is known
   bool here = false;               ///< this node leads and takes batches
-  bool settled = false; ///< and all that earlier terms committed is known: it can be read
-  bool alone = false;   ///< only the term counts: a node that runs alone serves every log
-  bool deposed = false; ///< This node has just lost its leadership without being asked to.
+  bool settled = false;  ///< and all that earlier terms committed is known: it can be read
+  bool alone = false;    ///< only the term counts: a node that runs alone serves every log
+  bool deposed = false;  ///< This node has just lost its leadership without being asked to.
+  bool resigned = false; ///< This node has just resigned, because it is impaired.
 };
 
 /// Storage to metadata, once for each log that was opened: the replica here has what its leader had

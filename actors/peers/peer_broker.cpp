@@ -9,6 +9,7 @@
 #include <caf/send.hpp>
 
 #include "actors/messages/state_messages.hpp"
+#include "cluster/raft/term_queries.hpp"
 #include "cluster/replica/message_bytes.hpp"
 #include "runtime/check.hpp"
 #include "wire/forward.hpp"
@@ -285,13 +286,19 @@ void peer_broker::take_messages(peer_frame& frame) {
   heard_.resize(shards);
   heard_bytes_.resize(shards);
   auto before = frame.body.size() + frame.bulk.size();
+  const auto deliver = [&](cluster::message& what) {
+    const auto shard = what.log.value % shards;
+    heard_[shard].list.push_back({std::move(what), std::move(frame.bulk)});
+    heard_bytes_[shard] += std::exchange(before, sizeof(peer_message));
+  };
   while (!reader.done()) {
     auto message = reader.next();
     if (!message || (alone && !reader.done()))
       return refuse(refusal_reason::malformed, "invalid message");
-    const auto shard = message->log.value % shards;
-    heard_[shard].list.push_back({std::move(*message), std::move(frame.bulk)});
-    heard_bytes_[shard] += std::exchange(before, sizeof(peer_message));
+    if (std::holds_alternative<cluster::term_query>(message->body)) [[unlikely]]
+      std::ranges::for_each(cluster::split_term_query(*message, shards), deliver);
+    else
+      deliver(*message);
   }
   stream_.reuse(std::move(frame.body));
 }

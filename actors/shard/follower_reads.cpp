@@ -82,7 +82,7 @@ bool log_replica::has_reports_until(std::uint64_t ns) {
         return view.beats.answered_ns < ns && std::ranges::count(leads_->reporters, view.node) > 0;
       }))
     return true;
-  (void)led_at(ns);
+  confirm_by_heartbeats(ns);
   return false;
 }
 

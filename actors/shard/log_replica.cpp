@@ -84,7 +84,7 @@ void log_replica::settle() {
   // A reader that came during a round of heartbeats needs another round, which begins now. A
   // request for the ends of many logs would otherwise wait for one round after the other.
   if (leads_ && !leads_->asking && core().confirmed_ns() < leads_->wanted_ns)
-    (void)led_at(leads_->wanted_ns);
+    confirm_by_heartbeats(leads_->wanted_ns);
   if (confirmation_)
     report_confirmation();
   if (!log_.config.group.losses.lost.empty())
@@ -450,33 +450,6 @@ bool log_replica::tells_the_end(const read_request& asked) const noexcept {
   return visible_.has_nothing_for(asked);
 }
 
-bool log_replica::led_at(std::uint64_t ns) {
-  if (core().leads_alone())
-    return true;
-  if (leads_)
-    leads_->wanted_ns = std::max(leads_->wanted_ns, ns);
-  if (leads_ && core().confirmed_ns() < ns && !std::exchange(leads_->asking, true)) {
-    const bool asked = replica_->read(shard_.now(), 0).has_value();
-    if (leads_ && !asked) // told() clears the flag when an accepted read is answered.
-      leads_->asking = false;
-  }
-  return leads_ && core().confirmed_ns() >= ns;
-}
-
-void log_replica::confirm_leadership(std::uint64_t cookie) {
-  confirmation_ = {cookie, shard_.now_ns()};
-  shard_.changed(log_);
-}
-
-void log_replica::report_confirmation() {
-  const bool confirmed = leads_ && led_at(confirmation_->asked_ns);
-  if (!confirmed && leads_)
-    return; // The followers' answers settle the log again.
-  shard_.send(shard_.confirmer_of(log_.id),
-              leadership_confirmed{log_.id, confirmation_->cookie, confirmed});
-  confirmation_.reset();
-}
-
 cluster::term_position log_replica::end_of(term wanted) const noexcept {
   if (wanted >= core().current_term())
     return {cluster::no_end, core().current_term()};
@@ -564,10 +537,11 @@ void log_replica::follow(cluster::replica& who) {
   shard_.send(
       shard_.routes.ingestion,
       end_leading{log_.id, ended.in_term, ended.alone ? errc::log_opening : errc::not_leader});
-  report_leader({.log = log_.id,
-                 .in_term = who.core().current_term(),
-                 .deposed = lost == counter::raft_lost_newer_term ||
-                            lost == counter::raft_lost_lost_majority});
+  report_leader(
+      {.log = log_.id,
+       .in_term = who.core().current_term(),
+       .deposed = lost == counter::raft_lost_newer_term || lost == counter::raft_lost_lost_majority,
+       .resigned = lost == counter::raft_lost_resigned});
   log_.acks.fail_all(log_.id, errc::outcome_unknown, shard_.answers);
   shard_.readers->batches_wait(log_, 0); // what comes now is dropped
   shard_.readers->wake(log_, true);      // other nodes have what they wait for

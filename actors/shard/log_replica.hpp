@@ -40,11 +40,12 @@ struct shard_log;
 struct leadership {
   term in_term;
   std::uint64_t since_ns = 0;
-  bool alone = false;          ///< ingestion knows it: no other replica could lead
-  bool cut_off = false;        ///< ingestion rejects batches, because no other replica answers
-  bool asking = false;         ///< the followers whether this node still leads
-  std::uint64_t wanted_ns = 0; ///< Readers want the leadership confirmed for this time.
-  bool reported = false;       ///< metadata knows that it takes batches
+  bool alone = false;           ///< ingestion knows it: no other replica could lead
+  bool cut_off = false;         ///< ingestion rejects batches, because no other replica answers
+  bool asking = false;          ///< the followers whether this node still leads
+  std::uint64_t wanted_ns = 0;  ///< A round of heartbeats is wanted that begins after this time.
+  std::uint64_t queried_ns = 0; ///< The log was last added to the term queries at this time.
+  bool reported = false;        ///< metadata knows that it takes batches
   bool wished = false; ///< An operator has chosen another of the replicas as the preferred leader.
   bool paced = false;  ///< The pace or the throttle has refused a read, which check() repeats.
   std::optional<leader_handover> handover{};
@@ -143,13 +144,17 @@ class log_replica final : private cluster::replica_owner {
   [[nodiscard]] result<bool> may_read(read_request& asked, bool may_wait, std::uint64_t now_ns);
   /// Whether its answer would be that there is no more: only the leader may say that.
   [[nodiscard]] bool tells_the_end(const read_request& asked) const noexcept;
+  /// Where the batches up to this term end, and the last term among them.
+  [[nodiscard]] cluster::term_position end_of(term wanted) const noexcept;
+
+  // -- confirmations of the leadership (leader_confirmation.cpp)
   /// Whether this node certainly led at this time or later. If not, the followers are asked, and
   /// waiting reads are woken when they have answered.
   [[nodiscard]] bool led_at(std::uint64_t ns);
+  /// Takes this log's entry of the response to a term query.
+  void term_confirmed(node_id from, term in_term, std::uint64_t asked_ns);
   /// Sends leadership_confirmed to the user of this internal log, when led_at() now is decided.
   void confirm_leadership(std::uint64_t cookie);
-  /// Where the batches up to this term end, and the last term among them.
-  [[nodiscard]] cluster::term_position end_of(term wanted) const noexcept;
 
   // -- reads from followers (follower_reads.cpp)
   /// This follower tells its leader that the reader gets the records [first, end).
@@ -226,10 +231,15 @@ class log_replica final : private cluster::replica_owner {
   void report_leader(const log_led& what);
   void report_settled();
   void report_campaign();
-  void report_confirmation();
   void report_counts();
   void report_follower(const cluster::follower_event& what);
   [[nodiscard]] runtime::log_level event_level() const noexcept;
+
+  // leader_confirmation.cpp
+  [[nodiscard]] bool may_query_terms() const;
+  /// As led_at(), but asks with a round of heartbeats.
+  bool confirm_by_heartbeats(std::uint64_t ns);
+  void report_confirmation();
 
   // follower_reads.cpp
   [[nodiscard]] bool serves_as_follower(std::uint64_t now_ns);

@@ -212,8 +212,12 @@ void log_readers::end(const end_watch& what) {
     watches_.end(what.to);
 }
 
+// A lookup delays no records, and its client would get an error from a leader that is only late. So
+// it waits for as long as a silent connection to a follower lives.
 bool log_readers::waits_in_vain(const log_watches::watch& fetch) {
-  return shard_.now_ns() > fetch.now.began_ns + confirm_patience_ns;
+  const auto lookup_ns = fetch.waits ? 0 : 3 * shard_.options.groups.raft.election_ns;
+  return shard_.now_ns() >
+         std::max(fetch.now.began_ns + confirm_patience_ns, fetch.since_ns + lookup_ns);
 }
 
 // The log may have grown since the refusal, so its start decides.

@@ -61,6 +61,10 @@ bool peer_lines::know_idle_groups() const {
   });
 }
 
+std::uint32_t peer_lines::formats_of(node_id node) const {
+  return contains(node) ? nodes_.at(node).formats : 0;
+}
+
 bool peer_lines::say(const cluster::message& what, std::span<const byte_view> beside) {
   const auto found = nodes_.find(what.to);
   if (found == nodes_.end())

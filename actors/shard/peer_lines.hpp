@@ -42,6 +42,8 @@ class peer_lines {
   /// All connected nodes know idle Raft groups. The formats of a node are known before it gets its
   /// first message.
   [[nodiscard]] bool know_idle_groups() const;
+  /// Returns the newest format level that a connected node reads, and 0 for any other node.
+  [[nodiscard]] std::uint32_t formats_of(node_id node) const;
 
   /// False: the message is dropped. Copies `beside`.
   bool say(const cluster::message& what, std::span<const byte_view> beside);

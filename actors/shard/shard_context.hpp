@@ -28,6 +28,7 @@
 #include "actors/shard/shard_wal.hpp"
 #include "actors/shard/storage_options.hpp"
 #include "cluster/raft/election_queue.hpp"
+#include "cluster/raft/term_queries.hpp"
 #include "cluster/replica/replica.hpp"
 #include "runtime/lane.hpp"
 #include "runtime/metrics.hpp"
@@ -109,6 +110,7 @@ struct shard_context final : private catch_up_host {
   handback_pace handbacks;
   placement_pace pace{options.shards};
   cluster::election_queue elections{options.groups.raft.late_ns()};
+  cluster::term_queries term_queries;
   shard_impairment impairment{*this, options.groups.raft};
   std::atomic<bool> has_turn{false};
 

@@ -7,6 +7,7 @@
 #include "actors/messages/impairment_messages.hpp"
 #include "actors/messages/state_messages.hpp"
 #include "actors/shard/damage_watch.hpp"
+#include "actors/shard/leader_confirmation.hpp"
 #include "actors/shard/leader_reports.hpp"
 #include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_lifecycle.hpp"
@@ -240,6 +241,8 @@ bool storage_actor::poll() {
   answers_.send(shard_.routes.networks, shard_.now_ns(), context());
   shard_.readers->send_replies();
   (void)send_news();
+  if (!shard_.term_queries.empty())
+    send_term_queries(shard_);
   shard_.peers.flush([this](const caf::actor& broker, peer_write frames) {
     frames.from = shard_.self();
     send(broker, std::move(frames));
@@ -339,7 +342,9 @@ void storage_actor::receive(peer_messages& heard) {
     runtime::prefetch_ahead(i, list.size(), [&](std::size_t at) {
       return working_set_of(shard_.find(list[at].what.log));
     });
-    if (auto* log = shard_.find(list[i].what.log))
+    if (std::holds_alternative<cluster::term_query>(list[i].what.body)) [[unlikely]]
+      receive_term_query(shard_, std::move(list[i].what));
+    else if (auto* log = shard_.find(list[i].what.log))
       log->replica.receive(list[i]);
     else if (const auto refusal = cluster::refusal_without_replica(list[i].what))
       shard_.metrics.add(shard_.peers.say(*refusal, {}) ? counter::raft_sent_vote_reply

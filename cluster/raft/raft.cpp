@@ -60,7 +60,7 @@ std::optional<ack_points> raft::acks() const {
   const bool leads = role_ == role::leader && (!has_backlog() || heard_majority());
   if (!leads && !planted(plant::deposed_leader_acks))
     return std::nullopt;
-  const bool holds_back = links_ != nullptr && !may_acknowledge_uncommitted();
+  const bool holds_back = !may_acknowledge_uncommitted();
   return ack_points{holds_back ? log_.committed_end : log_.durable_end, log_.committed_end};
 }
 
@@ -298,8 +298,8 @@ void raft::unlinked(moment at, node_id node) {
     at_ = {std::max(at.now_ns, at_.now_ns), at.random};
     return note_answer(node);
   }
-  const bool follows = role_ == role::follower && leader_ == node;
-  if ((!follows && backed_ != node) ||
+  const bool is_leader = role_ == role::follower && leader_ == node;
+  if ((!is_leader && backed_ != node) ||
       (trusts_link_ && planted(plant::patience_survives_connection)))
     return;
   at_.now_ns = std::max(at.now_ns, at_.now_ns);

@@ -128,6 +128,8 @@ class raft {
   /// The node has stopped leading this term. receive() does the same for a resignation, but this
   /// function has no output, so the owner may call it while an earlier output is still under way.
   void resigned(moment at, node_id node, term in_term);
+  /// The node has responded to a term query that left at `asked_ns`, and follows this term.
+  void term_confirmed(node_id node, term in_term, std::uint64_t asked_ns) noexcept;
   /// The member's turn has come: it asks for votes if stage() is still `waiting`.
   void permit_campaign(moment at, raft_output& out);
   /// The owner cannot use the member's turn. The member soon asks for another one.
@@ -209,6 +211,11 @@ class raft {
   [[nodiscard]] bool hands_over() const noexcept { return transfer_.has_value(); }
   /// When a leader led for certain: a majority has answered beats that were begun at this time.
   [[nodiscard]] std::uint64_t confirmed_ns() const noexcept { return confirmed_ns_; }
+  /// Returns whether this member leads, and no successor had been elected at this time: a majority
+  /// has responded to messages that left then or later, or no election can do without this member.
+  [[nodiscard]] bool led_at(std::uint64_t ns) const noexcept;
+  /// Returns whether this follower would respond to a heartbeat of that leader.
+  [[nodiscard]] bool follows(node_id node, term in_term) const noexcept;
   /// Of a leader: all that is committed anywhere is known, because a batch of the own term is
   /// committed, or because there was no other member when the term began, or no batch.
   [[nodiscard]] bool settled() const noexcept;
@@ -326,12 +333,13 @@ class raft {
   void replica_appeared(node_id node);
   [[nodiscard]] bool link_supports(const follower_view& view) const;
   [[nodiscard]] bool majority_is_linked() const;
-  [[nodiscard]] bool may_acknowledge_uncommitted() const;
-  void mark_uncommitted() noexcept;
   [[nodiscard]] bool paces_beats() const noexcept;
   [[nodiscard]] std::uint64_t beat_due_ns(const follower_view& view) const noexcept;
   [[nodiscard]] std::uint64_t beats_wait_until_ns() const noexcept;
   void send_due_beats(raft_output& out);
+  // raft_evidence.cpp
+  [[nodiscard]] bool may_acknowledge_uncommitted() const;
+  void mark_uncommitted() noexcept;
   // raft_readers.cpp
   void note_readers(node_id follower, bool has_readers);
   void tell_commits(raft_output& out);

@@ -139,23 +139,6 @@ bool raft::majority_is_linked() const {
   return static_cast<std::size_t>(linked) >= members().majority();
 }
 
-// A leader that wakes from a pause still believes its links, although another member may lead by
-// now. And a leader whose batches do not arrive will resign, which drops them.
-bool raft::may_acknowledge_uncommitted() const {
-  if (log_.committed_end >= log_.durable_end || is_irreplaceable())
-    return true;
-  if (planted(plant::link_counts_as_answer))
-    return has_support();
-  const bool commit_is_late = log_.committed_end < uncommitted_.end &&
-                              at_.now_ns - uncommitted_.since_ns >= chosen_.election_ns;
-  return heard_majority() && !commit_is_late;
-}
-
-void raft::mark_uncommitted() noexcept {
-  if (uncommitted_.end <= log_.committed_end)
-    uncommitted_ = {log_.terms.end(), at_.now_ns};
-}
-
 // A follower of an older version times out by itself, and needs every heartbeat. The link to a node
 // that the cluster has given up says nothing of its replica.
 bool raft::paces_beats() const noexcept {

@@ -198,6 +198,30 @@ struct read_report {
   static void layout(auto& self, auto& io) { io.all(self.reader, self.first, self.end); }
 };
 
+struct log_term {
+  log_id log;
+  term in_term;
+  static constexpr void layout(auto& self, auto& io) { io.all(self.log, self.in_term); }
+};
+
+/// A node asks another one whether it still follows it in these logs. The response lists the logs
+/// in which it does. The message has the log and term of its first entry. Only nodes that read
+/// format level 6 know it, and the owner of the replicas handles it (term_queries.hpp).
+struct term_query {
+  static constexpr std::size_t logs_max = 8192;
+
+  bool is_response = false;
+  std::uint64_t asked_ns =
+      0; ///< Departure by the leader's steady clock, which the response repeats.
+  std::vector<log_term> logs{};
+  static void flags(auto& self, auto& io) { io(message_flag::yes, self.is_response); }
+  static void layout(auto& self, auto& io) {
+    io(self.asked_ns);
+    io.count(self.logs, {.count_max = logs_max});
+    io.elements(self.logs);
+  }
+};
+
 struct message {
   log_id log;
   node_id from;
@@ -205,7 +229,8 @@ struct message {
   term in_term;
   /// In the order of their numbers as bytes, from 1 on.
   std::variant<vote_request, vote_reply, append, append_reply, beat, beat_reply, timeout_now,
-               rebase, compaction_state, compaction_reply, piece_request, piece_reply, read_report>
+               rebase, compaction_state, compaction_reply, piece_request, piece_reply, read_report,
+               term_query>
       body;
 
   /// The Raft core handles so many kinds at the front of `body`.

@@ -158,6 +158,10 @@ void replicator::received(node_id from, const append_reply& reply, const replica
   view->heard_ns = now_ns;
   if (view->absent())
     set_away(from, false);
+  if (view->timed_sequence != 0 && reply.sequence >= view->timed_sequence) {
+    view->confirmed_ns = std::max(view->confirmed_ns, view->timed_ns);
+    view->timed_sequence = 0;
+  }
   if (reply.flush_ns != 0)
     view->flush_ns = reply.flush_ns;
   took(*view, reply.durable_end, reply.received_end, own, now_ns, out);
@@ -412,6 +416,11 @@ void replicator::linked(node_id node, std::uint64_t now_ns) noexcept {
     view->linked_ns = now_ns;
 }
 
+void replicator::term_confirmed(node_id node, std::uint64_t asked_ns) noexcept {
+  if (auto* view = mutable_view(node); view != nullptr)
+    view->confirmed_ns = std::max(view->confirmed_ns, asked_ns);
+}
+
 void replicator::set_silent(node_id node) noexcept {
   if (auto* view = mutable_view(node); view != nullptr)
     view->silent = !view->away;
@@ -537,6 +546,10 @@ void replicator::send_append(follower_view& view, batch_number end, std::uint64_
               .memberships = own.members.within(view.next, end),
               .committed_end = own.committed_end,
               .whole_file = whole_file};
+  if (view.timed_sequence == 0) {
+    view.timed_sequence = view.sequence;
+    view.timed_ns = now_ns;
+  }
   out.send.push_back({log_, self_, view.node, term_, std::move(body)});
 }
 

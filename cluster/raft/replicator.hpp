@@ -69,6 +69,11 @@ struct follower_view {
   /// Counts timeouts of large windows since the follower last took a batch. Each doubles the next
   /// timeout: a follower with a full disk answers probes, and drops all batches.
   std::uint8_t timeouts = 0;
+  /// The follower has responded in this term to an append or a term query that left at this time.
+  std::uint64_t confirmed_ns = 0;
+  /// Sequence and departure of the one append that is timed for `confirmed_ns`; 0: none is.
+  std::uint64_t timed_sequence = 0;
+  std::uint64_t timed_ns = 0;
   pace speed;
   beat_history beats;
   std::deque<in_flight> window;
@@ -97,6 +102,8 @@ class replicator {
   void restart_beats(node_id node) noexcept;
   /// A new connection to the follower has begun.
   void linked(node_id node, std::uint64_t now_ns) noexcept;
+  /// The follower has confirmed the term in response to a query that left at `asked_ns`.
+  void term_confirmed(node_id node, std::uint64_t asked_ns) noexcept;
   void set_own_flush(std::uint64_t flush_ns) noexcept { own_flush_ns_ = flush_ns; }
 
   void received(node_id from, const append_reply& reply, const replica_log& own,

@@ -149,6 +149,10 @@ class replica final : private runtime::blocking_job {
   void unlinked(moment at, node_id node);
   /// As raft::linked().
   void linked(moment at, node_id node);
+  /// As raft::term_confirmed().
+  void term_confirmed(node_id node, term in_term, std::uint64_t asked_ns) noexcept {
+    core_->term_confirmed(node, in_term, asked_ns);
+  }
   /// As raft::set_may_idle().
   void set_may_idle(bool may_idle);
   /// The owner repeats raft::set_has_readers() before each message, because a new core forgets it.

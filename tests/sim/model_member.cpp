@@ -241,10 +241,10 @@ void model_member::perform(moment at, const letter* incoming) {
 }
 
 std::string_view name_of(const message& what) {
-  constexpr std::array<std::string_view, 13> names{
-      "vote_request",  "vote_reply",  "append",     "append_reply",     "beat",
-      "beat_reply",    "timeout_now", "rebase",     "compaction_state", "compaction_reply",
-      "piece_request", "piece_reply", "read_report"};
+  constexpr std::array<std::string_view, 14> names{
+      "vote_request",  "vote_reply",  "append",      "append_reply",     "beat",
+      "beat_reply",    "timeout_now", "rebase",      "compaction_state", "compaction_reply",
+      "piece_request", "piece_reply", "read_report", "term_query"};
   static_assert(names.size() == std::variant_size_v<decltype(message::body)>);
   return is_resignation(what) ? "resignation" : names.at(what.body.index());
 }

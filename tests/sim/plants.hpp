@@ -146,6 +146,8 @@ inline constexpr std::array<std::string_view, plant_kinds> plant_names{
     "session_renewed_unconfirmed",
     "slow_round_starves",
     "out_of_range_unconfirmed",
+    "idle_time_counts_as_answer",
+    "any_term_confirmed",
     "gap_left_out_of_snapshot",
     "reset_counts_again",
     "fetched_called_unread",

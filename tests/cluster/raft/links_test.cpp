@@ -368,6 +368,7 @@ TEST_CASE("links: a follower gives up a leader whose link flaps and carries noth
 
 TEST_CASE("links: L1 acknowledges only committed batches after an election timeout of trouble") {
   linked_trio group;
+  group.append();
   SECTION("no follower answers") {
     group.hold();
   }
@@ -385,6 +386,21 @@ TEST_CASE("links: L1 acknowledges only committed batches after an election timeo
   REQUIRE(group.leads(1));
   REQUIRE_FALSE(group.all_is_committed());
   CHECK(group.leader().acks()->l1_end == group.leader().log().committed_end);
+}
+
+TEST_CASE("links: after a rest, L1 waits for the response of a follower") {
+  linked_trio group;
+  group.hold();
+  group.append();
+  CHECK(group.leader().acks()->l1_end < group.leader().log().durable_end);
+  const bool was_paused = GENERATE(false, true);
+  if (was_paused) // The responses prove only what held before the pause.
+    group.now_ns += 2 * group.chosen.election_ns;
+  group.release();
+  REQUIRE(group.all_is_committed());
+  group.hold();
+  group.append();
+  CHECK((group.leader().acks()->l1_end < group.leader().log().durable_end) == was_paused);
 }
 
 TEST_CASE("links: a leader that stops leading is replaced although its node is up") {

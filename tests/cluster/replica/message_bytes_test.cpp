@@ -93,6 +93,7 @@ std::vector<golden> goldens() {
       {piece_request{1, 2, true, true}, "0b28" + one + two},
       {piece_reply{1, 2, true}, "0c08" + one + two},
       {read_report{1, record_number{2}, record_number{3}}, "0d00" + one + two + three},
+      {term_query{true, 1, {{log_id{7}, term{2}}}}, "0e04" + one + "0100000007000000" + two},
       {append_reply{1, true, batch_number{2}, batch_number{3}, {batch_number{1}, term{2}}, 3, true},
        "0484" + one + two + three + one + two + three},
       {beat{.committed_end = batch_number{1}, .round = 2, .only_commit = true}, "0580" + one + two},
@@ -186,7 +187,7 @@ TEST_CASE("flags and kinds that a message does not have are refused") {
       else
         CHECK_FALSE(read);
     }
-    for (const int kind : {0, 14, 255}) {
+    for (const int kind : {0, 15, 255}) {
       auto changed = whole;
       changed[4] = static_cast<std::byte>(kind);
       CHECK_FALSE(message_reader(changed, them, us).next());

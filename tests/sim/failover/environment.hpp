@@ -47,6 +47,7 @@ enum class counted : std::uint8_t {
   impaired_node,
   lost_majority,
   renewal,
+  confirmed_term,
   count
 };
 inline constexpr std::array<std::string_view, static_cast<std::size_t>(counted::count)>
@@ -62,7 +63,8 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(counted::
                   "nodes that left because a shard hung",
                   "verdicts of an impaired node",
                   "logs that went on without a lost majority",
-                  "renewed sessions"};
+                  "renewed sessions",
+                  "leaderships confirmed by a term query"};
 
 struct cluster_shape {
   std::size_t nodes = 3;

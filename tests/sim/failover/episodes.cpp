@@ -43,6 +43,7 @@ void episodes::play_any() {
                                     {"hang a shard", &episodes::hang_shard},
                                     {"mix faults", &episodes::mix_faults},
                                     {"mix faults", &episodes::mix_faults},
+                                    {"depose idle leaders", &episodes::depose_idle_leaders},
                                     {"fence a leader", &episodes::fence_leader},
                                     {"resign behind appends", &episodes::resign_behind_appends},
                                     {"resign without heirs", &episodes::resign_without_heirs},

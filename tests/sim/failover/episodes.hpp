@@ -66,6 +66,7 @@ class episodes {
   void add_fault();
 
   // leader_episodes.cpp: leaders that stop leading while their nodes live
+  void depose_idle_leaders();
   void fence_leader();
   void resign_behind_appends();
   void resign_without_heirs();

@@ -25,6 +25,30 @@ void episodes::set_paths_from(std::size_t node, const path_faults& faults) {
     nodes_.net.set_faults(node, peer, faults);
 }
 
+// The leaders of quiet logs are paused or cut off. Clients turn to them when they have successors.
+void episodes::depose_idle_leaders() {
+  const auto victim = pick_nodes(1);
+  const auto node = victim.front();
+  const auto led = logs_led_by(victim);
+  nodes_.clients_write = false;
+  nodes_.run_for(between_ms(0, 3000));
+  guard_all_but(victim);
+  if (story_.coin())
+    nodes_.machines[node].pause();
+  else
+    set_paths_from(node, {.cut = true});
+  demand_leaders_without(victim, nodes_.net.longest_timeout_ns() + succession_ns);
+  nodes_.run_for(between_ms(0, 5000));
+  for (const auto log : led) {
+    nodes_.shard_of(node, log).look_up_end(log);
+    nodes_.shard_of(node, log).submit(log);
+  }
+  nodes_.machines[node].wake();
+  nodes_.run_for(between_ms(0, 500));
+  nodes_.clients_write = true;
+  recover(succession_ns + work_ns_);
+}
+
 // An older leader of a busy log steps down without a word.
 void episodes::fence_leader() {
   const auto log = story_.below(world_.shape.logs);

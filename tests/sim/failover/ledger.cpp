@@ -35,6 +35,7 @@ void ledger::judge(std::size_t node, const node_links* links, const model_replic
   if (watch.campaigns >= futile_campaigns)
     for (const auto voter : logs[who.log()].voters)
       watch_of(voter, who.log()).resigned_ns.reset();
+  judge_evidence(node, who);
   if (links == nullptr)
     return;
   if (core.leader())
@@ -93,6 +94,24 @@ void ledger::judge_acks(std::size_t node, const model_replica& who, const ack_po
     world_.report("L1 needs the answers of a majority", node, who.log(),
                   "acknowledges after " + std::to_string(waited_ns / ms_in_ns) +
                       " ms without a commit");
+  else if (const auto next_ns = succeeded_ns(who);
+           next_ns && world_.now_ns() > *next_ns + defaults.election_ns)
+    world_.report("a deposed leader stops acknowledging at L1", node, who.log(),
+                  "acknowledges " + std::to_string((world_.now_ns() - *next_ns) / ms_in_ns) +
+                      " ms after the next election");
+}
+
+std::optional<std::uint64_t> ledger::succeeded_ns(const model_replica& who) const {
+  const auto& won_ns = logs[who.log()].won_ns;
+  const auto next = won_ns.upper_bound(who.core().current_term());
+  return next != won_ns.end() ? std::optional{next->second} : std::nullopt;
+}
+
+void ledger::judge_evidence(std::size_t node, const model_replica& who) {
+  if (const auto next_ns = succeeded_ns(who);
+      next_ns && !logs[who.log()].has_losses && who.core().led_at(*next_ns + 1))
+    world_.report("a deposed leader tells no end of the log", node, who.log(),
+                  "has a confirmation from after the next election");
 }
 
 void ledger::judge_campaign(std::size_t node, const node_links& links, const model_replica& who) {
@@ -114,11 +133,10 @@ void ledger::judge_campaign(std::size_t node, const node_links& links, const mod
 // A successor extends all sessions by more than an election timeout.
 void ledger::judge_renewal(std::size_t node, const model_replica& who, std::uint64_t arrived_ns) {
   world_.count(counted::renewal);
-  const auto& won_ns = logs[who.log()].won_ns;
-  const auto next = won_ns.upper_bound(who.core().current_term());
-  if (next != won_ns.end() && arrived_ns > next->second + defaults.election_ns)
+  if (const auto next_ns = succeeded_ns(who);
+      next_ns && arrived_ns > *next_ns + defaults.election_ns)
     world_.report("a former coordinator stops renewing sessions", node, who.log(),
-                  "renews one " + std::to_string((arrived_ns - next->second) / ms_in_ns) +
+                  "renews one " + std::to_string((arrived_ns - *next_ns) / ms_in_ns) +
                       " ms after the next election");
 }
 

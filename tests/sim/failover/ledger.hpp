@@ -1,7 +1,9 @@
 // Watches every output of every replica, and judges the promises that hold at all times:
 //   - a term has one leader;
 //   - a leader that an episode has guarded is not deposed;
-//   - a new node acknowledges at L1 only while commits are younger than an election timeout;
+//   - a new node acknowledges at L1 only while commits are younger than an election timeout, and
+//     for an election timeout at most after the election of its successor;
+//   - no leader has evidence that it led after the election of its successor;
 //   - a new node asks for pre-votes only while the voters that it needs are linked;
 //   - a leader that has resigned does not campaign until it has followed another, or for
 //     abstain_ns, unless the other voters are no linked majority or have campaigned in vain;
@@ -42,6 +44,7 @@ class ledger {
   void judge_renewal(std::size_t node, const model_replica& who, std::uint64_t arrived_ns);
   /// The node answers a fetch at a position that was committed when the fetch arrived.
   void judge_fetch(std::size_t node, const model_replica& who, batch_number start);
+  void judge_evidence(std::size_t node, const model_replica& who);
   void unguard_all();
 
   std::vector<log_entry> logs;
@@ -61,6 +64,8 @@ class ledger {
   [[nodiscard]] replica_watch& watch_of(std::size_t node, std::size_t log) {
     return watches_[log * world_.shape.nodes + node];
   }
+  /// Returns when the first leader after the replica's term was elected.
+  [[nodiscard]] std::optional<std::uint64_t> succeeded_ns(const model_replica& who) const;
   void judge_role(std::size_t node, const model_replica& who);
   void judge_acks(std::size_t node, const model_replica& who, const cluster::ack_points& acks);
   void judge_campaign(std::size_t node, const cluster::node_links& links, const model_replica& who);

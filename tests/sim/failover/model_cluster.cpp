@@ -165,8 +165,11 @@ void model_cluster::tell_condition(std::size_t here, std::size_t peer) {
 // Clients also write to a former leader that has not noticed its end.
 void model_cluster::write(std::size_t log) {
   for (const auto node : book.logs[log].voters)
-    if (const auto* core = core_of(node, log); core != nullptr && core->now() == role::leader)
+    if (const auto* core = core_of(node, log); core != nullptr && core->now() == role::leader) {
       shard_of(node, log).submit(log);
+      if (world_.shape.quota_ns == 0) // The CPU limits are sized for the batches alone.
+        shard_of(node, log).look_up_end(log);
+    }
 }
 
 void model_cluster::write_at_random() {

@@ -53,6 +53,9 @@ class model_replica {
   void permit_campaign();
   void postpone_campaign() { core_.postpone_campaign(world_.now()); }
   void set_losses(const cluster::group_losses& losses) { core_.set_losses(losses); }
+  void term_confirmed(node_id node, term in_term, std::uint64_t asked_ns) {
+    core_.term_confirmed(node, in_term, asked_ns);
+  }
   void set_fit(bool fit);
   /// The next four functions return false if the replica does not lead, or is busy.
   bool append();

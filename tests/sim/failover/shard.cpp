@@ -80,6 +80,8 @@ void shard::receive(std::vector<message>& messages) {
 
 void shard::take(message& what) {
   spend(cost::message_ns);
+  if (std::holds_alternative<term_query>(what.body))
+    return take_term_query(what);
   const auto log = index_of(what.log);
   if (auto& replica = slots_[log].replica) {
     replica->receive(std::move(what));
@@ -88,6 +90,32 @@ void shard::take(message& what) {
     world_.count(counted::refusal_without_replica);
     send(*refusal);
   }
+}
+
+void shard::take_term_query(message& what) {
+  if (const auto& body = std::get<term_query>(what.body); body.is_response) {
+    for (const auto& each : body.logs)
+      if (auto& replica = slots_[index_of(each.log)].replica) {
+        replica->term_confirmed(what.from, each.in_term, body.asked_ns);
+        around_.book.judge_evidence(machine_.index, *replica);
+        if (replica->core().led_at(body.asked_ns))
+          world_.count(counted::confirmed_term);
+      }
+    return;
+  }
+  const auto core_of = [this](log_id log) -> const raft* {
+    const auto* replica = find(index_of(log));
+    return replica != nullptr ? &replica->core() : nullptr;
+  };
+  if (const auto response = respond_to_term_query(std::move(what), core_of))
+    send(*response);
+}
+
+void shard::look_up_end(std::size_t log) {
+  post(log, [this](model_replica& replica) {
+    if (machine_.is_new && replica.core().now() == role::leader)
+      term_queries_.add(id_of_log(replica.log()), replica.core());
+  });
 }
 
 void shard::link_changed(std::size_t peer, std::uint64_t connection) {
@@ -185,6 +213,9 @@ void shard::turn() {
     give_up_logs();
   }
   grant_permits();
+  for (const auto& each : term_queries_.take(id_of_node(machine_.index), world_.now_ns()))
+    if (links_.vouches(each.to))
+      send(each);
   machine_.after_work(spent_ns_, [this] { end_turn(); });
 }
 

@@ -12,6 +12,7 @@
 
 #include "actors/peers/hang_watch.hpp"
 #include "cluster/raft/election_queue.hpp"
+#include "cluster/raft/term_queries.hpp"
 #include "cluster/replica/impairment_judge.hpp"
 #include "tests/sim/failover/ledger.hpp"
 #include "tests/sim/failover/model_requests.hpp"
@@ -39,6 +40,8 @@ class shard final : private replica_host {
   void heard_condition(std::size_t peer, bool impaired);
   /// A client's batch joins one that still waits in the mailbox.
   void submit(std::size_t log);
+  /// A monitor asks for the end of the log, which takes a term query.
+  void look_up_end(std::size_t log);
   /// A member and a consumer ask the leader of the internal log.
   void submit_requests();
   /// Gives the log to that node if it has caught up, and does not say that it is impaired.
@@ -90,6 +93,7 @@ class shard final : private replica_host {
   void end_turn();
   void tick_due_logs(std::uint64_t until_spent_ns);
   void take(cluster::message& what);
+  void take_term_query(cluster::message& what);
   void change_link(std::size_t peer, std::uint64_t connection);
   void settle(std::size_t log);
   void grant_permits();
@@ -103,6 +107,7 @@ class shard final : private replica_host {
   const std::size_t number_;
   cluster::node_links links_;
   cluster::election_queue elections_{defaults.late_ns()};
+  cluster::term_queries term_queries_;
   cluster::impairment_judge judge_{defaults};
   std::vector<slot> slots_; // The entries of other shards' logs are empty.
   std::vector<peer_line> peers_;

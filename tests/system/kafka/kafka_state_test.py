@@ -152,15 +152,15 @@ class Replicas(State):
         for node in self.cluster.running():
             wait_for(lambda node=node: sorted(metadata(node, ["orders"]).racks), equals=[1, 2, 3])
 
-    def test_a_node_that_hangs_leaves_the_brokers_when_its_replicas_are_offline(self):
+    def test_a_node_that_hangs_leaves_the_brokers_after_its_session(self):
         self.begin(clusters.Cluster(3))
         self.lnc("topic", "create", "orders", "--partitions", "3", "--replicas", "3")
         self.wait_partitions(self.cluster[1], "orders", lambda row: row.in_sync == row.replicas)
+        paused_at = time.monotonic()
         self.cluster[3].process.send_signal(signal.SIGSTOP)
         self.addCleanup(self.cluster[3].process.send_signal, signal.SIGCONT)
-        told = self.wait_partitions(self.cluster[1], "orders",
-                                    lambda row: row.offline == [3] and row.leader in (1, 2))
-        self.assertEqual(sorted(told.racks), [1, 2])
+        wait_for(lambda: sorted(metadata(self.cluster[1], ["orders"]).racks), equals=[1, 2])
+        self.assertGreater(time.monotonic() - paused_at, BROKER_SESSION_S)
 
     def test_exporters_that_ask_at_the_same_time_get_all_ends(self):
         """Each end is confirmed by the followers, and the rounds of the requests overlap."""
@@ -180,6 +180,16 @@ class Replicas(State):
 
         with concurrent.futures.ThreadPoolExecutor(4) as exporters:
             wait_for(lambda: all(each == {0} for each in [*exporters.map(errors, range(16))]))
+
+        def messages_of_a_request():
+            before = node.metrics().value("lance_raft_messages_sent_total")
+            self.assertEqual(errors(None), {0})
+            return node.metrics().value("lance_raft_messages_sent_total") - before
+
+        self.assertGreater(len(ends), 100)
+        wait_for(messages_of_a_request, lambda count: count < 50)
+        self.assertGreater(
+            node.metrics().value("lance_raft_messages_sent_total", kind="term_query"), 0)
 
     def test_a_restarted_replica_is_in_sync_when_it_has_the_records(self):
         self.begin(clusters.Cluster(3, more=clusters.PATIENT))
