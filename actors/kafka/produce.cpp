@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/kafka/cluster_state.hpp"
+#include "actors/kafka/epochs.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/transactional_ids.hpp"
@@ -185,6 +187,26 @@ void session::admit_transaction(produce_calls::call& call, std::string_view id) 
   }
 }
 
+// Clients learn of a new leader from NOT_LEADER_OR_FOLLOWER. A batch is forwarded only where that
+// cannot work: the client gets no response, or Metadata gives it no other address for the leader.
+bool session::sends_to_leader(produce_calls::call& call, log_id log) {
+  if (!call.wants_answer || stands_alone())
+    return false;
+  const auto seen = host_.view();
+  const auto leader = find_leader(seen, log);
+  const auto node =
+      std::ranges::find(seen.nodes.list, leader.node.value_or(seen.self), &nodes_seen::node::id);
+  if (node == seen.nodes.list.end() || !node->reports_leaders)
+    return false;
+  const auto here = address_of(seen.self);
+  const auto there = address_of(node->id);
+  if (there.host.empty() || (there.host == here.host && there.port == here.port))
+    return false;
+  calls_.name_leader(call, {node->id, std::string{there.host}, there.port, node->rack},
+                     epoch_of(seen.topics, log, leader.in_term));
+  return true;
+}
+
 bool session::find_route(log_id log, error_code& fault) {
   if (run_ && run_->log == log)
     return true;
@@ -206,6 +228,8 @@ bool session::admit_batch(produce_calls::call& call, log_id log, std::size_t byt
                           const batch_rules& rules, error_code& fault) {
   if (!find_route(log, fault))
     return false;
+  if (fault == error_code::none && run_->route.way.at == place::node && sends_to_leader(call, log))
+    fault = error_code::not_leader_or_follower;
   if (fault == error_code::none)
     choose_mirror_way(log, fault);
   if (fault == error_code::none &&

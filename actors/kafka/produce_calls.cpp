@@ -32,6 +32,19 @@ void repeat_entry(std::vector<std::byte>& frame, encoded_entry model,
   wire::kafka::store_be<std::int64_t>(entry + append_time_byte, stored.append_time_ms);
 }
 
+void end_response(wire::kafka::writer& io, std::span<const produce_calls::broker> leaders) {
+  if (leaders.empty())
+    return io.end();
+  std::vector<produce_response::node_endpoint> endpoints;
+  for (const auto& each : leaders) {
+    auto& endpoint = endpoints.emplace_back();
+    endpoint = {each.id.value, each.host, each.port, std::nullopt};
+    if (!each.rack.empty())
+      endpoint.rack = each.rack;
+  }
+  io.end(wire::kafka::tag<0>(endpoints));
+}
+
 } // namespace
 
 bool produce_calls::call::failed() const noexcept {
@@ -66,6 +79,18 @@ std::uint64_t produce_calls::add_partition(call& to, std::int32_t index) {
   count(to, (to.partitions.capacity() - before) * sizeof(partition));
   ++to.open;
   return number_of(to.ticket, to.partitions.size() - 1);
+}
+
+void produce_calls::name_leader(call& to, broker leader, std::int32_t epoch) {
+  constexpr std::int16_t first_with_leaders = 10;
+  if (to.version < first_with_leaders || epoch < 0)
+    return;
+  to.partitions.back().leader = leader.id;
+  to.partitions.back().leader_epoch = epoch;
+  if (std::ranges::count(to.leaders, leader.id, &broker::id) > 0)
+    return;
+  count(to, sizeof leader + leader.host.size() + leader.rack.size());
+  to.leaders.push_back(std::move(leader));
 }
 
 bool produce_calls::add_faulty(call& to, std::int32_t position) {
@@ -138,6 +163,8 @@ bool produce_calls::encode_answer(call& of, std::size_t entries) {
       one.error_message = each.why;
     for (std::size_t i = 0; i < each.faulty; ++i)
       one.record_errors.push_back({of.faulty[done.faulty++], each.why});
+    if (each.leader_epoch >= 0)
+      one.current_leader = {each.leader.value, each.leader_epoch};
     io(one);
     if (is_plain)
       plain = {begin, done.frame.size() - begin};
@@ -145,7 +172,7 @@ bool produce_calls::encode_answer(call& of, std::size_t entries) {
   const bool whole = done.topics == of.topics.size();
   if (whole) {
     io(of.throttle_ms);
-    io.end();
+    end_response(io, of.leaders);
     wire::kafka::store_be(done.frame.data(), static_cast<std::uint32_t>(done.frame.size() -
                                                                         wire::kafka::length_bytes));
   }

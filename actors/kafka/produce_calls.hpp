@@ -34,12 +34,20 @@ class produce_calls {
     std::int16_t producer_epoch = 0;
     bool is_first = false;    ///< The batch has the sequence number 0.
     bool is_admitted = false; ///< batch_order has let the batch go to its log.
+    node_id leader{};         ///< The response sends the client to this leader, if it has an epoch.
+    std::int32_t leader_epoch = -1;
 
     void note_producer(const wire::kafka::batch_head& head) noexcept {
       producer = head.producer;
       producer_epoch = head.producer_epoch;
       is_first = head.producer >= 0 && head.first_sequence == 0;
     }
+  };
+  struct broker {
+    node_id id;
+    std::string host;
+    std::int32_t port = 0;
+    std::string rack;
   };
   struct call {
     std::uint64_t ticket = 0; ///< its place in the reply queue
@@ -58,6 +66,7 @@ class produce_calls {
     std::size_t open = 0;         ///< batches without an outcome
     std::vector<std::string> topics{};
     std::vector<partition> partitions{};
+    std::vector<broker> leaders{};      ///< of partition::leader
     std::vector<std::int32_t> faulty{}; ///< positions in their batches, in the order of partitions
     std::size_t bytes = 0;              ///< of memory, as produce_calls::bytes() has them
     /// The answer as far as it is encoded, and how many of each list it has.
@@ -100,6 +109,8 @@ class produce_calls {
   void add_topic(call& to, std::string_view name);
   /// Adds a partition of the last topic, which has no outcome yet, and returns its number.
   std::uint64_t add_partition(call& to, std::int32_t index);
+  /// Names the leader of the last partition in the response, if its version can (KIP-951).
+  void name_leader(call& to, broker leader, std::int32_t epoch);
   /// Lists a record of the last partition. False: the answer has no room for it.
   bool add_faulty(call& to, std::int32_t position);
   /// Returns true if a request before `later` has a batch for the log that has no outcome yet. The

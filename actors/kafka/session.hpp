@@ -167,6 +167,8 @@ class session final : public client_protocol, private request_context, private c
   };
   /// Decides whether the request may have transactional batches.
   void admit_transaction(produce_calls::call& call, std::string_view id);
+  /// Returns whether the client has to send the batch to the leader itself.
+  [[nodiscard]] bool sends_to_leader(produce_calls::call& call, log_id log);
   /// Both return false if the batch has to wait, and set `fault` if it is rejected.
   [[nodiscard]] bool find_route(log_id log, error_code& fault);
   [[nodiscard]] bool admit_batch(produce_calls::call& call, log_id log, std::size_t bytes,
