@@ -183,48 +183,20 @@ task<> drop_foreign_epochs(request_context& host, std::vector<wire::group_offset
       epoch.reset();
 }
 
-// The coordinator judges the epoch of an offset when it finds the place, seconds after the commit.
-task<> judge_unplaced_epochs(request_context& host, std::span<group_state> states) {
-  std::vector<wire::group_offset> offsets;
-  std::vector<wire::group_offset*> originals;
-  std::vector<wire::wanted_partition> records;
-  for (auto& state : states)
-    for (auto& [at, offset] : state.offsets) {
-      co_await host.share_lane();
-      const auto log = host.view().topics.log_of(at);
-      if (log && offset.leader_epoch && offset.offset == wire::unplaced_offset) {
-        offsets.push_back({.at = at, .record = offset.record, .leader_epoch = offset.leader_epoch});
-        originals.push_back(&offset);
-        records.push_back(wire::wanted_partition::at(*log, *offset.record));
-      }
-    }
-  const auto places = co_await locate(host, records, false);
-  co_await drop_foreign_epochs(host, offsets, records, places);
-  for (std::size_t i = 0; i < offsets.size(); ++i)
-    originals[i]->leader_epoch = offsets[i].leader_epoch;
-}
-
-// Terms begin again where a log was lost or restored. Java's consumer ignores all metadata until a
-// leader has the committed epoch: it gets none that no leader has reached.
-task<> drop_unreached_epochs(request_context& host, std::span<group_state> states) {
-  std::vector<wire::wanted_partition> ends;
-  std::vector<wire::group_offset*> of_ends;
-  for (auto& state : states)
-    for (auto& [at, offset] : state.offsets) {
-      co_await host.share_lane();
-      const auto node = host.view();
-      const auto log = node.topics.log_of({at.topic, at.partition});
-      if (log && offset.leader_epoch &&
-          std::cmp_greater(*offset.leader_epoch,
-                           epoch_of(node.topics, *log, find_leader(node, *log).in_term))) {
-        ends.push_back({.log = *log, .start = wire::partition_end});
-        of_ends.push_back(&offset);
-      }
-    }
-  const auto found = co_await locate(host, std::move(ends));
-  for (std::size_t i = 0; i < found.size(); ++i)
-    if (auto& epoch = of_ends[i]->leader_epoch; std::cmp_greater(*epoch, found[i].epoch))
-      epoch.reset();
+// OffsetFetch waits for no leader of a partition, and omits an epoch that this node cannot verify.
+// The coordinator validates an epoch when it finds the offset's place, seconds after the commit;
+// until then only the current epoch is harmless. Terms begin again where a log was lost or
+// restored, and Java's consumer ignores all metadata until a leader has reached the committed
+// epoch.
+std::int32_t verified_epoch(const node_view& node, const wire::group_offset& offset) {
+  const auto log = node.topics.log_of(offset.at);
+  if (!log || !offset.leader_epoch)
+    return no_epoch;
+  const auto epoch = static_cast<std::int32_t>(*offset.leader_epoch);
+  const auto current =
+      epoch_of(node.topics, *log, find_leader(node, *log).in_term.value_or(term{}));
+  const bool is_validated = offset.offset != wire::unplaced_offset;
+  return epoch == current || (is_validated && epoch < current) ? epoch : no_epoch;
 }
 
 } // namespace
@@ -590,26 +562,31 @@ task<> add_offsets(request_context& host, const std::vector<wanted_topic>& topic
       topic.partitions.push_back(
           {.partition_index = index,
            .committed_offset = static_cast<std::int64_t>(offset.record->value),
-           .committed_leader_epoch =
-               offset.leader_epoch ? static_cast<std::int32_t>(*offset.leader_epoch) : no_epoch,
+           .committed_leader_epoch = verified_epoch(host.view(), offset),
            .metadata = metadata->second});
     }
   }
 }
 
-// Returns a state for each reply. The leaders of partitions are asked for all groups together, so
-// a late one delays a request for many groups once in each round.
-task<std::vector<group_state>> judged_states(request_context& host,
-                                             const std::vector<command_answer>& replies) {
+task<std::vector<group_state>> states_in(request_context& host,
+                                         const std::vector<command_answer>& replies) {
   std::vector<group_state> states;
   states.reserve(replies.size());
   for (const auto& each : replies) {
     auto state = co_await offsets_in(host, each);
     states.push_back(std::move(state));
   }
-  co_await judge_unplaced_epochs(host, states);
-  co_await drop_unreached_epochs(host, states);
   co_return states;
+}
+
+void fail_partitions(const auto& asked, error_code error, auto& to) {
+  for (const auto& each : asked) {
+    auto& topic = to.emplace_back();
+    topic.name = each.name;
+    for (const auto index : each.partition_indexes)
+      topic.partitions.push_back(
+          {.partition_index = index, .committed_offset = -1, .error_code = number_of(error)});
+  }
 }
 
 // Topics are shaped alike in both layouts of the response.
@@ -655,12 +632,17 @@ task<offset_fetch_response> handle_offset_fetch(request_context& host,
       queries[at] = std::move(query);
     }
     const auto replies = co_await host.ask_all(command::get_group_positions, std::move(payloads));
-    auto states = co_await judged_states(host, replies);
+    auto states = co_await states_in(host, replies);
     for (std::size_t at = 0; at < round.size(); ++at) {
       auto& group = answer.groups.emplace_back();
       group.group_id = round[at].group_id;
       const auto error = co_await fill(host, queries[at], states, group.topics, progress);
       group.error_code = number_of(error);
+      // Once its assignment has grown, a member of librdkafka repeats the request only for this
+      // error of a partition. Other clients go by the error of the group.
+      if (error == error_code::coordinator_load_in_progress && round[at].member_epoch > 0 &&
+          round[at].topics)
+        fail_partitions(*round[at].topics, error_code::stale_member_epoch, group.topics);
       co_await host.share_lane();
     }
   }
@@ -668,18 +650,12 @@ task<offset_fetch_response> handle_offset_fetch(request_context& host,
     std::vector<std::vector<std::byte>> payloads;
     auto query = co_await prepare_query(host, request.group_id, request.topics, progress, payloads);
     const auto replies = co_await host.ask_all(command::get_group_positions, std::move(payloads));
-    auto states = co_await judged_states(host, replies);
+    auto states = co_await states_in(host, replies);
     const auto error = co_await fill(host, query, states, answer.topics, progress);
     answer.error_code = number_of(error);
     // Before version 2 there is no place for it but the partitions.
     if (error != error_code::none && request.topics)
-      for (const auto& each : *request.topics) {
-        auto& topic = answer.topics.emplace_back();
-        topic.name = each.name;
-        for (const auto index : each.partition_indexes)
-          topic.partitions.push_back(
-              {.partition_index = index, .committed_offset = -1, .error_code = number_of(error)});
-      }
+      fail_partitions(*request.topics, error, answer.topics);
   }
   co_return answer;
 }

@@ -914,24 +914,16 @@ TEST_CASE("DescribeTopicPartitions: answers each name once, in order", "[kafka]"
   CHECK(topics[2].name == "z");
 }
 
-TEST_CASE("kafka session: a committed epoch that no leader has reached is not told", "[kafka]") {
+TEST_CASE("OffsetFetch: omits an epoch that the log has not reached, and asks no leader", "[kafka]") {
   for (const std::uint32_t leaders : {2U, 7U}) {
     kafka_bench client;
+    client.it.leaders.led(log_id{orders.value}, term{leaders}, node_id{1}, true);
     offset_fetch_request request{.group_id = "g"};
     request.topics->push_back({.name = "orders", .partition_indexes = {0}});
     client.send(request, 5);
     wire::group_positions stored;
     stored.offsets.push_back({.at = {orders, 0}, .record = record_number{40}, .leader_epoch = 7});
     client.it.client.answer(wire::command::group_reply, wire::encode(stored));
-    client.it.run();
-    REQUIRE(client.it.requests.back().code == wire::command::fetch_partitions);
-    kafka_bytes end(wire::partitions_head_bytes + wire::partition_entry_bytes);
-    wire::encode_partitions_head(
-        {{0, wire::partition_outcome::batches, 0, wire::partition_front_bytes(true)}}, end.data());
-    end.resize(end.size() + wire::log_ends_bytes);
-    std::ranges::copy(wire::encode(wire::batches_head{.leader_epoch = leaders}),
-                      std::back_inserter(end));
-    client.it.client.answer(wire::command::partitions_reply, end);
     client.it.run();
     const auto told = client.hear<offset_fetch_response>(5).topics.at(0).partitions.at(0);
     CHECK(told.committed_offset == 40);

@@ -102,7 +102,9 @@ class Epochs(harness.Test):
                                     (4, 0, -1), (0, 0, -1), (4, second + 50, -1)):
             with self.subTest(offset=offset, epoch=epoch):
                 commit(at, offset, epoch)
-                self.assertEqual(raw.committed(at, "shop", TOPIC), (offset, kept))
+                # The coordinator validates the epoch seconds after the commit.
+                self.assertIn(raw.committed(at, "shop", TOPIC)[1], (kept, second, -1))
+                wait_for(lambda: raw.committed(at, "shop", TOPIC), equals=(offset, kept))
 
         self.lnc("topic", "delete", TOPIC, "--yes")
         self.cluster.barrier()
@@ -140,7 +142,7 @@ class Epochs(harness.Test):
             wait_for(lambda at=at: raw.end_of_epoch(at, TOPIC, first, first),
                      equals=(0, 2, first) if at == alone else (FENCED, -1, -1))
             commit(at, 2, first)
-            self.assertEqual(raw.committed(at, "shop", TOPIC), (2, first))
+            wait_for(lambda at=at: raw.committed(at, "shop", TOPIC), equals=(2, first))
 
     def test_a_single_node_keeps_its_epoch(self):
         cluster = clusters.Cluster(1)
