@@ -50,6 +50,7 @@ struct kafka_section {
   std::uint64_t retention_s = 7 * 24 * 3600; ///< of topics made without `retention.ms`; 0: no limit
   bool count_records = true;                 ///< also those of compressed batches
   bool raise_replicas = true;                ///< A new topic with two replicas gets three.
+  std::int64_t idle_timeout_ms = -1; ///< With -1, the version that made the cluster decides.
   std::uint64_t transaction_timeout_max_s = 3600; ///< Flink's sink asks for an hour.
 };
 
@@ -179,7 +180,7 @@ struct cluster_section {
 
 struct groups_section {
   std::uint64_t session_timeout_ms = 30'000;
-  std::uint64_t heartbeat_ms = 3000;
+  std::uint64_t heartbeat_ms = 0; ///< 0: the default of the member's protocol
   std::uint64_t partitions = 8;
   std::int64_t retention_s = -1; ///< With -1, the version that made the cluster decides.
 };

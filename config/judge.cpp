@@ -199,6 +199,8 @@ class judgement {
     if (values_.cluster.heartbeat_ms * 2 >= values_.cluster.election_ms)
       wrong("cluster.heartbeat_ms", "must be less than half of cluster.election_ms, or one lost "
                                     "heartbeat starts an election");
+    if (values_.groups.heartbeat_ms != 0 && values_.groups.heartbeat_ms < 100)
+      wrong("groups.heartbeat_ms", "must be 0 (the default of each protocol) or at least 100");
     if (values_.groups.heartbeat_ms * 2 >= values_.groups.session_timeout_ms)
       wrong("groups.heartbeat_ms", "must be less than half of groups.session_timeout_ms, or one "
                                    "lost heartbeat costs a member its partitions");

@@ -146,6 +146,11 @@ constexpr key key_table[] = {
      [](config& c) -> field { return &c.kafka.raise_replicas; },
      "Give three replicas to a topic that Kafka's clients create with two, where there are three "
      "nodes. With two replicas, a partition stops when either node does."},
+    {"kafka", "idle_timeout_ms", kind::duration,
+     [](config& c) -> field { return &c.kafka.idle_timeout_ms; },
+     "Idle connections of Kafka's clients are closed after this time; 0: never; -1: 10 minutes, "
+     "unless network.idle_timeout_ms is set or a version before 0.6.0 has made the cluster.",
+     -1, 30 * day_ms},
     {"kafka", "transaction_timeout_max_s", kind::duration,
      [](config& c) -> field { return &c.kafka.transaction_timeout_max_s; },
      "Longest transaction.timeout.ms that a producer may ask for. A producer that dies holds up "
@@ -420,7 +425,9 @@ constexpr key key_table[] = {
      1000, 30 * 60 * 1000},
     {"groups", "heartbeat_ms", kind::duration,
      [](config& c) -> field { return &c.groups.heartbeat_ms; },
-     "Interval of heartbeats that consumer-group members are asked for.", 100, day_ms},
+     "Interval of heartbeats that consumer-group members are asked for; 0: 5 s with Kafka's "
+     "consumer protocol, 3 s with LWP.",
+     0, day_ms},
     {"groups", "partitions", kind::integer, [](config& c) -> field { return &c.groups.partitions; },
      "Number of logs for the state of consumer groups; fixed when the first group is created.", 1,
      256},

@@ -510,11 +510,9 @@ void group_log::reply_consumer(const reply_address& to, const std::string& group
   const auto* seat = find_seat(group, id);
   auto status = seat == nullptr ? result<cluster::heartbeat_reply>{cluster::heartbeat_reply{}}
                                 : one.core.status_of(seat->number);
-  const bool joins_now = seat == nullptr && member.number != cluster::nobody;
-  status->waits = status->waits || joins_now || member.awaits_seat || matches_pending(member);
   consumer_status told{.member_id = id};
-  told.heartbeat_ms =
-      heartbeat_ms_of(*status, settings_.heartbeat_ms, settings_.session_timeout_ms);
+  told.heartbeat_ms = consumer_heartbeat_ms(matches_pending(member) && status->assigned.empty(),
+                                            settings_.heartbeat_ms, settings_.session_timeout_ms);
   // 0 is for members that join.
   if (member.stops || member.number == cluster::nobody) // also while the row still has it
     status->assigned.clear();

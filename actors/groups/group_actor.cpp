@@ -96,6 +96,8 @@ caf::behavior group_actor::make_behavior() {
         one->log.led(what.in_term,
                      what.here ? std::optional{options_.settings.node} : std::nullopt);
         look(what.log);
+        if (what.resigned)
+          one->log.resigned();
       },
       [this](const journal_settled& what) {
         if (auto* one = find(what.log)) {

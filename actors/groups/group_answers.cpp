@@ -53,14 +53,21 @@ wire::group_member_info info_of(const cluster::classic_row& row,
   return told;
 }
 
-} // namespace
-
-std::uint32_t heartbeat_ms_of(const cluster::heartbeat_reply& status, std::uint32_t usual_ms,
+std::uint32_t heartbeat_ms_of(bool waits, std::uint32_t usual_ms,
                               std::uint32_t session_timeout_ms) noexcept {
   constexpr std::uint32_t per_session = 3; // two lost ones do not end it
   constexpr std::uint32_t of_waiting_ms = 500;
   const auto ms = std::min(usual_ms, session_timeout_ms / per_session);
-  return status.waits ? std::min(ms, of_waiting_ms) : ms;
+  return waits ? std::min(ms, of_waiting_ms) : ms;
+}
+
+} // namespace
+
+std::uint32_t consumer_heartbeat_ms(bool is_matching, std::uint32_t configured_ms,
+                                    std::uint32_t session_timeout_ms) noexcept {
+  constexpr std::uint32_t default_ms = 5'000; // Kafka's group.consumer.heartbeat.interval.ms
+  return heartbeat_ms_of(is_matching, configured_ms != 0 ? configured_ms : default_ms,
+                         session_timeout_ms);
 }
 
 wire::group_status status_of(const group_state& group, cluster::member_number member,
@@ -70,7 +77,9 @@ wire::group_status status_of(const group_state& group, cluster::member_number me
   told.member = member.value;
   told.generation = status.generation;
   told.session_timeout_ms = group.row.find(member)->session_timeout_ms;
-  told.heartbeat_ms = heartbeat_ms_of(status, heartbeat_ms, told.session_timeout_ms);
+  constexpr std::uint32_t default_ms = 3'000;
+  told.heartbeat_ms = heartbeat_ms_of(status.waits, heartbeat_ms != 0 ? heartbeat_ms : default_ms,
+                                      told.session_timeout_ms);
   told.reset = group.row.reset;
   for (const auto& at : status.assigned)
     if (const auto log = topics.log_of(at)) {

@@ -11,10 +11,13 @@
 
 namespace lance::actors {
 
-/// When a member is to be heard next: soon, if it waits for partitions that others still read.
-[[nodiscard]] std::uint32_t heartbeat_ms_of(const cluster::heartbeat_reply& status,
-                                            std::uint32_t usual_ms,
-                                            std::uint32_t session_timeout_ms) noexcept;
+/// Returns the heartbeat interval for a member of Kafka's consumer protocol. librdkafka takes it as
+/// the timeout of its heartbeats too, drops the connection after it, and never repeats an
+/// OffsetFetch that fails so while its assignment grows. A member that waits for partitions
+/// therefore keeps the usual interval. `is_matching`: it has no partitions, and its heartbeats
+/// advance its pattern.
+[[nodiscard]] std::uint32_t consumer_heartbeat_ms(bool is_matching, std::uint32_t configured_ms,
+                                                  std::uint32_t session_timeout_ms) noexcept;
 /// What a member is told. Partitions whose log nobody here has heard of yet are left out: it hears
 /// of them with a later heartbeat.
 [[nodiscard]] wire::group_status status_of(const cluster::group_table::group_state& group,

@@ -47,7 +47,7 @@ namespace lance::actors {
 struct group_settings {
   node_id node;
   std::uint32_t session_timeout_ms = 30'000;        ///< of members that name none
-  std::uint32_t heartbeat_ms = 3'000;               ///< how often members are to be heard
+  std::uint32_t heartbeat_ms = 0;                   ///< 0: the default of the member's protocol
   const runtime::formats_in_use* formats = nullptr; ///< outlives it
   const access_source* access = nullptr;            ///< which topics a client may see; null: all
   runtime::memory_share* memory = nullptr;          ///< of all groups of the node; null: no bound

@@ -103,6 +103,10 @@ void internal_log::expire_entries(std::uint64_t now_ns) {
 
 void internal_log::tick(std::uint64_t now_ns) {
   expire_entries(now_ns);
+  if (const auto cookie = writer_.unread_cookie(); std::exchange(unread_cookie_, cookie) != cookie)
+    unread_since_ns_ = now_ns;
+  else if (cookie != 0 && now_ns >= unread_since_ns_ + commit_timeout_ns)
+    writer_.give_up();
   if (leads_)
     for (auto* machine : machines_)
       machine->tick(now_ns);

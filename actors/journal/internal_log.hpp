@@ -23,6 +23,8 @@ class internal_log {
   using continuation = journal_writer::continuation;
 
   static constexpr std::uint64_t read_back_ns = 3 * s_in_ns;
+  /// Default of Kafka's `offsets.commit.timeout.ms`.
+  static constexpr std::uint64_t commit_timeout_ns = 5 * s_in_ns;
 
   /// The host outlives the log.
   internal_log(log_id id, node_id self, journal_host& host);
@@ -78,7 +80,11 @@ class internal_log {
   /// Fails the entries that a former leader has not read back within `read_back_ns`. A majority may
   /// have committed them while its own disk hangs, and their clients would wait for that disk.
   void expire_entries(std::uint64_t now_ns);
-  /// Ticks the state machines of a leader, and expires the entries of a former one.
+  /// Fails those entries at once: the node has resigned because of its slow disk or bad links.
+  void resigned() { writer_.give_up(); }
+  /// Ticks the state machines of a leader, and expires the entries of a former one. A leader fails
+  /// its entries when it has not read a committed one back within `commit_timeout_ns`, because a
+  /// member's heartbeats wait behind its commit.
   void tick(std::uint64_t now_ns);
   /// Drops all continuations without calling them, because the owner ends.
   void abandon() { writer_.forget(); }
@@ -98,6 +104,8 @@ class internal_log {
   history history_ = history::whole;
   bool leads_ = false;
   std::uint64_t lost_ns_ = 0; ///< The last leadership has ended at this time.
+  std::uint64_t unread_cookie_ = 0;
+  std::uint64_t unread_since_ns_ = 0;
 };
 
 } // namespace lance::actors

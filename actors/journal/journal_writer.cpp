@@ -38,7 +38,9 @@ void journal_writer::settled(std::uint64_t cookie, batch_number batch, bool made
   if (cookie == sum_cookie_ && made)
     sum_first_ = batch;
   const auto at = std::ranges::find(under_way_, cookie, &pending::cookie);
-  if (at != under_way_.end() && !made) {
+  if (at != under_way_.end() && made) {
+    at->committed = true;
+  } else if (at != under_way_.end()) {
     const auto what = std::move(*at);
     under_way_.erase(at);
     what.then({false, refusal});

@@ -69,6 +69,12 @@ class journal_writer {
     doubt_.reset(); // who may append has read all that earlier terms left
   }
   void forget();
+  /// Returns the cookie of the oldest entry if it is committed and not read back yet, and else 0.
+  [[nodiscard]] std::uint64_t unread_cookie() const noexcept {
+    return !summing_ && !under_way_.empty() && under_way_.front().committed
+               ? under_way_.front().cookie
+               : 0;
+  }
   [[nodiscard]] bool idle() const noexcept { return under_way_.empty() && held_.empty(); }
 
  private:
@@ -76,6 +82,7 @@ class journal_writer {
     std::uint64_t cookie = 0;
     std::vector<std::byte> entry;
     continuation then;
+    bool committed = false;
   };
 
   void write(std::vector<std::byte> entry, continuation then);

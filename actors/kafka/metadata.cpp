@@ -148,7 +148,8 @@ std::vector<known_broker> brokers_of(request_context& host, bool names_topics) {
     all.push_back({broker.id,
                    {host.keep(std::string{at.host}), at.port},
                    broker.rack.empty() ? std::nullopt : std::optional{host.keep(broker.rack)},
-                   certain && (names_topics ? broker.session_ended : !broker.connected)});
+                   certain && !broker.reached_by_peer &&
+                       (names_topics ? broker.session_ended : !broker.connected)});
   };
   if (!host.stands_alone())
     for (const auto& each : node.nodes.list)

@@ -71,6 +71,8 @@ struct nodes_seen {
     bool lags = false;           ///< It has not caught up in the internal logs since it connected.
     bool session_ended = false;  ///< It has not been connected for a whole broker session.
     bool relayed = false;        ///< Only other nodes reach it.
+    bool reached_by_peer =
+        false; ///< It is not connected, but another node says that it reaches it.
     friend bool operator==(const node&, const node&) = default;
   };
   std::string cluster; ///< its id, as hello_reply::cluster; empty: there is none yet

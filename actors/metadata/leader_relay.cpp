@@ -58,7 +58,9 @@ leader_relay::actions leader_relay::heard(node_id from, const wire::relay_states
   if (found == peers_.end() || !found->second.takes_part)
     return out;
   auto& sender = found->second;
+  const auto reached_before = reached_by_peers();
   sender.reached.emplace(states.reached.begin(), states.reached.end());
+  out.relayed_changed = reached_by_peers() != reached_before;
   std::erase_if(sender.gives, [&](const auto& each) {
     return std::ranges::count(states.relayed, each.first) == 0;
   });
@@ -157,6 +159,16 @@ std::vector<node_id> leader_relay::relayed() const {
   nodes.reserve(sources_.size());
   for (const auto& [leader, relay] : sources_)
     nodes.push_back(leader);
+  return nodes;
+}
+
+std::set<node_id> leader_relay::reached_by_peers() const {
+  std::set<node_id> nodes;
+  for (const auto& [relay, each] : peers_)
+    if (each.reached)
+      for (const auto node : *each.reached)
+        if (node != self_ && !peers_.contains(node))
+          nodes.insert(node);
   return nodes;
 }
 

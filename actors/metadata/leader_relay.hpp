@@ -34,7 +34,7 @@ class leader_relay {
   struct actions {
     std::vector<std::pair<node_id, wire::relay_states>> send; ///< Each frame follows its receiver.
     std::vector<leaders_reported> take; ///< They count like the reports of connected nodes.
-    bool relayed_changed = false;       ///< relayed() has another result now.
+    bool relayed_changed = false;       ///< relayed() or reached_by_peers() may have changed.
   };
 
   explicit leader_relay(node_id self) noexcept : self_(self) {}
@@ -53,6 +53,8 @@ class leader_relay {
   [[nodiscard]] bool is_relayed(node_id node) const { return sources_.contains(node); }
   [[nodiscard]] bool any_relayed() const noexcept { return !sources_.empty(); }
   [[nodiscard]] std::vector<node_id> relayed() const;
+  /// Returns the nodes that this one does not reach, and of which a peer says that it does.
+  [[nodiscard]] std::set<node_id> reached_by_peers() const;
   /// Returns the pairs of running nodes that do not reach each other. This node may be one of them.
   [[nodiscard]] std::vector<node_pair> cut_links(std::uint64_t now_ns) const;
 

@@ -72,8 +72,6 @@ void metadata_actor::state_part::linked(const peer_link& what, bool was_connecte
   if (was_connected) {
     watch_.unlinked(what.peer);
     caught_up_.erase(what.peer);
-    if (what.silent)
-      actor_.news_.end_session(what.peer);
     take({.node = what.peer, .unlinked = true});
   }
   const auto now_ns = actor_.clock_.steady_ns();
@@ -109,11 +107,8 @@ void metadata_actor::state_part::heard(const peer_relay& what) {
 void metadata_actor::state_part::carry_out(leader_relay::actions todo) {
   for (const auto& [to, states] : todo.send)
     nodes_.connections().send(states, to);
-  for (auto& each : todo.take) {
-    if (each.unlinked && !is_up(each.node)) // The node may hang, so clients must not wait for it.
-      actor_.news_.end_session(each.node);
+  for (auto& each : todo.take)
     take(std::move(each));
-  }
   if (todo.relayed_changed)
     tell_nodes();
 }
@@ -215,6 +210,9 @@ void metadata_actor::state_part::tell_nodes() {
   }
   for (const auto node : relay_.relayed()) // The condition of such a node is not known.
     present.push_back({.id = node, .started = false, .relayed = true});
+  for (const auto node : relay_.reached_by_peers())
+    if (std::ranges::count(present, node, &nodes_seen::node::id) == 0)
+      present.push_back({.id = node, .connected = false, .reached_by_peer = true});
   actor_.tell_nodes(present);
 }
 

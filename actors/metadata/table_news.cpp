@@ -73,7 +73,7 @@ std::optional<nodes_seen> table_news::nodes(std::string cluster,
         found != connected.end() ? *found : nodes_seen::node{.id = id, .connected = false});
     node.address = address_for_clients(row.client);
     node.rack = row.rack;
-    if (node.connected)
+    if (node.connected || node.reached_by_peer)
       continue;
     const auto before = absent_before.find(id);
     const auto ends_ns =

@@ -38,9 +38,6 @@ class table_news {
   /// first call that misses it, so a node that has just started lists all nodes.
   [[nodiscard]] std::optional<nodes_seen>
   nodes(std::string cluster, std::span<const nodes_seen::node> connected, std::uint64_t now_ns);
-  /// Ends the session of a node that hangs. A client that asked it would wait for its own timeout,
-  /// whereas a process that has ended refuses the connection at once.
-  void end_session(node_id node) { session_ends_ns_[node] = 0; }
   /// Like nodes(), of a node that runs alone; its table of nodes may be empty. `advertised` may be
   /// empty.
   [[nodiscard]] std::optional<nodes_seen> only_node(std::string cluster, node_id self,

@@ -160,6 +160,14 @@ class connection final : public runtime::stream {
   };
   /// Ends a connection that holds the server up. True if it did.
   bool sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarcity wanted);
+  /// Returns whether a client of Kafka has the connection, and has sent nothing since that time.
+  [[nodiscard]] bool is_silent_kafka_client(std::uint64_t since_ns) const noexcept {
+    return open() && client.wide_fetches && !client.inner && last_receive_ns_ < since_ns;
+  }
+  /// Returns whether no request or response has been under way since that time.
+  [[nodiscard]] bool is_idle(std::uint64_t since_ns) const noexcept {
+    return replies_.empty() && inputs_.empty() && !sending_ && send_began_ns_ < since_ns;
+  }
 
   /// Memory of its requests in progress and of its unsent replies, without pooled buffers.
   [[nodiscard]] std::size_t held_bytes() const noexcept;

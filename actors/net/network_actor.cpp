@@ -176,10 +176,7 @@ caf::behavior network_actor::make_behavior() {
       },
       [this](topics_seen& what) { topics_.take(std::move(what)); },
       [this](const mirrors_seen& what) { topics_.set_mirrors(what.view); },
-      [this](nodes_seen& what) {
-        leaders_.set_relayed(what.relayed_nodes());
-        nodes_ = std::move(what);
-      },
+      [this](nodes_seen& what) { see_nodes(what); },
       [this](const inner_connection& what) { serve_node(what); },
       [this](const readers_wait&) { replies_wanted_until_ns_ = now_ns_ + readers_wait_ns; },
       [this](const stop_serving& wanted) {
@@ -433,6 +430,7 @@ void network_actor::expired(std::uint64_t now_ns) {
   for (auto& each : connections_)
     if (each->sweep(now_ns, options_.idle_timeout_ns, wanted))
       metrics_.add(counter::errors_timeout);
+  close_idle_kafka_clients();
   report_stalls();
   for (auto& each : connections_) {
     count_memory(*each);
@@ -445,6 +443,30 @@ void network_actor::expired(std::uint64_t now_ns) {
     press(false);
   metrics_.set(gauge::queue_saturation, memory_.frames_messages.under_way());
   home_lane().arm(*this, now_ns + sweep_every_ns);
+}
+
+void network_actor::close_idle_kafka_clients() {
+  const auto idle_ns = silent_.idle_ns();
+  if (idle_ns == 0 || now_ns_ < idle_ns)
+    return;
+  for (auto& each : connections_)
+    if (each->is_silent_kafka_client(now_ns_ - idle_ns) && each->is_idle(now_ns_ - idle_ns))
+      each->close();
+}
+
+void network_actor::see_nodes(nodes_seen& what) {
+  const bool was_warned = silent_.keeps_older_default() || options_.number != 0;
+  if (const auto isolated_ns = silent_.see(what, home_lane().time().steady_ns()))
+    for (auto& each : connections_)
+      if (each->is_silent_kafka_client(*isolated_ns))
+        each->close();
+  if (silent_.keeps_older_default() && !was_warned)
+    runtime::log(runtime::log_level::warning, "idle_connections_kept",
+                 {{"meaning", "a version before 0.6.0 made this cluster, so idle connections of "
+                              "Kafka's clients stay open"},
+                  {"remedy", "set kafka.idle_timeout_ms to 600000 as in Kafka, or to 0"}});
+  leaders_.set_relayed(what.relayed_nodes());
+  nodes_ = std::move(what);
 }
 
 void network_actor::begin_drain() {

@@ -28,6 +28,7 @@
 #include "actors/net/partition_fetches.hpp"
 #include "actors/net/request_memory.hpp"
 #include "actors/net/secure_stream.hpp"
+#include "actors/net/silent_clients.hpp"
 #include "runtime/lane.hpp"
 #include "runtime/memory_shares.hpp"
 #include "runtime/metrics.hpp"
@@ -49,7 +50,8 @@ struct network_options {
   runtime::memory_share* requests = nullptr; ///< each of the node's `lanes` has an equal part of it
   std::uint32_t lanes = 1;
   std::uint32_t max_frame_bytes = 16 * MiB;
-  std::uint64_t idle_timeout_ns = 0; ///< 0: none
+  std::uint64_t idle_timeout_ns = 0;            ///< 0: none
+  std::optional<std::uint64_t> kafka_idle_ns{}; ///< See silent_clients.
   bool tcp_nodelay = true;
   const tls_source* tls = nullptr;       ///< null: connections are not encrypted
   const access_source* access = nullptr; ///< null: nobody is asked who it is
@@ -177,6 +179,8 @@ class network_actor final : public runtime::resident_actor<>,
   void expired(std::uint64_t now_ns) override;
 
   void read_for(connection& from, wire::command code, byte_view payload);
+  void see_nodes(nodes_seen& what);
+  void close_idle_kafka_clients();
   void renew(const tables_lease& lease);
   [[nodiscard]] whereabouts way_to(log_id log) const;
   bool send_away(connection& from, const client_frame& frame, byte_view payload, bool& waits);
@@ -327,6 +331,7 @@ class network_actor final : public runtime::resident_actor<>,
   std::uint32_t group_logs_ = 0; ///< that consumer groups are spread over
   topic_directory topics_;
   nodes_seen nodes_;
+  silent_clients silent_{options_.kafka_idle_ns};
   forward_requests forwarding_;                                      // this turn's
   std::unordered_map<std::uint16_t, std::uint64_t> forwarded_bytes_; // under way, by node
   std::uint64_t answers_wanted_until_ns_ = 0;                        // there was no room for one

@@ -169,6 +169,10 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
     options.lanes = static_cast<std::uint32_t>(plan.network_lanes.size());
     options.max_frame_bytes = static_cast<std::uint32_t>(values.network.max_frame_bytes);
     options.idle_timeout_ns = values.network.idle_timeout_ms * ms_in_ns;
+    if (values.kafka.idle_timeout_ms >= 0)
+      options.kafka_idle_ns = static_cast<std::uint64_t>(values.kafka.idle_timeout_ms) * ms_in_ns;
+    else if (options.idle_timeout_ns != 0) // That timeout holds for all clients.
+      options.kafka_idle_ns = 0;
     options.tcp_nodelay = values.network.tcp_nodelay;
     options.tls = tls;
     options.allow_plaintext = values.tls.allow_plaintext;

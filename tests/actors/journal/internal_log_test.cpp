@@ -128,6 +128,27 @@ TEST_CASE("internal log: clients of a former leader do not wait for its disk") {
   CHECK(refusals.size() == 2);
 }
 
+TEST_CASE("internal log: a commit waits for a slow disk until its timeout, or the resignation") {
+  two_machines node;
+  REQUIRE(node.elect());
+  std::vector<errc> refusals;
+  node.log.append(number_entry(0x40, 1),
+                  [&](const auto& what) { refusals.push_back(what.refusal); });
+  node.log.tick(0);
+  node.log.tick(60 * s_in_ns); // The only replica of a log may take any time to commit.
+  node.log.appended(1, batch_number{1}, true, errc{});
+  node.log.tick(60 * s_in_ns);
+  node.log.tick(64 * s_in_ns);
+  CHECK(refusals.empty());
+  if (GENERATE(true, false))
+    node.log.resigned();
+  else
+    node.log.tick(65 * s_in_ns);
+  REQUIRE(node.read(node.written.at(0)));
+  CHECK(refusals == std::vector{errc::outcome_unknown});
+  CHECK(node.first.numbers == std::set{1});
+}
+
 TEST_CASE("internal log: a replica behind a compaction catches up with a whole snapshot") {
   two_machines leader;
   REQUIRE(leader.elect());

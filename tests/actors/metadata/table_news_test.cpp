@@ -138,10 +138,12 @@ TEST_CASE("the session of a broker ends after nine seconds without a connection"
   CHECK_FALSE(ended_at(210, present));
   CHECK_FALSE(ended_at(211, {}));
   CHECK_FALSE(ended_at(212, present));
-  news.end_session(node_id{2});
-  CHECK(ended_at(213, {}));
-  CHECK_FALSE(ended_at(214, present));
-  CHECK_FALSE(ended_at(215, {}));
+  const std::vector<nodes_seen::node> behind_cut_link{
+      {.id = node_id{2}, .connected = false, .reached_by_peer = true}};
+  CHECK_FALSE(ended_at(213, behind_cut_link));
+  CHECK_FALSE(news.nodes("c", behind_cut_link, 300 * s_in_ns));
+  CHECK_FALSE(ended_at(301, {}));
+  CHECK(ended_at(310, {}));
 }
 
 TEST_CASE("a node that runs alone names itself") {
