@@ -55,6 +55,7 @@
 //                          commands of the bucket, and all objects in it
 //       6  (0.6.0)         data directories and clusters with a uuid of version 12
 //                          term queries, which nodes send to those that read this level
+//                          urgent appends, which followers take on a full disk
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 //
@@ -70,6 +71,7 @@
 namespace lance::runtime {
 
 inline constexpr std::uint32_t term_queries_level = 6;
+inline constexpr std::uint32_t urgent_appends_level = 6;
 /// Clusters that were founded at this level close idle connections of Kafka's clients by default.
 inline constexpr std::uint32_t idle_connections_level = 6;
 

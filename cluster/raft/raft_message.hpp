@@ -20,7 +20,8 @@ namespace lance::cluster {
 namespace message_flag {
 inline constexpr std::uint8_t pre = 1;
 inline constexpr std::uint8_t forced = 2;
-inline constexpr std::uint8_t yes = 4; ///< granted, accepted
+inline constexpr std::uint8_t urgent = 2; ///< No message has this flag and the previous one.
+inline constexpr std::uint8_t yes = 4;    ///< granted, accepted
 inline constexpr std::uint8_t whole_file = 8;
 inline constexpr std::uint8_t rows = 8; ///< No message has this flag and the previous one.
 inline constexpr std::uint8_t idle = 16;
@@ -64,7 +65,12 @@ struct append {
   std::vector<membership_at> memberships; ///< in the batches
   batch_number committed_end;             ///< of the leader
   bool whole_file = false;                ///< a closed segment, as a file
-  static void flags(auto& self, auto& io) { io(message_flag::whole_file, self.whole_file); }
+  /// A deletion of records or the leader's first batch waits for the commit of these batches.
+  bool urgent = false;
+  static void flags(auto& self, auto& io) {
+    io(message_flag::whole_file, self.whole_file);
+    io(message_flag::urgent, self.urgent);
+  }
   static void layout(auto& self, auto& io) {
     io.all(self.sequence, self.from, self.end, self.previous_term, self.committed_end);
     io.count(self.runs, {.count_max = append_limits{}.runs});

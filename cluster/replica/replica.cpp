@@ -98,8 +98,8 @@ void replica::tick(moment at) {
   go_on();
 }
 
-// Without room for the batch that begins a term a replica does not campaign. The only replica needs
-// none, and leads so that it can be read.
+// A replica that cannot write the batch that begins a term does not campaign. The only replica
+// needs none, and leads so that it can be read.
 bool replica::may_tick() const noexcept {
   return settled() && (core_->now() == role::leader || core_->alone() ||
                        log_->state() == log_state::open || leads_without_space());

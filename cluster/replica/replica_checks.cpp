@@ -21,11 +21,10 @@ bool is_empty(const log_terms& terms) noexcept {
 
 } // namespace
 
-// The marker of a transaction needs a leader, and so does the compaction that frees a disk. Such a
-// replica begins a term although it is out of disk space.
+// Consumers and the markers of transactions need a leader, and so does all that frees a disk:
+// retention, compaction and DeleteRecords. So a replica begins a term although it is out of space.
 bool replica::leads_without_space() const noexcept {
-  return log_->state() == log_state::no_space &&
-         (log_->producers().holds_readers() || policy_.compaction);
+  return log_->state() == log_state::no_space;
 }
 
 bool replica::has_space_for(const append& sent) {
@@ -37,8 +36,9 @@ bool replica::has_space_for(const append& sent) {
     return true;
   }
   urgent_ = copies_->state() == log_state::no_space && sent.from <= copies_->next_number() &&
-            exception_.admits(incoming_.beside, copies_->next_number(), sent.committed_end,
-                              log_->producers().holds_readers() || policy_.compaction, at_.now_ns);
+            exception_.admits(
+                incoming_.beside, copies_->next_number(), sent.committed_end,
+                sent.urgent || log_->producers().holds_readers() || policy_.compaction, at_.now_ns);
   return urgent_;
 }
 

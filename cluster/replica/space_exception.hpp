@@ -1,7 +1,6 @@
 // A follower that is out of disk space rejects its leader's batches. This class makes the
-// exceptions without which a transaction could not end, and its readers would wait for space. A
-// compacted log gets the same exceptions, because its last segment needs a committed batch behind
-// it.
+// exceptions without which no term could begin, no transaction could end, and neither compaction
+// nor DeleteRecords could free the disk.
 //
 // Markers and control batches are small, and pass at once. Other batches may stand before them,
 // because the leader noticed its own full disk later. These pass only if the Raft group cannot
@@ -25,10 +24,10 @@ class space_exception {
   static constexpr std::uint64_t bytes_max = 36 * MiB;
 
   /// Returns whether the follower takes these batches, of which it needs those from `next` on.
-  /// `committed_end` is the leader's, and `holds_readers` says that a transaction is unfinished
-  /// here, or that the log is compacted.
+  /// `committed_end` is the leader's, and `urgent` says that a transaction is unfinished
+  /// here, that the log is compacted, or that the leader has called the append urgent.
   [[nodiscard]] bool admits(byte_view batches, batch_number next, batch_number committed_end,
-                            bool holds_readers, std::uint64_t now_ns) noexcept;
+                            bool urgent, std::uint64_t now_ns) noexcept;
 
  private:
   batch_number stuck_at_;

@@ -1259,6 +1259,30 @@ TEST_CASE("a log that fences itself gives up leadership, if another replica can 
     CHECK(here.committed == batch_number{3});
 }
 
+TEST_CASE("a follower that is out of disk space takes plain batches only if they are urgent") {
+  other_leader leader;
+  leader.node.append(100);
+  const auto next = leader.node.one->log()->durable_next().value;
+  leader.node.append(20'000);
+  replica_bench node{both};
+  node.environment.chosen.first_allocate_bytes = 4 * KiB;
+  node.start();
+  const auto takes = [&](std::uint64_t from, std::uint64_t end, bool urgent) {
+    auto [body, bytes] = leader.batches(from, end);
+    body.committed_end = batch_number{next};
+    body.urgent = urgent;
+    node.receive(body, 1, bytes);
+    return node.one->log()->durable_next().value == end;
+  };
+  REQUIRE(takes(1, next, false));
+  node.one->log()->hold_space(true);
+  node.settle();
+  CHECK_FALSE(takes(next, next + 1, true));
+  node.clock.advance_ns(space_exception::patience_ns);
+  CHECK_FALSE(takes(next, next + 1, false));
+  CHECK(takes(next, next + 1, true));
+}
+
 TEST_CASE("a follower that is out of disk space still helps to end a transaction") {
   other_leader leader;
   const auto add = [&](std::uint16_t flag, std::size_t bytes) {
