@@ -11,12 +11,16 @@
 
 namespace lance::runtime {
 
-void become_background_thread(const char* name) noexcept {
-  ::pthread_setname_np(::pthread_self(), name);
+void use_all_cpus() noexcept {
   // A thread inherits the single CPU of a lane that starts it. The main thread has all CPUs.
   cpu_set_t cpus;
   if (::sched_getaffinity(::getpid(), sizeof cpus, &cpus) == 0)
     (void)::sched_setaffinity(0, sizeof cpus, &cpus);
+}
+
+void become_background_thread(const char* name) noexcept {
+  ::pthread_setname_np(::pthread_self(), name);
+  use_all_cpus();
   const sched_param no_priority{};
   (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &no_priority);
 }

@@ -3,6 +3,9 @@
 
 namespace lance::runtime {
 
+/// Lets the calling thread run on all CPUs of the process.
+void use_all_cpus() noexcept;
+
 /// Names the calling thread, lets it run on all CPUs of the process, and keeps it from preempting
 /// other threads when it wakes. A refusal by the system only costs speed, and is not reported.
 void become_background_thread(const char* name) noexcept;

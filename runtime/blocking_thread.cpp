@@ -2,10 +2,13 @@
 
 #include <pthread.h>
 
+#include "runtime/background_thread.hpp"
+
 namespace lance::runtime {
 
-blocking_thread::blocking_thread(void (*waker)(void*), void* context)
-    : waker_(waker), context_(context), thread_([this] { loop(); }) {}
+blocking_thread::blocking_thread(void (*waker)(void*), void* context,
+                                 const blocking_options& options)
+    : waker_(waker), context_(context), thread_([this, options] { loop(options); }) {}
 
 blocking_thread::~blocking_thread() {
   {
@@ -47,8 +50,12 @@ bool blocking_thread::deliver() {
   return any;
 }
 
-void blocking_thread::loop() {
-  ::pthread_setname_np(::pthread_self(), "lance-blocking");
+void blocking_thread::loop(const blocking_options& options) {
+  ::pthread_setname_np(::pthread_self(), options.name);
+  if (options.all_cpus)
+    use_all_cpus();
+  if (options.closes != close_policy::direct)
+    set_close_policy(options.closes);
   std::unique_lock hold{mutex_};
   for (;;) {
     wanted_.wait(hold, [this] { return first_ != nullptr || stop_; });

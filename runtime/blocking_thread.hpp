@@ -6,6 +6,8 @@
 #include <mutex>
 #include <thread>
 
+#include "runtime/file_closer.hpp"
+
 namespace lance::runtime {
 
 /// Long work reads this flag between its steps. It is set when the result is no longer wanted.
@@ -33,12 +35,18 @@ class job_runner {
   ~job_runner() = default;
 };
 
+struct blocking_options {
+  const char* name = "lance-blocking";
+  bool all_cpus = false; ///< Otherwise the thread shares the CPU of a pinned lane that makes it.
+  close_policy closes = close_policy::direct;
+};
+
 /// Runs jobs one after the other in the order given. The queue is intrusive: its bound is the
 /// number of jobs that exist (each log and each read slot owns exactly one or two).
 class blocking_thread final : public job_runner {
  public:
   /// `waker` is called on the helper thread whenever a job is ready for deliver().
-  blocking_thread(void (*waker)(void*), void* context);
+  blocking_thread(void (*waker)(void*), void* context, const blocking_options& options = {});
   /// Finishes what was submitted (without finish()), then joins.
   ~blocking_thread();
 
@@ -50,7 +58,7 @@ class blocking_thread final : public job_runner {
   }
 
  private:
-  void loop();
+  void loop(const blocking_options& options);
 
   void (*waker_)(void*);
   void* context_;

@@ -64,6 +64,7 @@ result<> lane::start() {
     if (failed)
       return;
     system().thread_started();
+    set_close_policy(close_policy::deferred);
     prefault_pools_with(helper_.get());
     run();
     prefault_pools_with(nullptr);
@@ -162,8 +163,9 @@ result<> lane::prepare() {
       return tl::unexpected{made.error()};
     reactor_ = std::move(*made);
   }
-  helper_ = std::make_unique<blocking_thread>(
-      [](void* self) { static_cast<lane*>(self)->notify(); }, this);
+  helper_ =
+      std::make_unique<blocking_thread>([](void* self) { static_cast<lane*>(self)->notify(); },
+                                        this, blocking_options{.closes = close_policy::bounded});
   return {};
 }
 

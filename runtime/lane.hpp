@@ -121,7 +121,7 @@ class lane final : public caf::execution_unit {
   [[nodiscard]] static lane* current() noexcept;
   [[nodiscard]] reactor& io() noexcept { return *reactor_; }
   [[nodiscard]] uring* ring() noexcept { return reactor_->ring(); }
-  /// For cold deeds that block: preparing and closing files; all file work in the fallback.
+  /// Runs blocking work for which commits may wait, such as the allocation of a file.
   [[nodiscard]] blocking_thread& helper() noexcept { return *helper_; }
   [[nodiscard]] buffer_pool& receive_pool() noexcept { return *receive_pool_; }
   [[nodiscard]] const class clock& time() const noexcept { return clock_; }

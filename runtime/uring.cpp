@@ -213,6 +213,14 @@ result<std::unique_ptr<uring>> uring::make(const uring_capabilities& capabilitie
     return fail(errc::io_failed, -error);
   }
   ::io_uring_register_ring_fd(&made->ring_->raw); // a saving per enter; refusal changes nothing
+  // Each flush occupies a worker, and the kernel allows four for each CPU. A commit must not queue
+  // behind the 32 flushes of deferred batches. A limit of 0 asks for the present one.
+  constexpr unsigned file_workers_min = 64;
+  if (std::array<unsigned, 2> limits{};
+      ::io_uring_register_iowq_max_workers(&made->ring_->raw, limits.data()) == 0) {
+    limits = {std::max(limits[0], file_workers_min), 0};
+    ::io_uring_register_iowq_max_workers(&made->ring_->raw, limits.data());
+  }
   made->wake_event_ = ::eventfd(0, EFD_CLOEXEC);
   if (made->wake_event_ < 0)
     return fail(errc::io_failed, errno);
@@ -327,7 +335,14 @@ void own(io_uring_sqe* entry, operation& done) noexcept {
   ::io_uring_sqe_set_data(entry, &done);
 }
 
+// Otherwise io_uring_enter first tries the operation itself. That attempt may sleep on the file
+// system's journal, on a map of extents or in the block layer's throttle.
+void leave_to_worker(io_uring_sqe* entry) noexcept {
+  entry->flags |= IOSQE_ASYNC;
+}
+
 void set_end(io_uring_sqe* entry, write_end end) noexcept {
+  leave_to_worker(entry);
   if (end == write_end::linked)
     entry->flags |= IOSQE_IO_LINK;
   else if (end == write_end::durable)
@@ -368,6 +383,7 @@ void uring::read(operation& done, int file, byte_span into, std::uint64_t positi
     ::io_uring_prep_read_fixed(entry, file, into.data(), length_of(into), position, fixed);
   else
     ::io_uring_prep_read(entry, file, into.data(), length_of(into), position);
+  leave_to_worker(entry);
   own(entry, done);
 }
 

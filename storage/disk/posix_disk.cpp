@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "runtime/descriptor.hpp"
+#include "runtime/file_closer.hpp"
 #include "runtime/mapped_file.hpp"
 #include "runtime/types.hpp"
 #include "storage/disk/paths.hpp"
@@ -21,9 +22,22 @@ namespace lance::storage {
 
 namespace {
 
+// Files that wait for their close may have the last descriptors.
+int open_descriptor(const std::string& path, int flags) {
+  const int descriptor = ::open(path.c_str(), flags, 0640);
+  if (descriptor >= 0 || errno != EMFILE)
+    return descriptor;
+  runtime::await_closes();
+  return ::open(path.c_str(), flags, 0640);
+}
+
 class posix_mapping final : public mapping {
  public:
   explicit posix_mapping(runtime::mapped_file file) noexcept : file_(std::move(file)) {}
+  ~posix_mapping() override {
+    if (runtime::defers_closes())
+      runtime::close_later(std::make_shared<runtime::mapped_file>(std::move(file_)));
+  }
   [[nodiscard]] byte_view bytes() const noexcept override { return file_.bytes(); }
   [[nodiscard]] bool failed() const noexcept override { return file_.failed(); }
 
@@ -49,7 +63,7 @@ class posix_disk final : public disk {
   result<std::unique_ptr<file>> open(const std::string& path, const open_options& how) override {
     const int flags = O_CLOEXEC | (how.read_only ? O_RDONLY : O_RDWR) | (how.create ? O_CREAT : 0);
     bool direct = how.direct && options_.allow_direct;
-    int descriptor = ::open(path.c_str(), flags | (direct ? O_DIRECT : 0), 0640);
+    int descriptor = open_descriptor(path, flags | (direct ? O_DIRECT : 0));
     if (descriptor < 0 && errno == EINVAL && direct) { // this file system has no O_DIRECT
       direct = false;
       descriptor = ::open(path.c_str(), flags, 0640);
@@ -74,7 +88,14 @@ class posix_disk final : public disk {
   result<> rename(const std::string& from, const std::string& to) override {
     return from_return(::rename(from.c_str(), to.c_str()));
   }
-  result<> remove(const std::string& path) override { return from_return(::unlink(path.c_str())); }
+  // The blocks of a file are freed with its last reference, which the closing thread gets.
+  result<> remove(const std::string& path) override {
+    const int held =
+        runtime::defers_closes() ? ::open(path.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
+    const auto removed = from_return(::unlink(path.c_str()));
+    runtime::close_file(held);
+    return removed;
+  }
   result<> remove_directory(const std::string& path) override {
     return from_return(::rmdir(path.c_str()));
   }
@@ -136,8 +157,10 @@ class posix_disk final : public disk {
   }
 
   result<> sync_directory(const std::string& directory) override {
-    const runtime::descriptor file{::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    return from_return(file ? ::fsync(file.get()) : -1);
+    const int descriptor = open_descriptor(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const auto synced = from_return(descriptor >= 0 ? ::fsync(descriptor) : -1);
+    runtime::close_file(descriptor);
+    return synced;
   }
 
   result<disk_space> space(const std::string& directory) override {
@@ -149,10 +172,14 @@ class posix_disk final : public disk {
   }
 
   result<std::unique_ptr<mapping>> map(const std::string& path) override {
-    const runtime::descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-    if (!file)
+    // mmap would update the access time, and wait for the journal with the process's memory locked.
+    int descriptor = open_descriptor(path, O_RDONLY | O_NOATIME | O_CLOEXEC);
+    if (descriptor < 0 && errno == EPERM) // The file belongs to another user.
+      descriptor = open_descriptor(path, O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0)
       return fail(errc::io_failed, errno);
-    auto mapped = runtime::mapped_file::map(file.get());
+    auto mapped = runtime::mapped_file::map(descriptor);
+    runtime::close_file(descriptor);
     if (!mapped)
       return tl::unexpected(mapped.error());
     return std::make_unique<posix_mapping>(std::move(*mapped));

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "runtime/check.hpp"
+#include "runtime/file_closer.hpp"
 #include "storage/disk/options.hpp"
 
 namespace lance::storage {
@@ -163,7 +164,7 @@ bool leads_to(const std::string& path, int descriptor) noexcept {
 }
 
 posix_file::~posix_file() {
-  ::close(descriptor_);
+  runtime::close_file(descriptor_);
 }
 
 void posix_file::write(write_request& request) {
@@ -200,7 +201,10 @@ result<> posix_file::allocate(std::uint64_t bytes) {
   return fail(errc::io_failed, error);
 }
 
+// ext4 flushes a file at its close if it was truncated to 0, even an empty one (auto_da_alloc).
 result<> posix_file::truncate(std::uint64_t bytes) {
+  if (bytes == 0 && size().value_or(1) == 0)
+    return {};
   return from_return(::ftruncate(descriptor_, static_cast<off_t>(bytes)));
 }
 

@@ -264,15 +264,16 @@ Scratch& scratch_of(Request& request) {
 
 } // namespace
 
-bool uring_file::may_flush_itself(const write_request& request) {
-  if (!request.flush || !direct() || !all_flushed_)
+uring_file::uring_file(int descriptor, bool direct, runtime::uring& ring) noexcept
+    : posix_file(descriptor, direct, nullptr), ring_(ring),
+      writes_durably_(direct && writes_durably(descriptor)) {}
+
+bool uring_file::may_flush_itself(const write_request& request) const {
+  if (!request.flush || !writes_durably_ || !all_flushed_)
     return false;
   const auto& last = request.parts.back();
-  if (last.position + last.data.size() - request.parts.front().position > durable_write_bytes_max)
-    return false;
-  if (!writes_durably_)
-    writes_durably_ = writes_durably(descriptor());
-  return *writes_durably_;
+  return last.position + last.data.size() - request.parts.front().position <=
+         durable_write_bytes_max;
 }
 
 void uring_file::write(write_request& request) {

@@ -3,8 +3,6 @@
 // (posix_durable.hpp).
 #pragma once
 
-#include <optional>
-
 #include "runtime/uring.hpp"
 #include "storage/disk/posix_file.hpp"
 
@@ -13,18 +11,18 @@ namespace lance::storage {
 /// write() and read() on the ring's thread; completions come from the ring's turn().
 class uring_file final : public posix_file {
  public:
-  uring_file(int descriptor, bool direct, runtime::uring& ring) noexcept
-      : posix_file(descriptor, direct, nullptr), ring_(ring) {}
+  /// Blocks.
+  uring_file(int descriptor, bool direct, runtime::uring& ring) noexcept;
 
   void write(write_request& request) override;
   void read(read_request& request) override;
 
  private:
   class writing;
-  [[nodiscard]] bool may_flush_itself(const write_request& request);
+  [[nodiscard]] bool may_flush_itself(const write_request& request) const;
 
   runtime::uring& ring_;
-  std::optional<bool> writes_durably_; // asked when it first matters
+  bool writes_durably_;
   std::uint32_t writes_under_way_ = 0;
   std::uint64_t writes_begun_ = 0;
   bool all_flushed_ = false; // all that was written through this file is durable
