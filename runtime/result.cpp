@@ -51,6 +51,7 @@ constexpr std::array table{
     row{errc::log_fenced, "READ_ONLY", "the log is read-only after a failed write"},
     row{errc::log_opening, "FORWARD_FAILED", "the log is being recovered; try again"},
     row{errc::not_here, "FORWARD_FAILED", "the records are being loaded; try again"},
+    row{errc::loading, "FORWARD_FAILED", "the index is being loaded; try again"},
 };
 
 const row* find(errc code) noexcept {

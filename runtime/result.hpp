@@ -53,6 +53,7 @@ enum class errc : std::uint8_t {
       0x89, ///< READ_ONLY: a write or flush failed, and an operator has to say when to go on
   log_opening = 0x8a, ///< FORWARD_FAILED: the log is being recovered; try again
   not_here = 0x8b,    ///< FORWARD_FAILED: the batches must be loaded first, and the reader waits
+  loading = 0x8c,     ///< FORWARD_FAILED: another thread reads from the disk what a lookup needs
 };
 
 /// Eight bytes: what happened and the system's number for it, if there is one. No text: text is

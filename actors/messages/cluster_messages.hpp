@@ -285,7 +285,6 @@ struct append_control {
   log_id log;
   term in_term;
   cluster::control_batch what;
-  bool urgent = false; ///< The batch passes on a full disk, which compaction frees behind it.
 };
 /// Storage to ingestion: another node is about to lead, and needs the whole log. Batches are
 /// rejected as not_leader, until `held` is false or the term ends. `producers_held` follows the

@@ -211,7 +211,7 @@ void node_actors::spawn_shards(const config::config& values) {
                               .storage = with_.storage,
                               .recycled = &with_.memory.recycled,
                               .cache_memory = &with_.memory.read_caches,
-                              .pulse = &with_.disk.pulse,
+                              .pulse = &with_.disk.pulses.emplace_back(),
                               .extents = with_.disk.extents.get(),
                               .stalls = &stalls_.add("shard " + std::to_string(i)),
                               .direct = values.io.o_direct,

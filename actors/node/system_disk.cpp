@@ -182,8 +182,10 @@ result<> node_disk::open(const config::config& values, const storage::options& c
 }
 
 bool node_disk::answers(std::uint64_t now_ns) {
-  const auto since = pulse.waiting_since_ns();
-  const bool now = !since || now_ns < *since + disk_patience_ns;
+  auto since_ns = now_ns;
+  for (const auto& each : pulses)
+    since_ns = std::min(since_ns, each.waiting_since_ns().value_or(now_ns));
+  const bool now = now_ns < since_ns + disk_patience_ns;
   if (std::exchange(answered_, now) == now)
     return now;
   if (now)
@@ -191,7 +193,7 @@ bool node_disk::answers(std::uint64_t now_ns) {
   else
     runtime::log(runtime::log_level::error, "disk_hangs",
                  {{"directory", directory->path()},
-                  {"waiting_ms", (now_ns - *since) / ms_in_ns},
+                  {"waiting_ms", (now_ns - since_ns) / ms_in_ns},
                   {"remedy", "a write or flush does not return: check the disk, its cable or the "
                              "storage network; the node is not ready until it does"}});
   return now;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 
@@ -43,9 +44,9 @@ struct node_disk {
   std::unique_ptr<clock_watch> times; ///< batches carry its times
   std::unique_ptr<disk_watch> watch;  ///< until the upkeep actor has it
   storage::disk_level first_level = storage::disk_level::ok;
-  bool groups_have_room = true;  ///< at the start
-  std::uint64_t set_back_ms = 0; ///< storage::set_back_note has this time.
-  storage::disk_pulse pulse;
+  bool groups_have_room = true;           ///< at the start
+  std::uint64_t set_back_ms = 0;          ///< storage::set_back_note has this time.
+  std::deque<storage::disk_pulse> pulses; ///< Each shard has one.
 
  private:
   bool answered_ = true;

@@ -76,6 +76,8 @@ result<fetcher::plan> fetcher::plan_compacted_file(const storage::located_batch&
   for (auto at = first.number.value - compacted->facts().id.first.value;
        at < index.size() && entries_.size() < batches_max; ++at) {
     const auto entry = index.entry(at);
+    if (index.failed())
+      return tl::unexpected{index.failure()};
     if (entry.payload_length == 0) { // The reader would never compare this entry with its header.
       log_->damage().doubt(compacted->facts().id.first);
       return fail(errc::corrupt);

@@ -250,7 +250,7 @@ void fetcher::look_up(const position_lookup& wanted) {
       return look_up_front_start();
     if (visible_.start_of(log) >= visible_.end)
       return to_end();
-    return to_batch(log.find_offset(visible_.start_of(log)), visible_.first);
+    return to_batch(log.find_start(visible_.start_of(log)), visible_.first);
   case wire::lookup_kind::near_offset: {
     const auto there = visible_.readable_from(log, byte_offset{value});
     if (there >= visible_.end)
@@ -446,6 +446,10 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
     if (!found || found->entry.offset != end) // an index that does not add up: the reader will see
       break;
   }
+  // A reply waits for the index of its first segment, but not for further ones: a log keeps only a
+  // few segments open.
+  if (storage::is_loading(found) && in != nullptr && in->facts().first_offset <= begin)
+    return tl::unexpected{found.error()};
   reply_->next = std::max(from, end);
   reply_->batch_count = static_cast<std::uint32_t>(entries_.size());
   return plan{begin, end, static_cast<std::uint32_t>(entries_.size() * wire::batch_entry_bytes)};
@@ -476,8 +480,8 @@ result<storage::located_batch> fetcher::next_batch(batch_number previous,
     in = *std::move(opened);
   }
   const auto entry = in->index().entry(number.value - in->facts().id.first.value);
-  if (in->index_failed())
-    return fail(errc::io_failed);
+  if (in->index().failed())
+    return tl::unexpected{in->index().failure()};
   return storage::located_batch{number, entry};
 }
 

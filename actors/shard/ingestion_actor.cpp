@@ -372,9 +372,8 @@ bool ingestion_actor::append(log_slot& slot, const incoming_batch& batch,
   request.elapsed_ns = now.elapsed_ns;
   request.formats = runtime::level_of(options_.formats);
   if (slot.appender.state() == storage::log_state::no_space)
-    request.urgent = batch.control
-                         ? !controls_.empty() && controls_.front().urgent
-                         : is_group_log(batch.log) && cluster::ends_transaction(payload.front());
+    request.urgent =
+        batch.control || (is_group_log(batch.log) && cluster::ends_transaction(payload.front()));
   const auto append_now = [&] {
     return batch.mirrored
                ? cluster::append_mirrored(slot.appender, request,

@@ -62,6 +62,7 @@ struct log_lifecycle::removal final : runtime::blocking_job {
   }
 
   void dispose() {
+    runtime::await_closes(); // NFS and FUSE keep a hidden name of each open file.
     auto& disk = home.shard_.home;
     if (!quarantine) {
       outcome = disk.remove_directory(directory);
@@ -348,7 +349,7 @@ void log_lifecycle::remove_files(std::string directory, bool quarantine, const d
   if (shard_.cluster_routes.votes)
     shard_.send(shard_.cluster_routes.votes, forget_vote{wanted.log});
   shard_.options.extents->forget(wanted.log);
-  shard_.lane.helper().submit(*removals_.emplace_back(
+  shard_.environment.upkeep->submit(*removals_.emplace_back(
       std::make_unique<removal>(*this, std::move(directory), quarantine, wanted)));
 }
 

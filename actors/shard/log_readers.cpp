@@ -227,10 +227,13 @@ bool log_readers::serve(read_request& request, bool is_next) {
   if (!log->is<shard_log::serving>())
     return refuse(request, errc::log_opening);
   const auto& seen = log->replica.visible();
+  const auto misses = shard_.disk.loads.misses();
   if (log->replica.has_rough_begin() && waits_for_begin(*log, request)) [[unlikely]]
     return true;
   auto* const data = request.fetch();
   const auto placed = data != nullptr ? fetcher::find_start(*data, *log->files, seen) : result<>{};
+  if (shard_.disk.loads.misses() != misses || log->replica.visible_is_loading()) [[unlikely]]
+    return wait_for_load(*log, request);
   if (holds_back(*log, request, fetch))
     return true;
   watch_deletions(*log, request);
@@ -246,6 +249,31 @@ bool log_readers::serve(read_request& request, bool is_next) {
     return true;
   }
   return begin_read(*log, request, fetch, is_next);
+}
+
+// A client does not wait for the disk of a replica that would refuse it afterwards.
+bool log_readers::wait_for_load(shard_log& log, read_request request) {
+  if (!is_internal_read(request) && !log.replica.leads())
+    if (const auto may = log.replica.may_read(request, false, shard_.now_ns()); !may)
+      return refuse(request, may.error().code);
+  awaiting_loads_.push_back({request, shard_.now_ns()});
+  return true;
+}
+
+void log_readers::loads_ended() {
+  reader_->loads_ended();
+  for (const auto& each : awaiting_loads_)
+    reads_.push(each.request);
+  awaiting_loads_.clear();
+}
+
+void log_readers::resume_reads(log_id log) {
+  const auto is_of_log = [log](const starved_read& each) { return each.request.log == log; };
+  for (const auto& each : awaiting_loads_)
+    if (is_of_log(each))
+      reads_.push(each.request);
+  if (std::erase_if(awaiting_loads_, is_of_log) > 0)
+    shard_.turn_again();
 }
 
 bool log_readers::holds_back(shard_log& log, read_request& request, log_watches::watch* fetch) {
@@ -354,9 +382,9 @@ bool log_readers::delete_records(shard_log& log, read_request request) {
       return refuse(request, errc::log_opening);
     if (shard_.now_ns() - request.received_ns > patience_ns)
       return refuse(request, has_space ? errc::throttled : errc::read_only);
-    if (has_space)
+    if (has_space || log.files->state() == storage::log_state::no_space)
       log.replica.delete_records(before);
-    else
+    if (!has_space) // The control batch may need the blocks of these segments.
       (void)shard_.upkeep->delete_segments(log, before);
     log.waiting.push_back(request);
     shard_.changed(log);
@@ -448,12 +476,16 @@ void log_readers::fetched(fetcher& by) {
     else
       ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
   }
-  if (!reply.done && reply.refusal == errc::not_here) {
+  if (!reply.done && (reply.refusal == errc::not_here || reply.refusal == errc::loading)) {
+    const bool lacks_piece = reply.refusal == errc::not_here;
     const auto& from = by.request().from;
     if (auto* const fetch = of_many ? watches_.find({from.network, from.ticket}) : nullptr)
       fetch->now.reply = std::move(by.reply());
     by.reply().reset();
-    wait_for_piece(*log, by.request(), by.log()->remote()->missing());
+    if (lacks_piece)
+      wait_for_piece(*log, by.request(), by.log()->remote()->missing());
+    else
+      wait_for_load(*log, by.request());
     shard_.turn_again(); // An offload may have ended the read between two turns.
   } else if (of_many) {
     part_fetched(by);
@@ -492,8 +524,10 @@ void log_readers::read_ended(shard_log& log) {
 void log_readers::wake(shard_log& log, bool all) {
   if (log.watchers.first != nullptr)
     tell_watchers(log, all);
-  if (all)
+  if (all) {
     unpark(log.id);
+    resume_reads(log.id);
+  }
   if (log.waiting.empty())
     return;
   const auto now = shard_.now_ns();
@@ -525,6 +559,7 @@ void log_readers::end(const end_read& what) {
     each.waits_for_buffers = each.waits_for_buffers && !what.gives_up;
   };
   unpark(what.log);
+  resume_reads(what.log);
   for (std::size_t i = 0; i < reads_.size(); ++i)
     ended(reads_[i]);
   if (auto* log = shard_.find(what.log)) {
@@ -609,6 +644,8 @@ void log_readers::find_stalls(std::uint64_t now_ns, stall_list& to) const {
   for (const auto& each : starved_)
     note(wire::stall_cause::reply_buffers, now_ns - std::min(now_ns, each.since_ns),
          each.request.log);
+  for (const auto& each : awaiting_loads_)
+    note(wire::stall_cause::disk_reads, now_ns - std::min(now_ns, each.since_ns), each.request.log);
   const auto elapsed_ns = storage::elapsed_ns(shard_.lane.time());
   for (const auto& each : fetchers_)
     if (each->log() != nullptr)

@@ -48,6 +48,9 @@ class log_readers final : private fetch_owner, private ahead_host {
   [[nodiscard]] bool has_news() const noexcept { return watches_.has_news(); }
   /// The log has more for waiting requests; `all`: they wait no longer.
   void wake(shard_log& log, bool all);
+  /// The reads that wait for background loads are served again: all, or those of one log.
+  void loads_ended();
+  void resume_reads(log_id log);
   /// From now on every request is answered at once.
   void stop_waiting();
   void tick(std::uint64_t now_ns);
@@ -88,7 +91,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   void ahead_begins(storage::log& log) override;
   void ahead_ended(storage::log& log) override;
 
-  /// A read that waits for reply buffers.
+  /// A read that waits for reply buffers, or for a background load.
   struct starved_read {
     read_request request;
     std::uint64_t since_ns = 0;
@@ -106,6 +109,8 @@ class log_readers final : private fetch_owner, private ahead_host {
   [[nodiscard]] bool begin_read(shard_log& log, read_request& request, log_watches::watch* fetch,
                                 bool is_next);
   [[nodiscard]] bool lacks_buffers(const read_request& request, log_watches::watch* fetch);
+  /// Keeps a request whose lookup has failed with errc::loading. Returns true, as serve() does.
+  bool wait_for_load(shard_log& log, read_request request);
   void give_up(const reply_address& from);
   [[nodiscard]] bool waits_for_turn(read_request& request, const visible_part& seen,
                                     log_watches::watch* fetch);
@@ -146,11 +151,12 @@ class log_readers final : private fetch_owner, private ahead_host {
   std::uint64_t reads_shown_ = 0; // of the reader's counts, in the metrics already
   std::uint64_t reads_done_shown_ = 0;
   read_pace pace_;
-  storage::ring<read_request> reads_;       // wait for a fetcher, in order
-  std::deque<starved_read> starved_;        // wait for reply buffers: internal logs, then in order
-  std::uint64_t next_ask_ns_ = 0;           // when the network actors hear again that reads wait
-  std::uint32_t turn_reads_ = 0;            // requests that this turn of the lane has looked at
-  std::optional<storage::moment> turn_now_; // The reads of one turn share this time.
+  storage::ring<read_request> reads_;        // wait for a fetcher, in order
+  std::deque<starved_read> starved_;         // wait for reply buffers: internal logs, then in order
+  std::vector<starved_read> awaiting_loads_; // in order
+  std::uint64_t next_ask_ns_ = 0;            // when the network actors hear again that reads wait
+  std::uint32_t turn_reads_ = 0;             // requests that this turn of the lane has looked at
+  std::optional<storage::moment> turn_now_;  // The reads of one turn share this time.
   std::vector<std::unique_ptr<fetcher>> fetchers_;
   std::vector<fetcher*> idle_fetchers_;
   std::unique_ptr<ahead_reads> ahead_;

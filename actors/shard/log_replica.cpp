@@ -13,6 +13,7 @@
 #include "actors/shard/log_tiering.hpp"
 #include "actors/shard/raft_counters.hpp"
 #include "actors/shard/shard_context.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "storage/log/remote_part.hpp"
 
@@ -28,6 +29,11 @@ namespace {
 constexpr std::uint64_t commit_wait_ns = 300 * ms_in_ns;
 /// Clients probably wait for a log that has grown within this time, so it gets a leader first.
 constexpr std::uint64_t busy_log_ns = 15 * s_in_ns;
+
+cluster::message as_urgent(cluster::message what) {
+  std::get<cluster::append>(what.body).urgent = true;
+  return what;
+}
 
 } // namespace
 
@@ -98,6 +104,7 @@ void log_replica::settle() {
   if (grew)
     grew_ns_ = shard_.recent_ns();
   const auto seen = visible_;
+  const auto misses = shard_.disk.loads.misses();
   if (next == files.durable_next()) {
     visible_ = durable_part_of(files);
   } else if (next != seen.next) {
@@ -107,6 +114,9 @@ void log_replica::settle() {
   visible_.begin = seen.begin;
   visible_.first = seen.first;
   find_begin(files);
+  const bool is_loading = shard_.disk.loads.misses() != misses;
+  if (std::exchange(visible_is_loading_, is_loading) && !is_loading)
+    shard_.readers->resume_reads(log_.id);
   if (auto* remote = files.remote())
     remote->hide_before(visible_.first);
   find_stable_end(files);
@@ -157,13 +167,14 @@ void log_replica::find_begin(storage::log& files) {
   const auto deleted = files.producers().deleted().newest_below(visible_.next);
   if (!deleted || deleted->before <= visible_.first)
     return;
+  const auto there = files.readable_from(deleted->before);
+  const auto at = there < visible_.records ? files.find_record(there) : storage::located_batch{};
+  if (storage::is_loading(at))
+    return;
   visible_.first = deleted->before;
   rough_begin_ns_.reset();
-  const auto there = files.readable_from(visible_.first);
-  if (there >= visible_.records)
-    visible_.begin = visible_.end;
-  else if (const auto at = files.find_record(there); at)
-    visible_.begin = at->entry.offset;
+  if (at)
+    visible_.begin = there < visible_.records ? at->entry.offset : visible_.end;
   else if (auto* remote = files.remote(); remote != nullptr)
     if (const auto row = remote->row_with(there)) {
       visible_.begin = std::max(visible_.begin, row->facts.first_offset);
@@ -182,7 +193,8 @@ std::optional<storage::piece_wish> log_replica::refine_begin() {
     return files.remote()->missing();
   if (found)
     visible_.begin = std::max(visible_.begin, found->entry.offset);
-  rough_begin_ns_.reset();
+  if (!storage::is_loading(found))
+    rough_begin_ns_.reset();
   return std::nullopt;
 }
 
@@ -478,7 +490,11 @@ void log_replica::send(cluster::replica&, const cluster::message& what,
                        std::span<const byte_view> beside) {
   if (log_.id.value < cluster::internal_logs)
     shard_.impairment.judge().sent(what, beside);
-  const bool sent = shard_.peers.say(what, beside);
+  const bool urgent = leads_ && (deleting_ > visible_.first || !core().settled()) &&
+                      std::holds_alternative<cluster::append>(what.body) &&
+                      shard_.home.formats().level() >= runtime::urgent_appends_level;
+  const bool sent =
+      urgent ? shard_.peers.say(as_urgent(what), beside) : shard_.peers.say(what, beside);
   shard_.metrics.add(sent ? sent_counter(what) : counter::group_messages_dropped);
 }
 
@@ -499,8 +515,7 @@ void log_replica::lead(cluster::replica&, const storage::append_start& start, te
 }
 
 void log_replica::append_control(cluster::replica&, const cluster::control_batch& what) {
-  shard_.send(shard_.routes.ingestion,
-              actors::append_control{log_.id, leads_->in_term, what, log_.compaction != nullptr});
+  shard_.send(shard_.routes.ingestion, actors::append_control{log_.id, leads_->in_term, what});
 }
 
 void log_replica::granted(cluster::replica&, const storage::append_grant& grant) {
@@ -518,7 +533,7 @@ void log_replica::progressed(cluster::replica& who, const storage::log_progress&
       log_.acks.durable(log_.id, what.durable_next, what.durable_next, shard_.answers);
     log_.acks.failed(log_.id, what.failed_end, errc::io_failed, shard_.answers);
   }
-  log_.retention.segments_closed = log_.retention.segments_closed || what.closed_segments > 0;
+  log_.retention.is_due = log_.retention.is_due || what.closed_segments > 0;
 }
 
 // Batches that are not acknowledged yet have an unknown outcome.

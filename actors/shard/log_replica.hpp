@@ -133,6 +133,8 @@ class log_replica final : private cluster::replica_owner {
   // -- reads
   /// What readers see of the log: what is committed and durable here, and not deleted.
   [[nodiscard]] const visible_part& visible() const noexcept { return visible_; }
+  /// Returns true while visible() is out of date, because its lookup waits for a load.
+  [[nodiscard]] bool visible_is_loading() const noexcept { return visible_is_loading_; }
   /// Whether a client's read is answered now; false: it waits. Only the leader knows what is
   /// committed, and it does once a batch of its own term is. Errors: not_leader, log_opening.
   ///
@@ -263,6 +265,7 @@ class log_replica final : private cluster::replica_owner {
   shard_log& log_;
   std::unique_ptr<cluster::replica> replica_;
   visible_part visible_;
+  bool visible_is_loading_ = false;
   std::optional<std::uint64_t> rough_begin_ns_; // The value is ~0 until a client asks.
   std::optional<leadership> leads_;
   follower_readers follower_readers_;

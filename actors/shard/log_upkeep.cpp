@@ -42,6 +42,13 @@ bool deletion_frees_disk(const storage::log& files, byte_offset end) {
   return files.remote() == nullptr || end > files.front()->border().offset;
 }
 
+// Retention decides nothing while it lacks rows of a remote list, and runs again after their load.
+bool awaits_rows(shard_context& shard, shard_log& log, std::uint64_t misses) {
+  const bool waits = shard.awaits_load(log, misses);
+  log.retention.is_due = log.retention.is_due || waits;
+  return waits;
+}
+
 } // namespace
 
 // -- checks ----------------------------------------------------------------------------------
@@ -86,11 +93,17 @@ void log_upkeep::enforce_retention(shard_log& log) {
   auto& retention = log.retention;
   const auto policy =
       shard_.disk_full ? retention.policy.wanted() : retention.policy.in_force(shard_.now_ns());
+  if (retention.announces)
+    announce_deletion(log);
+  const auto misses = shard_.disk.loads.misses();
   auto plan = files.plan_retention(storage::now_of(shard_.lane.time()), policy);
-  if (retention.hold != nullptr)
+  if (retention.hold != nullptr && !awaits_rows(shard_, log, misses))
     plan.drop = wait_for_groups(log, plan.drop);
+  const auto start = plan.drop > 0 ? files.retained_at(plan.drop - 1).end_number() : batch_number{};
+  if (awaits_rows(shard_, log, misses))
+    return;
   if (plan.drop > 0)
-    move_start(log, files.retained_at(plan.drop - 1).end_number(), retention.wanted_start);
+    move_start(log, start, retention.wanted_start);
   if (log.tiering != nullptr)
     shard_.tiering->look_at(log);
   const bool leads = log.replica.leads().has_value();
@@ -118,6 +131,7 @@ std::size_t log_upkeep::wait_for_groups(shard_log& log, std::size_t expired) {
     return 0;
   }
   const auto position = holds.position_in(*hold.kept, now_ns);
+  const auto misses = shard_.disk.loads.misses();
   const auto committed = committed_segments(files, expired, position);
   auto disk = storage::disk_level::ok;
   if (shard_.disk_full)
@@ -126,7 +140,10 @@ std::size_t log_upkeep::wait_for_groups(shard_log& log, std::size_t expired) {
     disk = storage::disk_level::warn;
   const bool frees_disk = deletion_frees_disk(files, files.retained_at(expired - 1).end_offset);
   const auto drop = committed + (frees_disk ? segments_given_up(expired - committed, disk) : 0);
-  holds.note_held(hold, files.retained_bytes(drop, expired), now_ns);
+  const auto held_bytes = files.retained_bytes(drop, expired);
+  if (awaits_rows(shard_, log, misses))
+    return 0;
+  holds.note_held(hold, held_bytes, now_ns);
   if (drop == committed)
     return drop;
   holds.note_abandoned(hold.kept->topic_name, position.group, now_ns);
@@ -232,8 +249,12 @@ std::optional<wire::pending_deletion> log_upkeep::pending_deletion(const shard_l
   return wire::pending_deletion{deleted.records, deleted.bytes, (wait_ns + s_in_ns - 1) / s_in_ns};
 }
 
-void log_upkeep::announce_deletion(const shard_log& log) {
+void log_upkeep::announce_deletion(shard_log& log) {
+  const auto misses = shard_.disk.loads.misses();
   const auto pending = pending_deletion(log);
+  log.retention.announces = awaits_rows(shard_, log, misses);
+  if (log.retention.announces)
+    return;
   const auto permit = pending ? deletions_announced_.take(shard_.now_ns()) : std::nullopt;
   if (permit)
     runtime::log(log_level::warning, "deletion_scheduled",
@@ -278,11 +299,12 @@ record_number log_upkeep::delete_segments(shard_log& log, record_number before) 
   const auto may_go = [&](const storage::segment_facts& facts) {
     return facts.end_record <= before && facts.end_number() <= committed.next;
   };
+  const auto misses = shard_.disk.loads.misses();
   const auto drop = files.retained_prefix(closed, may_go);
   if (drop == closed && files.has_active() && may_go(files.retained_at(drop)) &&
       files.retained_at(drop).file_bytes >= ended_bytes_min)
     shard_.send(shard_.routes.ingestion, end_segment{log.id}); // it goes the next time
-  if (drop == 0)
+  if (awaits_rows(shard_, log, misses) || drop == 0)
     return files.first_record();
   const auto last = files.retained_at(drop - 1);
   const auto start = last.end_number();

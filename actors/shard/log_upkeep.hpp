@@ -34,7 +34,7 @@ class log_upkeep {
   void change_kept_groups(shard_log& log, const std::shared_ptr<const kept_partition>& kept);
   /// What a shortened retention deletes soon.
   [[nodiscard]] std::optional<wire::pending_deletion> pending_deletion(const shard_log& log) const;
-  void announce_deletion(const shard_log& log);
+  void announce_deletion(shard_log& log);
   /// Retention or a deletion wants the log to begin here. A log with other replicas notes the start
   /// in `wanted`, which its leader reports.
   void move_start(shard_log& log, batch_number start, batch_number& wanted);

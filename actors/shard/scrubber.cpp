@@ -256,9 +256,9 @@ void scrubber::conclude() {
 void scrubber::rebuilt() {
   const auto& target = job_->target;
   auto* log = host_.log_of(target.log);
-  auto done = job_->outcome;
+  const auto done = job_->outcome;
   if (done && log != nullptr)
-    done = log->reload_index(target.facts.id, target.compacted_id);
+    log->reload_index(target.facts.id, target.compacted_id);
   if (done) {
     metrics_.add(counter::scrub_indexes_rebuilt);
     runtime::log(log_level::warning, "index_rebuilt",

@@ -16,6 +16,7 @@
 #include "actors/messages/cluster_messages.hpp"
 #include "actors/shard/acks.hpp"
 #include "actors/shard/catch_up_window.hpp"
+#include "actors/shard/disk_threads.hpp"
 #include "actors/shard/due_logs.hpp"
 #include "actors/shard/handback_pace.hpp"
 #include "actors/shard/log_finder.hpp"
@@ -85,6 +86,14 @@ struct shard_context final : private catch_up_host {
   [[nodiscard]] shard_log* find(log_id log) { return finder.find(log); }
   /// Something happened to it: it is settled before this turn of the lane ends.
   void changed(shard_log& log);
+  /// Returns true if a lookup has had to wait since disk.loads.misses() was `misses`. The log is
+  /// then settled again after the next load.
+  bool awaits_load(const shard_log& log, std::uint64_t misses) {
+    if (disk.loads.misses() == misses) [[likely]]
+      return false;
+    loading_logs.insert(log.id);
+    return true;
+  }
   /// It has ended, and is gone on return.
   void forget(shard_log& log);
   /// It has something to do then, or earlier.
@@ -124,6 +133,8 @@ struct shard_context final : private catch_up_host {
   std::uint64_t tables_current_until_ns = 0;
 
   // In the order in which they need each other.
+  disk_threads disk{lane};
+  std::set<log_id> loading_logs;
   std::unique_ptr<log_readers> readers;
   std::unique_ptr<damage_watch> damage;
   storage::log_environment environment;

@@ -30,7 +30,8 @@ struct log_retention {
   batch_number wanted_start{};  ///< reported by the leader, for `__meta` to decide
   batch_number deleted_start{}; ///< the same, asked for by DeleteRecords
   batch_number decided_start{}; ///< decided: segments below it go as soon as they can
-  bool segments_closed = false; ///< since retention was last enforced
+  bool is_due = false;          ///< Retention is enforced when the log is settled next.
+  bool announces = false;       ///< The deletion by a shortened retention is still to be logged.
   std::shared_ptr<retention_holds::hold> hold{}; ///< With null, retention waits for no group.
 };
 

@@ -39,6 +39,7 @@ storage_actor::storage_actor(caf::actor_config& config, const storage_actor_opti
 
 // Buffers and messages may return after the actor has ended.
 storage_actor::~storage_actor() {
+  shard_.disk.join();
   shard_.compaction.reset(); // The compaction thread wakes this actor no more.
   shard_.tiering.reset();    // Neither does the thread of the bucket.
   auto& memory = shard_.memory;
@@ -61,9 +62,8 @@ caf::behavior storage_actor::make_behavior() {
   auto& lane = home_lane();
   memory.replies->on_return(&storage_actor::wake, this);
   memory.outcome_messages.on_return(&storage_actor::wake, this);
-  disk_ = storage::make_posix_disk({.ring = lane.ring(),
-                                    .helper = lane.ring() == nullptr ? &lane.helper() : nullptr,
-                                    .allow_direct = options.direct});
+  disk_ = storage::make_posix_disk(
+      {.ring = lane.ring(), .helper = shard_.disk.transfers(), .allow_direct = options.direct});
   shard_.environment = {.door = disk_.get(),
                         .cache = &cache_,
                         .clock = &lane.time(),
@@ -77,7 +77,10 @@ caf::behavior storage_actor::make_behavior() {
                         .quarantine = shard_.home.quarantine(),
                         .chosen = options.storage,
                         .formats = &shard_.home.formats(),
-                        .load = &load_};
+                        .load = &load_,
+                        .loads = &shard_.disk.loads,
+                        .checks = &shard_.disk.checks,
+                        .upkeep = &shard_.disk.upkeep()};
   if (shard_.tiering != nullptr)
     shard_.tiering->start([this] { wake(this); });
   // Other threads open logs with this environment. A log uses the WAL only after its start(), which
@@ -135,9 +138,7 @@ caf::behavior storage_actor::make_behavior() {
       [this](const log_wanted& what) { shard_.lifecycle->urge(what.log); },
       [this](const unfence_log& wanted) { shard_.lifecycle->unfence(wanted); },
       [this](const delete_log& wanted) { shard_.lifecycle->remove(wanted); },
-      [this](const describe_log& wanted) {
-        send(wanted.requester, shard_.lifecycle->describe(wanted));
-      },
+      [this](const describe_log& wanted) { describe(wanted); },
       [this](const measure_logs& wanted) { wanted.then(sizes_of(shard_, wanted.logs)); },
       // -- upkeep
       [this](const enforce_retention&) { shard_.upkeep->enforce_retention(); },
@@ -185,6 +186,7 @@ void storage_actor::on_exit() {
   shard_.routes = {};
   shard_.cluster_routes = {};
   shard_.handing_over_for = nullptr;
+  waiting_descriptions_.clear();
   shard_.peers.clear();
   shard_.lifecycle->forget_requester();
   home_lane().forget(*this);
@@ -205,7 +207,8 @@ bool storage_actor::ready() const {
 }
 
 bool storage_actor::has_work() const noexcept {
-  return !shard_.changed_logs.empty() || shard_.readers->has_replies() || shard_.wal.has_work();
+  return !shard_.changed_logs.empty() || shard_.readers->has_replies() || shard_.wal.has_work() ||
+         shard_.disk.has_work();
 }
 
 bool storage_actor::poll() {
@@ -222,6 +225,8 @@ bool storage_actor::poll() {
     if (shard_.tiering != nullptr)
       shard_.tiering->advance();
   }
+  if (shard_.disk.deliver())
+    loads_ended();
   settle_changed();
   if (shard_.elections.has_waiting())
     shard_.elections.grant(shard_.now_ns(), [this](log_id id) {
@@ -232,6 +237,8 @@ bool storage_actor::poll() {
     resume_handbacks();
   if (shard_.wal.has_work())
     shard_.wal.pump(shard_.now_ns());
+  if (shard_.disk.checks.is_due())
+    shard_.disk.checks.start_round();
   if (shard_.lifecycle->closes())
     shard_.lifecycle->report_closed();
   shard_.catch_up.resume_waiting(shard_.now_ns());
@@ -248,6 +255,25 @@ bool storage_actor::poll() {
     send(broker, std::move(frames));
   });
   return true;
+}
+
+// Repeats all that has waited for a load.
+void storage_actor::loads_ended() {
+  for (const auto id : std::exchange(shard_.loading_logs, {}))
+    if (auto* log = shard_.find(id))
+      shard_.changed(*log);
+  shard_.readers->loads_ended();
+  for (const auto& wanted : std::exchange(waiting_descriptions_, {}))
+    describe(wanted);
+}
+
+void storage_actor::describe(const describe_log& wanted) {
+  const auto misses = shard_.disk.loads.misses();
+  auto described = shard_.lifecycle->describe(wanted);
+  if (shard_.disk.loads.misses() == misses)
+    send(wanted.requester, std::move(described));
+  else
+    waiting_descriptions_.push_back(wanted);
 }
 
 // A lane enters the kernel once in a turn. So that acknowledgements do not wait for the reads that
@@ -428,7 +454,9 @@ void storage_actor::settle_changed() {
 
 void storage_actor::settle(shard_log& log) {
   log.changed = false;
+  const auto misses = shard_.disk.loads.misses();
   log.replica.settle();
+  shard_.awaits_load(log, misses);
   shard_.reports->settled(log);
   if (log.compaction)
     shard_.compaction->settled(log);
@@ -436,7 +464,7 @@ void storage_actor::settle(shard_log& log) {
     shard_.copied_segments.settled(log);
   if (shard_.tiering != nullptr)
     shard_.tiering->settled(log);
-  if (log.files != nullptr && std::exchange(log.retention.segments_closed, false))
+  if (log.files != nullptr && std::exchange(log.retention.is_due, false))
     shard_.upkeep->enforce_retention(log);
   shard_.due(log, next_due_ns(log, shard_.recent_ns()));
   if (log.ends() || shard_.lifecycle->closes())
@@ -527,6 +555,8 @@ void storage_actor::expired(std::uint64_t now_ns) {
 void storage_actor::tick_shard(std::uint64_t now_ns) {
   next_tick_ns_ = now_ns + shard_.options.storage.tick_ns;
   shard_.wal.tick(now_ns);
+  shard_.disk.loads.tick();
+  shard_.disk.checks.start_round();
   if (shard_.lifecycle->closes()) // The tick may have done the last step of closing the WAL.
     shard_.lifecycle->report_closed();
   shard_.readers->tick(now_ns);

@@ -52,6 +52,8 @@ class storage_actor final : public runtime::resident_actor<>,
   void expired(std::uint64_t now_ns) override;
 
   [[nodiscard]] bool has_work() const noexcept;
+  void loads_ended();
+  void describe(const describe_log& wanted);
   void submit(sealed& message);
   void submit(storage::sealed_run& run, term in_term, std::span<pending_ack> acks,
               std::uint64_t sealed_ns);
@@ -84,6 +86,7 @@ class storage_actor final : public runtime::resident_actor<>,
   storage::tail_cache cache_;
   shard_context shard_;
   outcome_post answers_;
+  std::vector<describe_log> waiting_descriptions_; // They need rows of a remote list.
   std::optional<std::uint64_t> news_held_in_; // News wait for the end of this turn of the lane.
   std::uint64_t next_tick_ns_ = 0;
   std::uint64_t next_stall_report_ns_ = 0;

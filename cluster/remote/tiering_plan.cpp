@@ -231,6 +231,8 @@ std::vector<storage::segment_facts> tiering_plan::find_backlog(const turn& now,
 void tiering_plan::begin_upload(turn& now, const storage::segment_facts& segment) {
   auto& tried = attempts_[segment.id.first];
   auto source = now.files.source_of_object(segment.id.first);
+  if (storage::is_loading(source))
+    return now.look_again_at(now.now_ns + storage::load_retry_ns);
   if (!source) {
     tried.fail(source.error(), now.now_ns);
     return now.look_again_at(tried.retry_ns);

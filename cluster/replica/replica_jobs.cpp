@@ -164,10 +164,11 @@ bool replica::skips_to_start() {
 void replica::submit_job(deed what) {
   job_ = what;
   job_done_ = false;
-  if (what == deed::reopen || what == deed::start_over)
+  const bool opens = what == deed::reopen || what == deed::start_over;
+  if (opens)
     job_policy_ = std::make_unique<const storage::log_policy>(policy_);
-  if (shared_.environment->helper != nullptr)
-    return shared_.environment->helper->submit(*this);
+  if (auto* thread = opens ? shared_.environment->helper : shared_.environment->upkeep_or_helper())
+    return thread->submit(*this);
   run();
   job_done_ = true;
 }

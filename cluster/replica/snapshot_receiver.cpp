@@ -132,7 +132,8 @@ std::uint64_t snapshot_receiver::due_ns() const noexcept {
 void snapshot_receiver::start(std::function<result<>()> work) {
   pending_ = true;
   job_.start(
-      environment_.helper, [this, work = std::move(work)] { outcome_ = work(); }, wake_);
+      environment_.upkeep_or_helper(), [this, work = std::move(work)] { outcome_ = work(); },
+      wake_);
 }
 
 // A copy that cannot fit would only fill the disk for all other logs.

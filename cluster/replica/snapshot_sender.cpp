@@ -67,7 +67,7 @@ std::optional<snapshot_sender::piece> snapshot_sender::step(const permit_source&
       return next;
     read_ = std::move(next);
     permit_ = std::move(*permit);
-    job_.start(environment_.helper, std::move(work), wake_);
+    job_.start(environment_.upkeep_or_helper(), std::move(work), wake_);
     break;
   }
   return std::nullopt;

@@ -115,7 +115,7 @@ class file {
   /// file's size if there is none. Skips holes without reading them where the system can.
   virtual result<std::uint64_t> next_data(std::uint64_t position) = 0;
   /// False: the path leads to no file, or to another one: this one was deleted or moved, or a
-  /// directory above it. Blocks briefly. Forms without paths of their own leave it.
+  /// directory above it. Cold. Forms without paths of their own leave it.
   [[nodiscard]] virtual bool is_at(const std::string&) const { return true; }
 };
 

@@ -223,11 +223,6 @@ index_entry active_index::entry(std::size_t at) const noexcept {
   return decode_entry(at >= dropped_ ? place_of(at) : pages_[at / page_entries].last.data());
 }
 
-bool active_index::is_page(std::size_t page, byte_view bytes) const noexcept {
-  LANCE_CHECK(page < pages_.size(), page, pages_.size());
-  return bytes.size() == page_bytes && wire::castagnoli(bytes) == pages_[page].crc;
-}
-
 byte_view active_index::encoded(std::size_t from, std::size_t to) const noexcept {
   LANCE_CHECK(dropped_ <= from && from < to && to <= size_, from, to);
   const auto count = std::min(to - from, room_ - (from & (room_ - 1)));

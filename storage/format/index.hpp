@@ -37,6 +37,7 @@
 #pragma once
 
 #include <array>
+#include <cerrno>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -151,6 +152,10 @@ class index_view {
   [[nodiscard]] virtual index_entry entry(std::size_t at) const noexcept = 0;
   /// True if an entry could not be read. entry() has returned zeros in its place.
   [[nodiscard]] virtual bool failed() const noexcept { return false; }
+  /// Returns the reason for failed().
+  [[nodiscard]] virtual error failure() const noexcept { return {errc::io_failed, EIO}; }
+  /// Precedes a lookup, which then tries again to read such entries.
+  virtual void retry() const noexcept {}
   /// The last entry of each group of this size is cheap to get, so searches look there first.
   [[nodiscard]] virtual std::size_t stride() const noexcept { return 1; }
 
@@ -199,8 +204,8 @@ class active_index final : public index_view {
   }
   /// The entry must be in memory: see holds().
   [[nodiscard]] index_entry entry(std::size_t at) const noexcept override;
-  /// True if `bytes` are those that the dropped page had.
-  [[nodiscard]] bool is_page(std::size_t page, byte_view bytes) const noexcept;
+  /// Returns the CRC-32C of a dropped page.
+  [[nodiscard]] std::uint32_t checksum_of(std::size_t page) const { return pages_.at(page).crc; }
 
   /// Encoded entries from `from` on, as many as lie together, at most up to `to`. None of them was
   /// dropped. The bytes stay valid while the caller holds memory() and does not drop them.

@@ -46,7 +46,7 @@ active_segment::ended active_segment::end() {
   index_.close();
   zero_.end();
   failed_ = false;
-  path_.clear();
+  checked_.reset();
   return {std::exchange(segment_, nullptr), indexed};
 }
 
@@ -55,7 +55,7 @@ void active_segment::rest() {
   index_.release_memory();
   drop_index(false);
   zero_.release_memory();
-  std::string{}.swap(path_);
+  checked_.reset();
   prepared_ = false;
   if (segment_ != nullptr)
     zero_.begin(segment_->data(), written_end_);
@@ -109,16 +109,18 @@ void active_segment::retry() {
     start_job();
 }
 
-// A file that was deleted, or moved away with its directory, takes writes as before, and no start
-// will find them. Looked for before the first group after a pause, and every so often under load.
-bool active_segment::is_lost(std::uint64_t now_ns) {
-  constexpr std::uint64_t looks_apart_ns = 500 * ms_in_ns;
-  if (unnamed_ || (looked_for_ns_ != 0 && now_ns - looked_for_ns_ < looks_apart_ns))
-    return false;
-  looked_for_ns_ = now_ns;
-  if (path_.empty())
-    path_ = layout::join(shared_.policy.directory, layout::active_name(segment_->facts().id));
-  return !segment_->data().is_at(path_);
+// The first group after a pause counts only after the check. Under load no group waits for one.
+void active_segment::check_path(std::uint64_t now_ns) {
+  constexpr std::uint64_t interval_ns = 500 * ms_in_ns;
+  const bool paused = now_ns >= std::exchange(used_ns_, now_ns) + interval_ns || checked_ns_ == 0;
+  if (unnamed_ || (!paused && now_ns < checked_ns_ + interval_ns))
+    return;
+  checked_ns_ = now_ns;
+  if (checked_ == nullptr)
+    checked_ = std::make_shared<checked_file>(
+        segment_->shared_data(),
+        layout::join(shared_.policy.directory, layout::active_name(segment_->facts().id)));
+  path_checks::add(shared_.environment.checks, checked_, paused);
 }
 
 // -- index and zeros -----------------------------------------------------------------------------
@@ -141,7 +143,7 @@ void active_segment::write_index() {
 void active_segment::drop_index(bool keep_recent) {
   if (segment_ != nullptr)
     segment_->drop_index(*shared_.environment.door, shared_.policy.directory,
-                         index_.written_entries(), keep_recent);
+                         index_.written_entries(), keep_recent, shared_.environment.loads);
 }
 
 std::uint64_t active_segment::zeros_wanted(std::uint64_t ahead, std::uint64_t allocated,

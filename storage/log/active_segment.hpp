@@ -10,6 +10,7 @@
 #include <string>
 
 #include "storage/disk/cold_job.hpp"
+#include "storage/disk/path_checks.hpp"
 #include "storage/log/index_writer.hpp"
 #include "storage/log/writer_host.hpp"
 #include "storage/log/zero_writer.hpp"
@@ -62,8 +63,10 @@ class active_segment {
   /// That failed for want of space or descriptors, and is tried again with retry().
   [[nodiscard]] bool has_failed() const noexcept { return failed_; }
   void retry();
-  /// The file was deleted or moved, or its directory. Blocks briefly, now and then.
-  [[nodiscard]] bool is_lost(std::uint64_t now_ns);
+  /// Precedes each group, and now and then begins a check for is_lost().
+  void check_path(std::uint64_t now_ns);
+  /// Returns true if a check has found that the file or its directory was deleted or moved.
+  [[nodiscard]] bool is_lost() const noexcept { return checked_ != nullptr && checked_->lost; }
 
   // -- index and zeros ---------------------------------------------------------------------------
   /// Entries of flushed batches are not in the index file yet.
@@ -100,8 +103,9 @@ class active_segment {
   bool names_pending_ = false; // what an earlier process changed in the directory may be undone
   bool prepared_ = false;
   bool failed_ = false;
-  std::uint64_t looked_for_ns_ = 0;
-  std::string path_; // The path is kept for is_lost() while the log gets batches.
+  std::uint64_t used_ns_ = 0;
+  std::uint64_t checked_ns_ = 0;
+  std::shared_ptr<checked_file> checked_; // It is kept while the log gets batches.
   index_writer index_;
   zero_writer zero_;
   cold_job job_;

@@ -4,6 +4,7 @@
 
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
+#include "storage/disk/path_checks.hpp"
 
 namespace lance::storage {
 
@@ -54,6 +55,8 @@ void commit_write::submit(file& to) {
   is_written_ = false;
   if (environment_.pulse != nullptr)
     environment_.pulse->begin(pulse_, began_ns_);
+  if (environment_.checks != nullptr)
+    check_round_ = environment_.checks->awaited_round();
   to.write(*this);
 }
 
@@ -68,6 +71,8 @@ void commit_write::parts_flushed() {
 }
 
 void commit_write::written(result<> outcome) {
+  if (environment_.checks != nullptr && !environment_.checks->has_ended(check_round_))
+    return environment_.checks->after_round([this, outcome] { written(outcome); });
   if (!outcome && !only_flushes() && is_written() &&
       runtime::planted(runtime::plant::retry_after_failed_flush)) {
     parts.clear();

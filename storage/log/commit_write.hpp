@@ -65,6 +65,7 @@ class commit_write final : private write_request {
   commit_group group_;
   file* target_ = nullptr;
   disk_pulse::request pulse_;
+  std::uint64_t check_round_ = 0; // The write does not end before this round of path_checks.
   std::uint64_t began_ns_ = 0;
   std::uint64_t parts_done_ns_ = 0;
   std::uint64_t flush_began_ns_ = 0;

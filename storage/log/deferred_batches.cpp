@@ -113,6 +113,7 @@ bool deferred_batches::append_records(std::uint64_t now_ns) {
 void deferred_batches::logged(bool done) {
   const auto group = *logging_;
   logging_.reset();
+  done = done && !host_.has_lost_file();
   if (done)
     add(group);
   else if (uncovered_bytes() == 0)

@@ -24,6 +24,8 @@ class deferral_host {
  public:
   /// Returns true if all batches of the queue may enter the WAL now.
   [[nodiscard]] virtual bool may_defer() const noexcept = 0;
+  /// Returns true if the segment's file was deleted or moved, so that no further batch may count.
+  [[nodiscard]] virtual bool has_lost_file() noexcept = 0;
   /// The group has entered a write of the WAL. Returns true if it counts only after a flush.
   [[nodiscard]] virtual bool enters_wal(const commit_group& group, std::uint64_t now_ns) = 0;
   /// That write has ended. If it was `done`, the group's batches are deferred ones now.

@@ -21,10 +21,10 @@ using runtime::planted;
 struct log::core {
   core(const log_environment& around, const log_policy& policy, opened_log&& opened)
       : report(opened.report), recovered_term(opened.start.last_term),
-        start(std::make_unique<append_start>(opened.start)), environment(around),
+        start(std::make_unique<append_start>(opened.start)), environment(without_loads(around)),
         kept_open(around.chosen.open_segments),
         segments(environment, policy, damage, kept_open, std::move(opened.segments)),
-        writer(environment, policy, opened, segments, [this] { changed(); }) {
+        writer(environment, policy, opened, segments, [this] { changed(); }), loads(around.loads) {
     for (const auto& each : opened.unreadable)
       damage.note(each);
     if (opened.compacted)
@@ -33,6 +33,12 @@ struct log::core {
       part->doubt_list();
     if (opened.remote)
       open_remote(std::move(*opened.remote));
+  }
+
+  // Until its start a log may be on any thread.
+  static log_environment without_loads(log_environment around) {
+    around.loads = nullptr;
+    return around;
   }
 
   void open_remote(opened_remote_part found) {
@@ -145,6 +151,7 @@ struct log::core {
   log_writer writer;
   std::unique_ptr<compacted_part> part;
   std::unique_ptr<remote_part> remote;
+  background_loads* loads;
 };
 
 result<std::unique_ptr<log>> log::open(const log_environment& environment,
@@ -171,6 +178,7 @@ term log::recovered_term() const noexcept {
 }
 
 append_start log::start() {
+  core_->environment.loads = core_->loads;
   core_->writer.begin();
   core_->live = true;
   (void)core_->writer.take_progress();
@@ -372,6 +380,11 @@ result<located_batch> log::find_offset(byte_offset offset) {
   return front_ != nullptr ? front_->find_offset(offset) : core_->segments.find_offset(offset);
 }
 
+result<located_batch> log::find_start(byte_offset offset) {
+  return front_ != nullptr && offset < front_->border().offset ? front_->find_offset(offset)
+                                                               : core_->segments.find_start(offset);
+}
+
 result<located_batch> log::find_in_segments(byte_offset offset) {
   return core_->segments.find_offset(offset);
 }
@@ -443,11 +456,10 @@ bool log::is_closed_segment(segment_id segment,
   return core_->find_closed(segment, compacted_id) != nullptr;
 }
 
-result<> log::reload_index(segment_id segment, std::optional<std::uint64_t> compacted_id) {
-  auto* found = core_->find_closed(segment, compacted_id);
-  if (found == nullptr)
-    return {};
-  return found->reload_index(*core_->environment.door, directory());
+void log::reload_index(segment_id segment, std::optional<std::uint64_t> compacted_id) {
+  if (auto* found = core_->find_closed(segment, compacted_id))
+    found->replace_index();
+  core_->segments.forget_start();
 }
 
 // -- compaction ----------------------------------------------------------------------------------
@@ -582,9 +594,7 @@ bool is_closed(const std::shared_ptr<segment>& one) noexcept {
   return one->growing() == nullptr;
 }
 
-log_start numbers_after(log_id log, const segment& last) {
-  const auto& facts = last.facts();
-  const auto entry = last.index().entry(facts.batches - 1);
+log_start numbers_after(log_id log, const segment_facts& facts, const index_entry& entry) {
   return {log,           facts.end_number(), facts.end_offset,    facts.end_record,
           entry.in_term, entry.key,          entry.append_time_ns};
 }
@@ -711,8 +721,12 @@ segment_removal log::take_before(batch_number number) {
   if (carried) {
     removal.numbers = numbers_between(id(), (*(end - 1))->facts(), (*end)->facts());
   } else {
-    if (const auto& last = *(end - 1); segments.open(last))
-      removal.numbers = numbers_after(id(), *last);
+    const auto& facts = (*(end - 1))->facts();
+    const auto last = find_number(batch_number{facts.end_number().value - 1});
+    if (is_loading(last))
+      return removal;
+    if (last)
+      removal.numbers = numbers_after(id(), facts, last->entry);
     else
       --end; // its numbers cannot be read now: it stays, and carries them
   }

@@ -194,9 +194,10 @@ class log {
   [[nodiscard]] const segment_facts& segment_at(std::size_t at) const noexcept;
   [[nodiscard]] bool has_active() const noexcept;
 
-  // -- finding: durable batches only; may open a segment or read its index, which blocks briefly --
+  // -- finding: durable batches only -----------------------------------------------------------
   /// Errors of all: offset_out_of_range (below the start or not durable), io_failed; corrupt when
-  /// the index of a segment is no index (the segment is doubted then).
+  /// the index of a segment is no index (the segment is doubted then); loading, after which the
+  /// caller repeats the lookup (background_loads.hpp).
   ///
   /// find_number() and segment_of() know only segments. Below the border the other lookups return
   /// the first batch at or after the place, which may be the first one behind the border. A batch
@@ -204,6 +205,8 @@ class log {
   /// lookup in a remote part may fail with not_here (remote_part.hpp).
   [[nodiscard]] result<located_batch> find_number(batch_number number);
   [[nodiscard]] result<located_batch> find_offset(byte_offset offset);
+  /// Does the same for the first visible offset. Monitors poll it, so the log remembers the batch.
+  [[nodiscard]] result<located_batch> find_start(byte_offset offset);
   [[nodiscard]] result<located_batch> find_record(record_number record);
   /// The first batch appended at or after the wall time (storage/format/times.hpp, first_since).
   [[nodiscard]] result<located_batch> find_time(std::uint64_t time_ns);
@@ -225,7 +228,7 @@ class log {
   /// this whenever the committed end has moved, because the log then frees ended transactions.
   [[nodiscard]] log_place stable_end(const log_place& committed);
   /// Returns whether the transaction of a batch below the stable end has aborted. The first call
-  /// for a closed segment reads small files, and blocks briefly. The errors are those of finding,
+  /// for a closed segment loads small files. The errors are those of finding,
   /// log_opening (a file is being rebuilt, and the reader retries), and corrupt (a marker is lost).
   [[nodiscard]] result<bool> is_aborted(const located_batch& batch);
 
@@ -303,8 +306,9 @@ class log {
   [[nodiscard]] deleted_part deleted_by(const moment& then, const retention_policy& policy);
   /// Takes the leading closed segments all of whose batches are below `number` out of the log, to
   /// be removed with run(); one removal at a time. When nothing would stay that outlives a crash,
-  /// the removal keeps the numbers, so that they never start again. Blocks briefly then, to look
-  /// into the last index. While the log has a front part, only segments below the border go.
+  /// the removal keeps the numbers, so that they never start again. It is empty while the last
+  /// batch is being looked up for that. While the log has a front part, only segments below the
+  /// border go.
   [[nodiscard]] segment_removal take_before(batch_number number);
   /// After run(), always: what could not be removed becomes the front of the log again, and files
   /// that were kept its next segments.
@@ -343,9 +347,8 @@ class log {
   is_closed_segment(segment_id segment,
                     std::optional<std::uint64_t> compacted_id = {}) const noexcept;
   /// The index of a closed segment was written anew (and renamed over the old): reads go on with
-  /// it. Blocks briefly. Nothing happens when there is no such segment.
-  [[nodiscard]] result<> reload_index(segment_id segment,
-                                      std::optional<std::uint64_t> compacted_id = {});
+  /// it. Nothing happens when there is no such segment.
+  void reload_index(segment_id segment, std::optional<std::uint64_t> compacted_id = {});
 
   // -- for storage::reader ---------------------------------------------------------------------
   /// The segment that holds the batch, open, or an error as above.

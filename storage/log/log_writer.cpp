@@ -253,7 +253,12 @@ bool log_writer::needs_flush(const commit_group& group) const noexcept {
 // A moved file still gets the deferred batches through its descriptor, before the log is fenced. So
 // it has all acknowledged batches when the operator moves it back.
 bool log_writer::is_lost(std::uint64_t now_ns) {
-  lost_ = lost_ || active_.is_lost(now_ns);
+  active_.check_path(now_ns);
+  return has_lost_file();
+}
+
+bool log_writer::has_lost_file() noexcept {
+  lost_ = lost_ || active_.is_lost();
   return lost_;
 }
 
@@ -286,6 +291,11 @@ void log_writer::answered(const result<>& outcome) {
       return fence(why, write_.is_written() ? "flush_failed" : "write_failed");
     stalled_ = true;
     return note_change();
+  }
+  if (write_.group().batches > 0 && has_lost_file()) { // The check ran beside the write.
+    (void)deferred_.group_flushed(line_.images());
+    lose_file();
+    return try_finish_close();
   }
   if (!active_.waits_for_names() || planted(plant::name_not_awaited))
     conclude_group();

@@ -165,6 +165,7 @@ class log_writer final : private writer_host, private deferral_host {
   void start_group(const commit_group& group, std::uint64_t now_ns);
   [[nodiscard]] bool needs_flush(const commit_group& group) const noexcept;
   [[nodiscard]] bool is_lost(std::uint64_t now_ns);
+  [[nodiscard]] bool has_lost_file() noexcept override;
   void expose(const commit_group& group);
   [[nodiscard]] bool flush_is_due(std::uint64_t now_ns) const noexcept;
   void start_flush();

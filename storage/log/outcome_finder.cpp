@@ -47,7 +47,10 @@ result<> outcome_finder::load(const std::shared_ptr<segment>& which, bool may_re
     which->make_outcomes();
     return {};
   }
-  auto found = file_of(*which).read();
+  auto found = which->stored_outcomes.take(shared_.environment.loads,
+                                           [stored = file_of(*which)] { return stored.read(); });
+  if (is_loading(found))
+    return tl::unexpected(found.error());
   if (!found)
     return fail(errc::log_opening, found.error().system);
   which->outcomes = std::move(*found);

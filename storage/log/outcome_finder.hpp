@@ -22,8 +22,8 @@ class outcome_finder {
   outcome_finder(const writer_context& shared, const segment_list& segments, damage_list& damage)
       : shared_(shared), segments_(segments), damage_(damage) {}
 
-  /// Finds the outcome of a batch of the open segment `in`. The errors are log_opening, after which
-  /// the reader retries, io_failed, and corrupt if an index is in doubt.
+  /// Finds the outcome of a batch of the open segment `in`. The errors are loading and log_opening,
+  /// after which the reader retries, io_failed, and corrupt if an index is in doubt.
   [[nodiscard]] result<batch_outcome> find(const std::shared_ptr<segment>& in, batch_number batch,
                                            bool may_rebuild);
   [[nodiscard]] bool busy() const noexcept { return job_.busy(); }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
@@ -60,6 +59,9 @@ struct read_operation::progress final : read_request {
   [[nodiscard]] bool bypasses_caches() const noexcept { return packed || piece != nullptr; }
   [[nodiscard]] index_entry packed_entry(batch_number number) const noexcept;
   [[nodiscard]] index_entry stored_entry() const noexcept;
+  bool find_previous_crc();
+  step wait_or_stop(const error& why);
+  bool starts_again_after(const error& why);
   step choose(const index_entry& entry);
   [[nodiscard]] std::uint64_t room() const noexcept;
   [[nodiscard]] bool kept(const index_entry& one) const noexcept;
@@ -76,8 +78,8 @@ struct read_operation::progress final : read_request {
   step consume();
   step read_more();
   step after_read();
-  [[nodiscard]] std::optional<batch_header> header_in(byte_view bytes,
-                                                      const located_batch& batch) const;
+  [[nodiscard]] std::optional<batch_header> header_in(byte_view bytes, const located_batch& batch,
+                                                      std::uint32_t before) const;
   bool judge_header(byte_view bytes);
   void take_slice(byte_view bytes);
   void hold_begun_batch();
@@ -107,6 +109,11 @@ struct read_operation::progress final : read_request {
   std::shared_ptr<segment> in;
   pinned_piece* piece = nullptr; // The read is in this piece of the remote part.
   index_entry entry;
+  // The page of `entry` may leave the cache while the batch is read, so the read keeps these two.
+  byte_offset stored_offset;      // The compacted file has this offset in the entry.
+  std::uint32_t previous_crc = 0; // The header continues this checksum.
+  batch_number entry_end;         // `entry` is that of the batch before this one.
+  bool starts_again = false;      // The read waits for the index of its first batch.
   bool packed = false;    // The read is in a compacted file, and `entry` has a packed offset.
   bool chosen = false;    // entry and want are of the batch in work
   bool judged = false;    // and header too
@@ -157,7 +164,7 @@ void read_operation::progress::begin(reader& with, read_operation& wanted, log& 
   head.clear();
   packed = chosen = from_disk = slot = running = returned = waited = streams = false;
   loaded_from = batch_number{~std::uint64_t{0}};
-  loaded_end = {};
+  loaded_end = entry_end = {};
 }
 
 void read_operation::progress::run() {
@@ -196,6 +203,33 @@ read_operation::progress::step read_operation::progress::stop(const error& why) 
   return step::done;
 }
 
+read_operation::progress::step read_operation::progress::wait_or_stop(const error& why) {
+  if (why.code != errc::loading)
+    return piece != nullptr ? discard_piece() : stop(why);
+  home->loading_.push(*operation);
+  return step::waiting;
+}
+
+// Returns true if the read has to wait for a load before it can begin.
+bool read_operation::progress::starts_again_after(const error& why) {
+  starts_again = why.code == errc::loading;
+  if (starts_again)
+    home->loading_.push(*operation);
+  return starts_again;
+}
+
+// Returns false if the index has failed, also for an earlier entry.
+bool read_operation::progress::find_previous_crc() {
+  const auto first = in->facts().id.first;
+  if (at == first)
+    previous_crc = piece != nullptr ? piece->piece().previous_crc : chain_seed(from->id(), first);
+  else if (at == entry_end)
+    previous_crc = entry.header_crc;
+  else
+    previous_crc = in->index().entry(at.value - first.value - 1).header_crc;
+  return !in->index().failed();
+}
+
 read_operation::progress::step read_operation::progress::find_batch() {
   if (at >= from->durable_next() || at >= operation->limit_number)
     return step::done;
@@ -207,14 +241,14 @@ read_operation::progress::step read_operation::progress::find_batch() {
     in.reset(); // it may be let go for the next one
     auto found = from->segment_of(at);
     if (!found)
-      return stop(found.error());
+      return wait_or_stop(found.error());
     in = std::move(*found);
     found_bytes = {};
     have = {};
   }
-  in->retry_index(); // Another lookup may have failed while this read waited.
+  in->index().retry(); // Another lookup may have failed while this read waited.
   const auto found = in->index().entry(at.value - in->facts().id.first.value);
-  return in->index_failed() ? stop({errc::io_failed, EIO}) : choose(found);
+  return find_previous_crc() ? choose(found) : wait_or_stop(in->index().failure());
 }
 
 index_entry read_operation::progress::packed_entry(batch_number number) const noexcept {
@@ -224,7 +258,10 @@ index_entry read_operation::progress::packed_entry(batch_number number) const no
 }
 
 index_entry read_operation::progress::stored_entry() const noexcept {
-  return packed ? in->index().entry(at.value - in->facts().id.first.value) : entry;
+  auto stored = entry;
+  if (packed)
+    stored.offset = stored_offset;
+  return stored;
 }
 
 void read_operation::progress::begin_compacted() {
@@ -232,23 +269,38 @@ void read_operation::progress::begin_compacted() {
   packed = true;
   in = operation->compacted;
   started = offset = operation->start;
-  at = in->facts().id.first;
-  for (auto end = in->facts().end_number(); at < end;) {
-    const batch_number middle{at.value + (end.value - at.value) / 2};
-    if (packed_entry(middle).end_offset() <= offset)
-      at = batch_number{middle.value + 1};
-    else
-      end = middle;
-  }
-  run();
+  const auto& index = in->index();
+  const auto first = in->facts().id.first.value;
+  // Returns how many of the entries `base`, `base + apart` and so on end at or before the offset.
+  const auto passed = [&](std::size_t base, std::size_t apart, std::size_t count) {
+    std::size_t low = 0;
+    while (low < count) {
+      const auto middle = low + (count - low) / 2;
+      if (packed_entry(batch_number{first + base + middle * apart}).end_offset() <= offset)
+        low = middle + 1;
+      else
+        count = middle;
+    }
+    return low;
+  };
+  index.retry();
+  const auto stride = index.stride();
+  const auto low = stride * passed(stride - 1, stride, index.size() / stride);
+  at = batch_number{first + low + passed(low, 1, std::min(stride - 1, index.size() - low))};
+  if (!index.failed())
+    run();
+  else if (!starts_again_after(index.failure()))
+    home->finish(*operation, tl::unexpected(index.failure()));
 }
 
 read_operation::progress::step read_operation::progress::find_compacted_batch() {
   if (at == in->facts().end_number())
     return step::done;
-  const auto found = packed_entry(at);
-  if (in->index_failed())
-    return stop({errc::io_failed, EIO});
+  in->index().retry();
+  auto found = in->index().entry(at.value - in->facts().id.first.value);
+  if (!find_previous_crc())
+    return wait_or_stop(in->index().failure());
+  stored_offset = std::exchange(found.offset, packed_offset(*in, {at, found}));
   if (found.control || found.offset > offset || found.end_offset() <= offset)
     return doubtful_index();
   return choose(found);
@@ -259,7 +311,15 @@ void read_operation::progress::begin_piece() {
   in = pinned_piece::as_segment(operation->piece);
   started = offset = operation->start;
   const auto& facts = in->facts();
+  if (const auto opened = piece->finish_opening(); !opened) {
+    if (!starts_again_after(opened.error()))
+      home->finish(*operation, tl::unexpected(opened.error()));
+    return;
+  }
+  in->index().retry();
   const auto found = in->index().find_offset(offset);
+  if (in->index().failed() && starts_again_after(in->index().failure()))
+    return;
   at = batch_number{facts.id.first.value + found.value_or(facts.batches)};
   if (offset < facts.first_offset || offset > facts.end_offset)
     (void)stop(errc::offset_out_of_range);
@@ -277,6 +337,7 @@ read_operation::progress::step read_operation::progress::discard_piece() {
 // What of the batch is wanted, if anything still is.
 read_operation::progress::step read_operation::progress::choose(const index_entry& candidate) {
   entry = candidate;
+  entry_end = batch_number{at.value + 1};
   const auto& wanted = *operation;
   const auto left = room();
   const bool begins_here = wanted.shape != read_shape::bytes || entry.control;
@@ -413,6 +474,7 @@ bool read_operation::progress::begin_load() {
   const auto end_offset = std::min(
       std::max(operation->wanted_end, byte_offset{offset.value + room()}), operation->limit);
   loading.assign(1, entry);
+  in->index().retry(); // An entry that is not cached ends the load.
   for (auto number = at.value + 1; number < end_number.value; ++number) {
     const auto& last = loading.back();
     const auto next = in->index().entry(number - facts.id.first.value);
@@ -461,6 +523,7 @@ read_operation::progress::step read_operation::progress::after_load() {
 std::uint64_t read_operation::progress::verify_load() {
   std::uint64_t end = 0;
   auto number = at;
+  auto before = previous_crc;
   for (const auto& each : loading) {
     if (each.file_end() > load.end() || from->damage().confirmed(number))
       break;
@@ -468,7 +531,7 @@ std::uint64_t read_operation::progress::verify_load() {
     load.visit(each.position, each.payload_position(), [to = bytes.data()](byte_view some) mutable {
       to = std::ranges::copy(some, to).out;
     });
-    const auto stored = header_in(bytes, {number, each});
+    const auto stored = header_in(bytes, {number, each}, std::exchange(before, each.header_crc));
     if (!stored || stored->has(batch_flag::lost))
       break;
     std::uint32_t computed = 0;
@@ -561,22 +624,18 @@ read_operation::progress::step read_operation::progress::consume() {
 
 // Returns the header if it is the one that the index and the previous batch speak of.
 std::optional<batch_header> read_operation::progress::header_in(byte_view bytes,
-                                                                const located_batch& batch) const {
+                                                                const located_batch& batch,
+                                                                std::uint32_t before) const {
   bytes = bytes.first(batch_header_bytes);
   const auto decoded = decode(bytes);
   if (!decoded || decoded->number != batch.number || decoded->log != from->id() ||
       entry_of({*decoded, in->facts().id, batch.entry.position}) != batch.entry)
     return std::nullopt;
-  const auto place = batch.number.value - in->facts().id.first.value;
-  in->retry_index();
-  const auto before = place > 0          ? in->index().entry(place - 1).header_crc
-                      : piece != nullptr ? piece->piece().previous_crc
-                                         : chain_seed(from->id(), in->facts().id.first);
   return chained(bytes, before) ? std::optional{*decoded} : std::nullopt;
 }
 
 bool read_operation::progress::judge_header(byte_view bytes) {
-  const auto decoded = header_in(bytes, {at, stored_entry()});
+  const auto decoded = header_in(bytes, {at, stored_entry()}, previous_crc);
   if (!decoded)
     return false;
   header = *decoded;
@@ -713,8 +772,6 @@ read_operation::progress::step read_operation::progress::not_what_it_was() {
 read_operation::progress::step read_operation::progress::damaged_batch() {
   if (piece != nullptr)
     return discard_piece();
-  if (in->index().failed()) // the header was compared with an entry that could not be read
-    return stop({errc::io_failed, EIO});
   operation->damaged = damaged_batch_of(at, stored_entry());
   if (!in->replaced && from->damage().note(*operation->damaged) && in->growing() == nullptr)
     // It may be the index after all.
@@ -787,6 +844,8 @@ void reader::start(read_operation& operation, log& from) {
     return operation.finished(
         read_outcome{progress.offset, progress.offset, from.durable_next(), 0, true});
   const auto first = from.find_in_segments(progress.offset);
+  if (!first && progress.starts_again_after(first.error()))
+    return;
   if (!first)
     return operation.finished(tl::unexpected(first.error()));
   progress.at = first->number;
@@ -824,6 +883,16 @@ void reader::finish(read_operation& operation, const result<read_outcome>& outco
   }
   operation.finished(outcome);
   start_waiting();
+}
+
+void reader::loads_ended() {
+  for (auto waiting = std::exchange(loading_, {}); !waiting.empty();) {
+    auto& next = waiting.pop();
+    if (std::exchange(next.progress_->starts_again, false))
+      start(next, *next.progress_->from);
+    else
+      next.progress_->run();
+  }
 }
 
 void reader::allow(std::uint32_t operations) {

@@ -128,6 +128,8 @@ class reader {
   /// When several operations want the same bytes from disk at the same time, one reads them and the
   /// others wait for it, if the log's cache keeps what was read.
   void start(read_operation& operation, log& from);
+  /// The owner calls this when background loads have ended. Reads that lacked an index continue.
+  void loads_ended();
   /// From now on the disk reads straight into the image cache where that keeps the batches. Such a
   /// read takes up to 1 MiB at a time, and counts as one operation for each buffer that it would
   /// fill.
@@ -169,6 +171,7 @@ class reader {
   line served_;                          // another operation has read what they want
   line begun_;                           // they have their slot and wait for their next piece
   line waiting_;                         // for a slot
+  line loading_;                         // for a background load
 };
 
 } // namespace lance::storage

@@ -5,6 +5,7 @@
 
 #include "storage/recovery/remote_recovery.hpp"
 #include "storage/segments/time_search.hpp"
+#include "wire/byte_layout.hpp"
 
 namespace lance::storage {
 
@@ -12,6 +13,14 @@ namespace {
 
 /// The damage of a list stands under a number that no batch has.
 constexpr batch_number number_of_list_damage{0};
+
+// The index of a piece was right when it was written, so a search fails only on a faulty disk.
+tl::unexpected<error> search_failed_in(pinned_piece& in) {
+  if (in.index().failed() && in.index().failure().code == errc::loading)
+    return fail(errc::loading);
+  in.discard();
+  return fail(errc::log_opening);
+}
 
 } // namespace
 
@@ -30,10 +39,35 @@ void remote_part::note_corrupted_list() {
     report_damaged_remote_part(policy_, "a row of the list is corrupted");
 }
 
+result<listed_row> remote_part::load_row(std::uint64_t ordinal) {
+  auto& loads = *environment_.loads;
+  if (row_source_ == 0)
+    row_source_ = loads.new_source();
+  if (const auto cached = loads.find({row_source_, ordinal}); !cached.empty())
+    return wire::from_fixed<listed_row>(cached);
+  const auto read = [files = environment_.door, directory = policy_.directory, log = policy_.log,
+                     ordinal] {
+    auto list = remote_list::open(*files, directory, log);
+    return list.and_then([ordinal](remote_list& open) { return open.row(ordinal); })
+        .map([](const listed_row& row) {
+          const auto bytes = wire::to_array(row);
+          return std::vector<std::byte>(bytes.begin(), bytes.end());
+        });
+  };
+  return tl::unexpected(loads.load({row_source_, ordinal}, read));
+}
+
+result<remote_list> remote_part::open_list() {
+  if (lost_)
+    return fail(errc::corrupt);
+  if (environment_.loads == nullptr)
+    return remote_list::open(*environment_.door, policy_.directory, policy_.log);
+  return remote_list::over([this](std::uint64_t ordinal) { return load_row(ordinal); });
+}
+
 template <class Work>
 auto remote_part::with_list(Work work) {
-  auto list = lost_ ? fail(errc::corrupt)
-                    : remote_list::open(*environment_.door, policy_.directory, policy_.log);
+  auto list = open_list();
   if (list)
     list->set_range(summary_.first, summary_.end);
   auto found = list.and_then(work);
@@ -119,8 +153,10 @@ result<remote_part::trailer_pointer> remote_part::trailer_of(const remote_row& r
 
 result<std::shared_ptr<pinned_piece>> remote_part::pin(const segment_trailer& trailer,
                                                        std::size_t piece) {
-  if (auto found = environment_.pieces->pin({trailer.key(), piece}))
+  if (auto found = environment_.pieces->pin({trailer.key(), piece})) {
+    found->use(environment_.loads);
     return found;
+  }
   missing_ = {policy_.log, trailer.row, trailer.pieces[piece].facts.id.first};
   return fail(errc::not_here);
 }
@@ -134,11 +170,7 @@ result<std::shared_ptr<pinned_piece>> remote_part::open_piece(const located_batc
   if (!found)
     return found;
   const auto opened = (*found)->open(*environment_.door);
-  if (opened)
-    return found;
-  if (!no_descriptor(opened.error()))
-    (*found)->discard();
-  return fail(errc::log_opening, opened.error().system);
+  return opened || is_loading(opened) ? found : tl::unexpected(opened.error());
 }
 
 result<bool> remote_part::is_aborted(batch_number number) {
@@ -191,14 +223,11 @@ std::vector<piece_wish> remote_part::wishes_ahead(byte_offset begin, byte_offset
 
 // -- finding -------------------------------------------------------------------------------------
 
-// The index of a piece was right when it was written, so a search fails only on a faulty disk.
 result<located_batch> remote_part::visible_batch(pinned_piece& in, std::optional<std::size_t> at) {
   const located_batch found{batch_number{in.facts().id.first.value + at.value_or(0)},
                             in.index().entry(at.value_or(0))};
-  if (!at) {
-    in.discard();
-    return fail(errc::log_opening);
-  }
+  if (!at || in.index().failed())
+    return search_failed_in(in);
   return hides(found.entry.first_record, found.entry.end_record()) ? find_record(hidden_) : found;
 }
 
@@ -250,7 +279,7 @@ result<located_batch> remote_part::find_time(std::uint64_t time_ns, const moment
     return with_list([&](remote_list& list) -> result<listed_row> {
       result<> read;
       const auto of_row = [&](std::size_t at) {
-        const auto found = list.row(first.ordinal + at);
+        const auto found = read ? list.row(first.ordinal + at) : tl::unexpected(read.error());
         read = found ? read : tl::unexpected(found.error());
         return found ? found->row.facts.last_moment() : moment{};
       };
@@ -309,7 +338,8 @@ result<located_batch> remote_part::first_batch_with(const remote_list::times_tes
       const auto& index = (*in)->index();
       for (std::size_t at = 0; at < index.size(); ++at)
         if (const auto entry = index.entry(at);
-            !hides(entry.first_record, entry.end_record()) && holds({entry, now}))
+            index.failed() ||
+            (!hides(entry.first_record, entry.end_record()) && holds({entry, now})))
           return visible_batch(**in, at);
     }
   }
@@ -350,11 +380,13 @@ result<greatest_times> remote_part::visible_times() {
     times = with_earlier(pieces[end - 1].times);
   if (end == 0 || hides(pieces[end - 1].facts) || with_earlier(pieces[end - 1].times) == *times)
     return times;
-  return pin(**trailer, end - 1).map([&](const auto& in) {
+  return pin(**trailer, end - 1).and_then([&](const auto& in) -> result<greatest_times> {
     greatest_times of_piece;
     for (std::size_t at = 0; at < in->index().size(); ++at)
       if (const auto entry = in->index().entry(at); !hides(entry.first_record, entry.end_record()))
         of_piece.continue_with({entry, {}});
+    if (in->index().failed())
+      return search_failed_in(*in);
     return with_earlier(of_piece);
   });
 }
@@ -482,6 +514,8 @@ void remote_part::finish(remote_job& job) {
 }
 
 void remote_part::adopt(list_summary next) {
+  if (summary_.empty() || next.first < summary_.first) // A new list may use the same ordinals.
+    row_source_ = 0;
   summary_ = std::move(next);
   start_ = begin_place(summary_.front.row.facts);
   border_ = end_place(summary_.back.row.facts);

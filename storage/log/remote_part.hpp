@@ -3,7 +3,7 @@
 // lacks a trailer or a piece fails with not_here, and missing() says what has to be loaded.
 //
 // The part belongs to a log, on its thread. It keeps three rows and the gaps in memory, and holds
-// no descriptor and no piece between two calls. A lookup may read the list, which blocks briefly.
+// no descriptor and no piece between two calls. Other rows come through background_loads.
 // Besides not_here the errors are those of storage::log's lookups; corrupt means a corrupted list.
 #pragma once
 
@@ -102,6 +102,8 @@ class remote_part final : public front_part {
   using wished_place = decltype(piece_wish::place);
 
   void adopt(list_summary next);
+  result<listed_row> load_row(std::uint64_t ordinal);
+  result<remote_list> open_list();
   template <class Work>
   auto with_list(Work work);
   template <class Place>
@@ -138,7 +140,8 @@ class remote_part final : public front_part {
   std::array<byte_offset, 4> trails_;       // The last reads have ended here.
   piece_wish missing_;
   record_number hidden_;
-  std::uint64_t grown_ns_; // All rows were known at this elapsed time.
+  std::uint64_t grown_ns_;       // All rows were known at this elapsed time.
+  std::uint64_t row_source_ = 0; // Each cached row is a page of this source.
   bool lost_ = false;
   bool in_doubt_ = false;
 };

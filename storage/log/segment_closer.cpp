@@ -75,7 +75,7 @@ void segment_closer::ended() {
   }
   failed_ = false;
   const auto closed = waiting_.pop();
-  index_memory_ = closed.which->become_closed(std::move(*outcome));
+  index_memory_ = closed.which->become_closed(std::move(*outcome), shared_.environment.loads);
   kept_open_.used(closed.which, shared_.environment.clock->steady_ns());
   shared_.host.note_descriptor_had();
   owed_.clear();

@@ -45,9 +45,13 @@ segment_end_step plan_segment_end(log& files, const wire::remote_settings& remot
   auto age = greatest_age_ns(last.first_moment(), now);
   // The marker that begins the segment may be much older than the first record. The log knows only
   // its last deletions, so a segment with one counts from its first batch.
-  if (age >= limit_ns && !deletes)
-    if (const auto first = files.find_in_segments(last.first_offset))
+  if (age >= limit_ns && !deletes) {
+    const auto first = files.find_in_segments(last.first_offset);
+    if (is_loading(first))
+      return {wait, load_retry_ns};
+    if (first)
       age = greatest_age_ns(first->entry.appended(), now);
+  }
   return age >= limit_ns ? segment_end_step{end_segment} : segment_end_step{wait, limit_ns - age};
 }
 

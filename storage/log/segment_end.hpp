@@ -29,7 +29,7 @@ struct segment_end_step {
 /// Returns the leader's next step. `appended_end` is the end of its Raft log, durable or not. With
 /// `unshared`, no other node can get the log, so a segment needs no batch behind it. The function
 /// keeps no state, so a new leader continues where the previous one stopped. It may read one page
-/// of the active index, which blocks briefly.
+/// of the active index.
 [[nodiscard]] segment_end_step plan_segment_end(log& files, const wire::remote_settings& remote,
                                                 batch_number appended_end, bool unshared);
 

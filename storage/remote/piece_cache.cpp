@@ -48,20 +48,44 @@ std::optional<std::size_t> piece_wish::piece_in(const segment_trailer& trailer) 
 
 pinned_piece::pinned_piece(piece_cache& cache, piece_load which, std::uint64_t file_number,
                            std::shared_ptr<const mapping> index)
-    : cache_(cache), which_(std::move(which)), file_number_(file_number), mapped_(std::move(index)),
-      index_(mapped_->bytes().subspan(index_header_bytes)) {}
+    : cache_(cache), which_(std::move(which)), file_number_(file_number), index_(std::move(index)) {
+}
 
 pinned_piece::~pinned_piece() {
   opened_.reset();
   cache_.unpin(*this);
 }
 
+// All pins of a piece share the cached pages of its index.
+void pinned_piece::use(background_loads* loads) noexcept {
+  constexpr std::uint64_t piece_sources = std::uint64_t{1} << 62U;
+  loads_ = loads;
+  if (loads != nullptr)
+    index_.use(*loads, piece_sources | file_number_);
+}
+
 result<> pinned_piece::open(disk& files) {
-  auto data = files.open(cache_.path_of(file_number_, false), {.read_only = true});
-  if (!data)
+  files_ = &files;
+  opened_.emplace(facts(), index_);
+  return finish_opening();
+}
+
+result<> pinned_piece::finish_opening() {
+  LANCE_CHECK(opened_.has_value());
+  if (opened_->is_open())
+    return {};
+  auto data = opening_.take(loads_, [files = files_, path = cache_.path_of(file_number_, false)] {
+    return files->open(path, {.read_only = true});
+  });
+  if (data) {
+    opened_->set_data(std::move(*data));
+    return {};
+  }
+  if (is_loading(data))
     return tl::unexpected(data.error());
-  opened_.emplace(facts(), std::move(*data), index_);
-  return {};
+  if (!no_descriptor(data.error()))
+    discard();
+  return fail(errc::log_opening, data.error().system);
 }
 
 std::shared_ptr<segment> pinned_piece::as_segment(const std::shared_ptr<pinned_piece>& of) {

@@ -84,12 +84,15 @@ class pinned_piece {
     return which_.trailer->pieces[which_.piece];
   }
   [[nodiscard]] const segment_facts& facts() const noexcept { return piece().facts; }
-  [[nodiscard]] const encoded_index& index() const noexcept { return index_; }
+  [[nodiscard]] const index_view& index() const noexcept { return index_; }
 
-  /// Opens the piece with the disk of the reading thread, and blocks briefly. The error is
-  /// io_failed.
+  /// From now on neither the index nor open() blocks. Null changes nothing.
+  void use(background_loads* loads) noexcept;
+  /// Opens the piece with the disk of the reading thread. After the error loading, the reader calls
+  /// finish_opening(). After log_opening the client retries, and gets the piece again if need be.
   [[nodiscard]] result<> open(disk& files);
-  /// Returns the open piece as a closed segment, which keeps the pin alive.
+  [[nodiscard]] result<> finish_opening();
+  /// Returns the piece as a closed segment, which keeps the pin alive.
   [[nodiscard]] static std::shared_ptr<segment> as_segment(const std::shared_ptr<pinned_piece>& of);
   /// A read has taken the piece's bytes up to this offset.
   void note_read(byte_offset end) noexcept { read_to_ = end; }
@@ -102,9 +105,11 @@ class pinned_piece {
   piece_cache& cache_;
   piece_load which_;
   std::uint64_t file_number_;
-  std::shared_ptr<const mapping> mapped_;
-  encoded_index index_;
+  mapped_index index_;
   std::optional<segment> opened_;
+  disk* files_ = nullptr;
+  background_loads* loads_ = nullptr;
+  background_result<std::unique_ptr<file>> opening_;
   std::optional<byte_offset> read_to_;
 };
 

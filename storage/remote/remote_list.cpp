@@ -104,6 +104,8 @@ void remote_list::set_range(std::uint64_t first, std::uint64_t end) noexcept {
 // -- reading -------------------------------------------------------------------------------------
 
 result<listed_row> remote_list::row(std::uint64_t ordinal) {
+  if (source_)
+    return source_(ordinal);
   return rows(ordinal, ordinal + 1).map([](const auto& found) { return found.front(); });
 }
 

@@ -64,10 +64,15 @@ struct list_summary {
 class remote_list {
  public:
   using row_test = std::function<bool(const listed_row&)>;
+  using row_source = std::function<result<listed_row>(std::uint64_t ordinal)>;
   using times_test = std::function<bool(const greatest_times&)>;
 
   [[nodiscard]] static result<remote_list> open(disk& files, const std::string& directory,
                                                 log_id log, bool read_only = true);
+  /// Returns a list for searches alone, which gets each row from the function, and never blocks.
+  [[nodiscard]] static remote_list over(row_source source) {
+    return remote_list{std::move(source)};
+  }
   /// Makes an empty list under another name than that of the log's list.
   [[nodiscard]] static result<remote_list> create(disk& files, const std::string& directory,
                                                   log_id log, std::string_view name);
@@ -135,6 +140,7 @@ class remote_list {
 
   remote_list(disk& files, std::string directory, std::string_view name, std::unique_ptr<file> data,
               log_id log);
+  explicit remote_list(row_source source) : source_(std::move(source)) {}
   result<> read_head();
   result<std::vector<block>> blocks(std::uint64_t from, std::uint64_t to);
   result<std::optional<listed_row>> search(std::uint64_t from, std::uint64_t to,
@@ -143,7 +149,8 @@ class remote_list {
   result<> fill_up_to(const log_place& place, std::vector<listed_row>& unwritten);
   result<> write(std::vector<listed_row>& unwritten);
 
-  disk* disk_;
+  row_source source_;
+  disk* disk_ = nullptr;
   std::string directory_;
   std::string name_;
   std::unique_ptr<file> data_;

@@ -23,9 +23,11 @@
 
 namespace lance::storage {
 
+class background_loads;
 class log;
 class log_extents;
 class direct_load;
+class path_checks;
 class piece_cache;
 class write_ahead_log;
 
@@ -68,6 +70,16 @@ struct log_environment {
   direct_load* load = nullptr;
   /// The node's cache has the loaded pieces of remote parts. Without it they are never here.
   piece_cache* pieces = nullptr;
+  /// A started log gets here what its lookups need from the disk. Without it they block.
+  background_loads* loads = nullptr;
+  /// Checks that written files are still at their paths. Without it the writers block for that.
+  path_checks* checks = nullptr;
+  /// Runs the jobs for which no commit waits: deletions, and the changes and copies of front parts.
+  runtime::job_runner* upkeep = nullptr;
+
+  [[nodiscard]] runtime::job_runner* upkeep_or_helper() const noexcept {
+    return upkeep != nullptr ? upkeep : helper;
+  }
 };
 
 /// How a log is kept; from its topic.

@@ -20,11 +20,13 @@ void open_segments::let_go(std::size_t keep, std::uint64_t before_ns) {
   auto excess = open_.size() - std::min(open_.size(), keep);
   std::erase_if(open_, [&](const auto& each) {
     const auto one = each.which.lock();
-    if (one == nullptr || !one->is_open()) {
+    if (one == nullptr || !(one->is_open() || one->is_opening())) {
       excess -= excess > 0 ? 1 : 0;
       return true;
     }
     if (excess == 0 || each.used_ns >= before_ns || one.use_count() > 2) // the log's, and ours
+      return false;
+    if (one->is_opening() && before_ns == ~std::uint64_t{0}) // Its reader is about to return.
       return false;
     one->release();
     --excess;

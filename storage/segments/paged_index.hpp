@@ -1,58 +1,44 @@
 // All entries of an active segment's index. Those that active_index has dropped are read from the
-// index file, one page at a time, and the page that was read last is kept. The file is open only
-// during a read, because a node has descriptors for few files of each log.
+// index file. The file is open only during a read, because a node has descriptors for few files of
+// each log. Without background_loads the page that was read last is kept.
 //
 // A page counts only if it matches the checksum that active_index has kept. Otherwise, and when the
 // file cannot be opened or read, the page is rebuilt from the batch headers in the segment.
-//
-// One thread. entry() may block briefly.
 #pragma once
 
-#include <array>
 #include <memory>
-#include <optional>
 #include <string>
+#include <vector>
 
 #include "storage/disk/file.hpp"
-#include "storage/format/index.hpp"
+#include "storage/segments/loaded_index.hpp"
 
 namespace lance::storage {
 
-class paged_index final : public index_view {
+class paged_index final : public loaded_index {
  public:
-  /// `held`, `door` and `data`, the segment's file, outlive the view. With `reports` the first page
-  /// that has to be rebuilt is logged.
+  /// `held` outlives the view, and `door` its loads too. `data` is the segment's file. With
+  /// `reports` the first page that has to be rebuilt is logged.
   paged_index(const active_index& held, disk& door, const std::string& directory,
-              segment_id segment, file& data, bool reports);
+              segment_id segment, std::shared_ptr<file> data, bool reports);
 
   [[nodiscard]] std::size_t size() const noexcept override { return held_.size(); }
   [[nodiscard]] index_entry entry(std::size_t at) const noexcept override;
-  /// After a failure no page is read until retry().
-  [[nodiscard]] bool failed() const noexcept override { return failed_; }
-  [[nodiscard]] std::size_t stride() const noexcept override { return active_index::page_entries; }
+  [[nodiscard]] std::size_t stride() const noexcept override { return page_entries; }
 
-  void retry() noexcept { failed_ = false; }
   /// Frees the page that was read last.
-  void release_memory() noexcept;
+  void release_memory() noexcept { bytes_ = std::vector<std::byte>{}; }
 
  private:
-  using page_image = std::array<std::byte, active_index::page_bytes>;
+  struct files;
+  struct page_load;
 
-  // Both functions return true if bytes_ holds the page.
-  [[nodiscard]] bool load(std::size_t page) const;
-  [[nodiscard]] bool rebuild(std::size_t page) const;
-  /// Errors: io_failed; corrupt when the file has other bytes.
-  [[nodiscard]] result<> read(std::size_t page) const;
+  [[nodiscard]] page_load load_of(std::size_t page, std::size_t count) const;
 
   const active_index& held_;
-  disk& door_;
-  std::string path_;
-  segment_id segment_;
-  file& data_;
-  mutable std::unique_ptr<page_image> bytes_;
-  mutable std::optional<std::size_t> loaded_; // the page that bytes_ holds
-  mutable bool failed_ = false;
-  mutable bool reports_;
+  std::shared_ptr<files> files_;
+  mutable std::vector<std::byte> bytes_;
+  mutable std::size_t loaded_ = 0; // the page that bytes_ holds
 };
 
 } // namespace lance::storage

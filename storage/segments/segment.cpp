@@ -15,49 +15,58 @@ std::string segment::closed_path(const std::string& directory) const {
              : compacted_path_;
 }
 
-// The log's caches do not hold compacted files, so the page cache does.
-result<> segment::open(disk& door, const std::string& directory, bool direct) {
-  if (is_open())
-    return {};
-  auto data = door.open(closed_path(directory),
-                        {.direct = direct && compacted_path_.empty(), .read_only = true});
-  if (!data)
-    return tl::unexpected(data.error());
-  auto mapped = map_index(door, directory);
-  if (!mapped)
-    return tl::unexpected(mapped.error());
-  data_ = std::move(*data);
-  use_mapping(std::move(*mapped));
+result<> segment::open(disk& door, const std::string& directory, bool direct,
+                       background_loads* loads) {
+  if (mapped_ != nullptr && !index_replaced_ && mapped_->needs_new_mapping())
+    replace_index();
+  if (!is_open() || index_replaced_)
+    if (const auto opened = open_files(door, directory, direct, loads); !opened)
+      return opened;
+  use_loads(loads);
+  index_->retry();
   return {};
 }
 
-result<std::unique_ptr<mapping>> segment::map_index(disk& door,
-                                                    const std::string& directory) const {
-  auto mapped = door.map(layout::index_beside(closed_path(directory), facts_.id));
-  if (!mapped)
-    return mapped;
-  const auto header = decode_index_header((*mapped)->bytes());
-  if (!header || header->first_number != facts_.id.first ||
-      (*mapped)->bytes().size() != index_header_bytes + facts_.batches * index_entry_bytes)
-    return fail(errc::bad_format);
-  return mapped;
+// The log's caches do not hold compacted files, so the page cache does.
+result<> segment::open_files(disk& door, const std::string& directory, bool direct,
+                             background_loads* loads) {
+  const open_options how{.direct = direct && compacted_path_.empty(), .read_only = true};
+  const auto work = [&door, how, path = closed_path(directory), facts = facts_,
+                     has_data = data_ != nullptr]() -> result<opened_files> {
+    auto data = has_data ? std::unique_ptr<file>{} : door.open(path, how);
+    if (!data)
+      return tl::unexpected(data.error());
+    auto index = door.map(layout::index_beside(path, facts.id));
+    if (!index)
+      return tl::unexpected(index.error());
+    const auto header = decode_index_header((*index)->bytes());
+    if (!header || header->first_number != facts.id.first ||
+        (*index)->bytes().size() != index_header_bytes + facts.batches * index_entry_bytes)
+      return fail(errc::bad_format);
+    return opened_files{std::move(*data), std::move(*index)};
+  };
+  auto opened = opening_.take(loads, work);
+  if (!opened)
+    return tl::unexpected(opened.error());
+  if (data_ == nullptr)
+    data_ = std::move(opened->data);
+  if (std::exchange(index_replaced_, false))
+    page_source_ = 0;
+  use_mapping(std::move(opened->index));
+  return {};
 }
 
-result<> segment::reload_index(disk& door, const std::string& directory) {
+void segment::replace_index() noexcept {
   LANCE_CHECK(growing_ == nullptr);
   times = {}; // the previous index may have been corrupted
   forget_outcomes();
-  if (!is_open())
-    return {};
-  auto mapped = map_index(door, directory);
-  if (!mapped)
-    return tl::unexpected(mapped.error());
-  use_mapping(std::move(*mapped));
-  return {};
+  opening_.reset();
+  index_replaced_ = true;
 }
 
 void segment::release() noexcept {
   LANCE_CHECK(growing_ == nullptr);
+  opening_.reset();
   data_.reset();
   index_ = nullptr;
   mapped_.reset();
@@ -96,12 +105,13 @@ void segment::add(const sealed_batch& batch) {
 }
 
 void segment::drop_index(disk& door, const std::string& directory, std::size_t written,
-                         bool keep_recent) {
+                         bool keep_recent, background_loads* loads) {
   LANCE_CHECK(growing_ != nullptr);
   growing_->drop(written, keep_recent);
   if (growing_->dropped() > 0 && paged_ == nullptr) {
-    paged_ = std::make_unique<paged_index>(*growing_, door, directory, facts_.id, *data_, true);
+    paged_ = std::make_unique<paged_index>(*growing_, door, directory, facts_.id, data_, true);
     index_ = paged_.get();
+    use_loads(loads);
   }
   if (paged_ != nullptr && !keep_recent)
     paged_->release_memory();
@@ -110,20 +120,32 @@ void segment::drop_index(disk& door, const std::string& directory, std::size_t w
 // The view logs no rebuilt page, because a sync that failed in this close may have lost it.
 paged_index segment::index_for_closing(disk& door, const std::string& directory) const {
   LANCE_CHECK(growing_ != nullptr);
-  return {*growing_, door, directory, facts_.id, *data_, false};
+  return {*growing_, door, directory, facts_.id, data_, false};
 }
 
-std::unique_ptr<active_index> segment::become_closed(std::unique_ptr<mapping> index) {
+std::unique_ptr<active_index> segment::become_closed(std::unique_ptr<mapping> index,
+                                                     background_loads* loads) {
   LANCE_CHECK(growing_ != nullptr);
   use_mapping(std::move(index));
   paged_.reset();
+  use_loads(loads);
+  if (loads != nullptr)
+    mapped_->take_pages(*growing_);
   return std::move(growing_);
 }
 
 void segment::use_mapping(std::unique_ptr<mapping> index) {
-  mapped_ = std::move(index);
-  closed_ = encoded_index{mapped_->bytes().subspan(index_header_bytes)};
-  index_ = &closed_;
+  mapped_ = std::make_unique<mapped_index>(std::move(index));
+  index_ = mapped_.get();
+}
+
+void segment::use_loads(background_loads* loads) noexcept {
+  auto* const index = paged_ != nullptr ? static_cast<loaded_index*>(paged_.get()) : mapped_.get();
+  if (loads == nullptr || index == nullptr || index->has_loads())
+    return;
+  if (page_source_ == 0)
+    page_source_ = loads->new_source();
+  index->use(*loads, page_source_);
 }
 
 } // namespace lance::storage

@@ -14,6 +14,7 @@
 #include "storage/format/segment_facts.hpp"
 #include "storage/format/segment_outcomes.hpp"
 #include "storage/segments/batch_marks.hpp"
+#include "storage/segments/mapped_index.hpp"
 #include "storage/segments/paged_index.hpp"
 #include "storage/segments/time_summary.hpp"
 
@@ -51,30 +52,27 @@ class segment {
   /// A compacted file has the format of a closed segment, under another name.
   segment(const segment_facts& facts, std::string compacted_path)
       : facts_(facts), compacted_path_(std::move(compacted_path)) {}
-  /// A piece of the remote part is open from the start. Its `index` outlives the segment.
-  segment(const segment_facts& facts, std::unique_ptr<file> data, const index_view& index)
-      : facts_(facts), data_(std::move(data)), index_(&index) {}
+  /// A piece of the remote part gets its file by set_data(). Its `index` outlives the segment.
+  segment(const segment_facts& facts, const index_view& index) : facts_(facts), index_(&index) {}
+  void set_data(std::unique_ptr<file> data) { data_ = std::move(data); }
 
   [[nodiscard]] const segment_facts& facts() const noexcept { return facts_; }
   [[nodiscard]] bool is_open() const noexcept { return data_ != nullptr && index_ != nullptr; }
-  /// Blocks. Opens file and index of a closed segment. Errors: io_failed, bad_format.
-  [[nodiscard]] result<> open(disk& door, const std::string& directory, bool direct);
-  /// A closed segment's index was written anew: goes on with that, if it is open. Errors as open().
-  [[nodiscard]] result<> reload_index(disk& door, const std::string& directory);
+  [[nodiscard]] bool is_opening() const noexcept { return opening_.has_begun(); }
+  /// Precedes each lookup, and opens file and index of a closed segment. Without `loads` the call
+  /// and the lookups block. Errors: loading, io_failed, bad_format.
+  [[nodiscard]] result<> open(disk& door, const std::string& directory, bool direct,
+                              background_loads* loads = nullptr);
+  /// The next open() does not repeat the error of the previous one.
+  void forget_failure() noexcept { opening_.reset(); }
+  /// A closed segment's index was rewritten, and the next open() takes the new file.
+  void replace_index() noexcept;
   /// Closes what open() opened. Only when no read holds the segment.
   void release() noexcept;
 
   [[nodiscard]] file& data() noexcept { return *data_; }
+  [[nodiscard]] std::shared_ptr<const file> shared_data() const noexcept { return data_; }
   [[nodiscard]] const index_view& index() const noexcept { return *index_; }
-  /// The device could not give some of the index that was looked at: entries may be zeros.
-  [[nodiscard]] bool index_failed() const noexcept {
-    return paged_ ? paged_->failed() : mapped_ && mapped_->failed();
-  }
-  /// Before a lookup in the active segment: entries that could not be read are tried again.
-  void retry_index() noexcept {
-    if (paged_)
-      paged_->retry();
-  }
 
   // -- the active segment's, called by its log -------------------------------------------------
   /// A batch became durable: it counts from now on.
@@ -82,12 +80,14 @@ class segment {
   [[nodiscard]] active_index* growing() noexcept { return growing_.get(); }
   /// The index file has the first `written` entries. Frees their memory as active_index::drop()
   /// does; index() reads them from the file then. `door` outlives the segment.
-  void drop_index(disk& door, const std::string& directory, std::size_t written, bool keep_recent);
+  void drop_index(disk& door, const std::string& directory, std::size_t written, bool keep_recent,
+                  background_loads* loads);
   /// Returns all entries for the close job, which must not share index() with readers on another
   /// thread. The segment gets no more batches.
   [[nodiscard]] paged_index index_for_closing(disk& door, const std::string& directory) const;
   /// After the close job: from now on the index is the mapped file. Returns the growing one.
-  std::unique_ptr<active_index> become_closed(std::unique_ptr<mapping> index);
+  std::unique_ptr<active_index> become_closed(std::unique_ptr<mapping> index,
+                                              background_loads* loads);
 
   batch_marks verified;  ///< the reader's: large batches whose payload has been verified
   seen_segment seen;     ///< retention's
@@ -97,25 +97,34 @@ class segment {
   /// A growing segment has outcomes from its first transactional batch on. A closed one has them
   /// from when a reader needs them until it is released.
   std::unique_ptr<segment_outcomes> outcomes;
+  background_result<std::unique_ptr<segment_outcomes>> stored_outcomes;
   batch_number outcomes_end; ///< The outcomes include the later segments below this batch.
   /// Returns the outcomes, which are empty if the segment had none.
   segment_outcomes& make_outcomes();
   void forget_outcomes() noexcept;
 
  private:
+  struct opened_files {
+    std::unique_ptr<file> data;
+    std::unique_ptr<mapping> index;
+  };
+
   [[nodiscard]] std::string closed_path(const std::string& directory) const;
-  [[nodiscard]] result<std::unique_ptr<mapping>> map_index(disk& door,
-                                                           const std::string& directory) const;
+  [[nodiscard]] result<> open_files(disk& door, const std::string& directory, bool direct,
+                                    background_loads* loads);
   void use_mapping(std::unique_ptr<mapping> index);
+  void use_loads(background_loads* loads) noexcept;
 
   segment_facts facts_;
-  std::unique_ptr<file> data_;
+  std::shared_ptr<file> data_; // Loads and checks on other threads may hold the file.
   std::unique_ptr<active_index> growing_;
   std::unique_ptr<paged_index> paged_; // once growing_ has dropped entries
-  std::unique_ptr<mapping> mapped_;
-  encoded_index closed_;
+  std::unique_ptr<mapped_index> mapped_;
   const index_view* index_ = nullptr;
   std::string compacted_path_;
+  background_result<opened_files> opening_;
+  std::uint64_t page_source_ = 0; // Cached pages outlive a release(), so that a lookup advances.
+  bool index_replaced_ = false;
 };
 
 } // namespace lance::storage

@@ -22,7 +22,7 @@ result<located_batch> located(const segment& in, std::optional<std::size_t> at) 
   auto found = at ? result<located_batch>{{batch_number{in.facts().id.first.value + *at},
                                            in.index().entry(*at)}}
                   : fail(errc::offset_out_of_range);
-  return in.index_failed() ? fail(errc::io_failed, EIO) : found;
+  return in.index().failed() ? tl::unexpected(in.index().failure()) : found;
 }
 
 // Returns whether an entry of a compacted file fits behind the previous one.
@@ -62,7 +62,7 @@ std::vector<segment_list::pointer> segment_list::replace(std::size_t from, std::
   const auto first = begin() + static_cast<std::ptrdiff_t>(from);
   const auto last = begin() + static_cast<std::ptrdiff_t>(to);
   std::vector<pointer> removed(first, last);
-  recent_ = {};
+  recent_ = first_ = {};
   for (const auto& each : removed)
     kept_open_.forget(*each);
   segments_.insert(segments_.erase(first, last), others.begin(), others.end());
@@ -71,19 +71,18 @@ std::vector<segment_list::pointer> segment_list::replace(std::size_t from, std::
 
 // When descriptors have run out, the segments without readers give theirs back.
 result<> segment_list::open(const pointer& wanted) {
-  if (wanted->growing() != nullptr) {
-    wanted->retry_index();
-    return {};
-  }
   auto& files = *environment_.door;
-  auto done = wanted->is_open() && wanted->index_failed() // The device may return the index now.
-                  ? wanted->reload_index(files, directory_)
-                  : wanted->open(files, directory_, direct_);
+  auto done = wanted->open(files, directory_, direct_, environment_.loads);
+  if (wanted->growing() != nullptr)
+    return done;
   if (!done && no_descriptor(done.error())) {
+    const auto before = kept_open_.size();
     kept_open_.let_go_all();
-    done = wanted->open(files, directory_, direct_);
+    if (kept_open_.size() < before)
+      wanted->forget_failure();
+    done = wanted->open(files, directory_, direct_, environment_.loads);
   }
-  if (!done) {
+  if (!done && !is_loading(done)) {
     if (no_descriptor(done.error()))
       return fail(errc::log_opening, done.error().system);
     if (done.error().code != errc::bad_format && done.error().system != ENOENT)
@@ -92,7 +91,7 @@ result<> segment_list::open(const pointer& wanted) {
     return fail(errc::corrupt);
   }
   kept_open_.used(wanted, environment_.clock->steady_ns());
-  return {};
+  return done;
 }
 
 result<segment_list::pointer> segment_list::segment_of(batch_number number) {
@@ -137,6 +136,14 @@ result<located_batch> segment_list::find_offset(byte_offset offset) {
   return remember(*in, located(**in, (*in)->index().find_offset(offset)));
 }
 
+result<located_batch> segment_list::find_start(byte_offset offset) {
+  if (first_.entry.offset <= offset && offset < first_.entry.end_offset())
+    return first_;
+  const auto found = find_offset(offset);
+  first_ = found.value_or(first_);
+  return found;
+}
+
 result<located_batch> segment_list::find_record(record_number record) {
   if (recent_.entry.first_record <= record && record < recent_.entry.end_record() && has_recent())
     return recent_;
@@ -163,8 +170,8 @@ result<located_batch> segment_list::first_from(Place place, Place segment_facts:
   const auto at = in.index().first_from(place);
   if (at < in.index().size() && is_in_order(in, at) && (at == 0 || is_in_order(in, at - 1)))
     return located(in, at);
-  if (in.index_failed())
-    return fail(errc::io_failed, EIO);
+  if (in.index().failed())
+    return tl::unexpected(in.index().failure());
   damage_.doubt(in.facts().id.first);
   return fail(errc::corrupt);
 }
@@ -190,13 +197,13 @@ result<located_batch> segment_list::find_time(std::uint64_t time_ns, const momen
       return located(in, 0);
     const auto& index = in.index();
     const auto found = index.find_time(time_ns, now);
-    if (found || in.index_failed())
+    if (found || index.failed())
       return located(in, found);
     const auto& facts = in.facts();
     if (index.entry(0).appended() != facts.first_moment() ||
         index.entry(facts.batches - 1).appended() != facts.last_moment()) {
       if (index.failed())
-        return fail(errc::io_failed, EIO);
+        return tl::unexpected(index.failure());
       damage_.doubt(facts.id.first);
       return fail(errc::corrupt);
     }

@@ -1,7 +1,7 @@
 // The list holds the segments of a log in ascending order. It finds batches in them, opens their
 // files within the bound of open segments, and replaces a range of them in one step.
 //
-// The list is a part of a log, on its thread. A lookup may open a segment, and then blocks briefly.
+// The list is a part of a log, on its thread.
 #pragma once
 
 #include <memory>
@@ -41,7 +41,7 @@ class segment_list {
   std::vector<pointer> replace(std::size_t from, std::size_t to, std::span<const pointer> others);
 
   /// Opens the files of a listed segment. The errors are log_opening (descriptors have run out, and
-  /// the reader retries), corrupt (the index is in doubt) and io_failed.
+  /// the reader retries), loading, corrupt (the index is in doubt) and io_failed.
   [[nodiscard]] result<> open(const pointer& wanted);
   [[nodiscard]] open_segments& kept_open() noexcept { return kept_open_; }
 
@@ -50,6 +50,9 @@ class segment_list {
   [[nodiscard]] result<pointer> segment_of(batch_number number);
   [[nodiscard]] result<located_batch> find_number(batch_number number);
   [[nodiscard]] result<located_batch> find_offset(byte_offset offset);
+  /// Does the same for the first visible offset, and remembers the batch until forget_start().
+  [[nodiscard]] result<located_batch> find_start(byte_offset offset);
+  void forget_start() noexcept { first_ = {}; }
   [[nodiscard]] result<located_batch> find_record(record_number record);
   /// Returns the first batch that ends behind the place, in a list of compacted files.
   [[nodiscard]] result<located_batch> first_from(byte_offset offset);
@@ -79,6 +82,7 @@ class segment_list {
   damage_list& damage_;
   std::string directory_;
   bool direct_;
+  located_batch first_{};
 };
 
 } // namespace lance::storage

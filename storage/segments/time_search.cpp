@@ -1,7 +1,6 @@
 #include "storage/segments/time_search.hpp"
 
 #include <algorithm>
-#include <cerrno>
 
 namespace lance::storage {
 
@@ -26,10 +25,9 @@ class time_search {
     const auto some = std::min(batches - in.times.covered(), (entries_left_ + cost - 1) / cost);
     entries_left_ -= std::min(entries_left_, some * cost + opening_cost);
     in.times.extend(in.index(), in.times.covered() + some, now_);
-    if (!in.index_failed())
+    if (!in.index().failed())
       return in.times.covered() == batches ? result<>{} : fail(errc::incomplete);
-    in.times = {};
-    return fail(errc::io_failed, EIO);
+    return tl::unexpected(in.index().failure());
   }
 
   /// Calls `each` with the batches of a block that lie in [from, end), and with their times.
@@ -46,7 +44,7 @@ class time_search {
       const auto entry = in.index().entry(number - first);
       each(located_batch{batch_number{number}, entry}, greatest_times{entry, now_});
     }
-    return in.index_failed() ? fail(errc::io_failed, EIO) : result<>{};
+    return in.index().failed() ? tl::unexpected(in.index().failure()) : result<>{};
   }
 
  private:

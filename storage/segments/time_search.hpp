@@ -1,5 +1,5 @@
 // The functions find batches by the times of their records, with the segments' time summaries.
-// storage::log describes their results and errors. They run on the log's thread, and block briefly.
+// storage::log describes their results and errors. They run on the log's thread.
 #pragma once
 
 #include <cstdint>

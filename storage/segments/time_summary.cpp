@@ -41,9 +41,11 @@ std::optional<std::uint64_t> greatest_times::newest_s(const moment& now) const n
 
 void time_summary::extend(const index_view& index, std::size_t end, const moment& now) {
   for (; covered_ < end; ++covered_) {
+    const auto entry = index.entry(covered_);
+    if (index.failed())
+      return;
     if (covered_ % block_entries == 0)
       blocks_.emplace_back();
-    const auto entry = index.entry(covered_);
     blocks_.back().add(entry, now);
     whole_.add(entry, now);
   }

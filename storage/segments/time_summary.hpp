@@ -51,7 +51,7 @@ class time_summary {
 
   /// How many leading entries of the index are summarised.
   [[nodiscard]] std::size_t covered() const noexcept { return covered_; }
-  /// Summarises the entries up to `end`.
+  /// Summarises the entries up to `end`, or until the index fails.
   void extend(const index_view& index, std::size_t end, const moment& now);
 
   [[nodiscard]] const greatest_times& whole() const noexcept { return whole_; }

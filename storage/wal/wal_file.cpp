@@ -58,14 +58,17 @@ void wal_file::create(completion then) {
       environment_.helper, [this] { outcome_ = make(); },
       [this, then = std::move(then)] {
         auto made = std::exchange(outcome_, {});
-        if (made)
+        if (made) {
           file_ = std::move(*made);
+          checked_ = std::make_shared<checked_file>(file_, path_);
+        }
         then(made ? result<>{} : tl::unexpected(made.error()));
       });
 }
 
 void wal_file::remove(completion then) {
   file_.reset();
+  checked_.reset();
   first_position_.reset();
   job_.start(
       environment_.helper,
@@ -95,6 +98,8 @@ void wal_file::write(const wal_buffers& buffers, std::uint64_t from, std::uint64
   times_ = {};
   if (environment_.pulse != nullptr)
     environment_.pulse->begin(pulse_, began_ns_);
+  if (environment_.checks != nullptr)
+    check_round_ = environment_.checks->awaited_round();
   file_->write(*this);
 }
 
@@ -128,6 +133,8 @@ void wal_file::parts_flushed() {
 }
 
 void wal_file::written(result<> outcome) {
+  if (environment_.checks != nullptr && !environment_.checks->has_ended(check_round_))
+    return environment_.checks->after_round([this, outcome] { written(outcome); });
   if (!outcome && !parts.empty() && runtime::planted(runtime::plant::wal_flush_retried)) {
     parts.clear();
     return file_->write(*this);

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "storage/disk/cold_job.hpp"
+#include "storage/disk/path_checks.hpp"
 #include "storage/format/wal_format.hpp"
 #include "storage/segments/log_policy.hpp"
 #include "storage/wal/wal_buffers.hpp"
@@ -35,8 +36,10 @@ class wal_file final : private write_request {
 
   [[nodiscard]] bool busy() const noexcept { return writing_ || job_.busy(); }
   [[nodiscard]] bool writing() const noexcept { return writing_; }
-  /// Returns true if another program has deleted or moved the open file. Blocks briefly.
-  [[nodiscard]] bool is_lost() const { return file_ != nullptr && !file_->is_at(path_); }
+  /// Begins a check of the open file for is_lost().
+  void check_path() { path_checks::add(environment_.checks, checked_, false); }
+  /// Returns true if another program has deleted or moved the open file.
+  [[nodiscard]] bool is_lost() const noexcept { return checked_->lost; }
   [[nodiscard]] const std::string& path() const noexcept { return path_; }
   [[nodiscard]] const wal_head& head() const noexcept { return head_; }
 
@@ -60,10 +63,12 @@ class wal_file final : private write_request {
   const wal_head head_;
   const bool direct_;
   completion write_ended_;
-  std::unique_ptr<file> file_;
+  std::shared_ptr<file> file_;
+  std::shared_ptr<checked_file> checked_;
   std::optional<std::uint64_t> first_position_; // The first write into this file began here.
   std::uint64_t written_end_ = 0;               // Zeros were written up to this position.
   disk_pulse::request pulse_;
+  std::uint64_t check_round_ = 0; // The write does not end before this round of path_checks.
   bool writing_ = false;
   std::uint64_t began_ns_ = 0;
   std::uint64_t flush_began_ns_ = 0;

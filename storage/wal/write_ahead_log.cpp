@@ -68,9 +68,11 @@ void write_ahead_log::step(std::uint64_t now_ns) {
   has_work_ = false;
   // A deleted file takes writes as before, but no start would find them. The check runs between two
   // writes, because under load every tick meets a write.
-  if (state_ == state::ready && !file_.busy() && used_ns_ > looked_for_ns_ &&
-      now_ns >= looked_for_ns_ + environment_.chosen.lazy_flush_ns) {
-    looked_for_ns_ = now_ns;
+  if (state_ == state::ready && !file_.busy()) {
+    if (used_ns_ > looked_for_ns_ && now_ns >= looked_for_ns_ + environment_.chosen.lazy_flush_ns) {
+      looked_for_ns_ = now_ns;
+      file_.check_path();
+    }
     if (file_.is_lost())
       give_up({errc::io_failed, ENOENT});
   }

@@ -70,6 +70,7 @@ error_code code_of(errc code, subject about) noexcept {
   case errc::log_fenced:
   case errc::io_failed:
   case errc::not_here:
+  case errc::loading:
     return error_code::kafka_storage_error;
   case errc::fenced:
     return group ? error_code::illegal_generation : error_code::invalid_producer_epoch;

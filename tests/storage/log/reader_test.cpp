@@ -270,7 +270,7 @@ TEST_CASE("a rotten index of a closed segment gives no wrong byte, and a new one
     INFO("byte " << at);
     auto byte = sound[at] ^ std::byte{16};
     here.door.overwrite(index, at, {&byte, 1});
-    REQUIRE(here.bench.log().reload_index(facts.id));
+    here.bench.log().reload_index(facts.id);
     here.forget_memory();
     const auto got = here.bench.read_bytes(7, 1000);
     if (got)
@@ -283,7 +283,7 @@ TEST_CASE("a rotten index of a closed segment gives no wrong byte, and a new one
     REQUIRE(data);
     REQUIRE(replace_index(here.door, index, **data, log_id{7}, facts));
     REQUIRE(here.door.content(index) == sound);
-    REQUIRE(here.bench.log().reload_index(facts.id));
+    here.bench.log().reload_index(facts.id);
     here.bench.log().damage().settle(facts.id.first, facts.end_number(), {});
     CHECK(*here.bench.read_bytes(7, 1000) == here.part(7, 1000));
   }

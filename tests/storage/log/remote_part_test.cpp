@@ -76,13 +76,25 @@ struct remote_scene {
     REQUIRE(log().state() == log_state::open);
   }
 
+  void load_in_background() {
+    bench.environment().loads = &loads;
+    reopen();
+  }
+  bool run_load() {
+    const bool ran = thread.run_next();
+    bench.reads().loads_ended();
+    return ran;
+  }
   auto awaited(const auto& lookup) {
     auto found = lookup();
-    for (int rounds = 0; !found && found.error().code == errc::not_here; ++rounds) {
-      REQUIRE(rounds < 6);
+    for (int rounds = 0; !found; found = lookup()) {
+      if (is_loading(found) && run_load())
+        continue;
+      if (found.error().code != errc::not_here)
+        break;
+      REQUIRE(rounds++ < 6);
       bucket.order(cache, log().remote()->missing());
       bucket.load_orders(cache);
-      found = lookup();
     }
     return found;
   }
@@ -114,7 +126,9 @@ struct remote_scene {
   sim_disk files;
   runtime::manual_clock cache_clock;
   piece_cache cache{files, cache_clock, "cache", MiB};
-  log_bench bench{files, lone(), [this] { return files.step(); }};
+  patient_helper thread;
+  background_loads loads{thread};
+  log_bench bench{files, lone(), [this] { return files.step() || run_load(); }};
   memory_bucket bucket;
   std::vector<remote_row> rows;
   std::map<std::uint64_t, std::uint64_t> appended_ns;
@@ -152,9 +166,20 @@ TEST_CASE("remote part: readers get all batches, one piece at a time") {
   CHECK(here.read_all() == 60);
 }
 
+TEST_CASE("remote part: rows, indexes and files of pieces come through background loads") {
+  remote_scene here;
+  REQUIRE(here.offload(0, 3));
+  here.load_in_background();
+  CHECK(is_loading(here.log().remote()->row_with(record_number{20})));
+  CHECK(here.read_all() == 60);
+  CHECK(here.cache.counts().loaded_pieces == 12);
+}
+
 TEST_CASE("remote part: lookups by time load one piece, and pass over deleted records") {
   remote_scene here;
   REQUIRE(here.offload(0, 3));
+  if (GENERATE(false, true))
+    here.load_in_background();
   auto& log = here.log();
   const auto by_record_time = [&](std::uint64_t seconds) {
     return here.number([&] { return log.find_record_time(seconds * 1000); });
