@@ -55,7 +55,9 @@ PARTS = {
     "keycloak": ["keycloak"],
     "plants": ["plants"],
     "calm": ["calm"],
-    "soak": ["soak", "soak --cores 16"],
+    "soak": ["soak --seed 1", "soak --seed 2"],
+    "overload": ["soak --overload"],
+    "cores": ["soak --cores 16"],
     # This part is the last, because it changes tests/checks/checked_commit.txt.
     "linters": ["check --all"],
 }

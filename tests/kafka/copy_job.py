@@ -154,14 +154,24 @@ class CopyJob:
                 for topic, partitions in self.reader.records.items()}
         return f"{self.summary()}; last read: {last}"
 
+    def lacking(self, wanted):
+        """Returns the output partitions in which a committed reader has not reached this input."""
+        return [f"{topic}/{partition}" for topic in self.outputs
+                for partition, records in enumerate(self.reader.records[topic])
+                if not records or records[-1][1] < wanted]
+
+    def replace_instances(self):
+        with self.lock:
+            for each in self.instances:
+                each.process.kill()
+
     def wait_copied(self):
         """Waits until a committed reader has the copies of the next input, or of the last one."""
         wanted = self.fed if self.feeding else self.fed - 1
 
         def is_copied():
             self.supervise()
-            return all(records and records[-1][1] >= wanted
-                       for topic in self.outputs for records in self.reader.records[topic])
+            return not self.lacking(wanted)
 
         wait_for(is_copied, what=f"input {wanted} is in all outputs", **self.wait_options)
 

@@ -56,9 +56,10 @@ class Installation:
             issuer.config(with_tokens.PREFIX, url=with_tokens.ISSUER, jwks_file=made.path("jwks")) +
             f'[tls]\ncert = "{made.path("node.crt")}"\nkey = "{made.path("node.key")}"\n'
             f'ca = "{self.ca}"\nprincipal_rules = "{plan.PRINCIPAL_RULES}"\n'
-            f"[groups]\nsession_timeout_ms = {session_ms}\nheartbeat_ms = {session_ms // 5}\n" +
+            f"[groups]\nsession_timeout_ms = {session_ms}\n" +
             self.store.section(state_s=None) + keyed_topic.NO_GRACE))
-        env = {"LANCE_NODE_MEMORY_BYTES": str(MEMORY_BYTES)}
+        env = {"LANCE_NODE_MEMORY_BYTES": str(MEMORY_BYTES),
+               "LANCE_LOG_LEVEL": "debug"}  # Only this level shows ended sessions.
         if cores:
             library = harness.program("many_cpus.so")
             assert os.path.exists(library), f"--cores needs {library}"  # The loader would only warn.
@@ -66,6 +67,8 @@ class Installation:
         self.cluster = clusters.Cluster(3, more=config, hosts=hosts, each=lambda number: (
             {"env": env | {"LANCE_CLUSTER_RACK": f"rack-{number}"}} |
             (machinery.options(number) if machinery else {})))
+        for node in self.cluster:
+            node.wrapper.insert(0, "setsid")  # Each node gets a CPU share, as each worker does.
         self.peak_bytes = dict.fromkeys(self.cluster.nodes, 0)
         self.as_root = with_librdkafka.settings(self.cluster.servers, self.ca, "root",
                                                 self.tokens["root"])

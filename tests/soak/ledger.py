@@ -2,6 +2,9 @@
 
 import collections
 import threading
+import time
+
+from tests.soak import progress
 
 
 class Ledger:
@@ -11,27 +14,51 @@ class Ledger:
         self.read = collections.defaultdict(bytearray)  # {(group, topic, partition): 1 by offset}
         self.progress = {}  # This is the time of each client's last success.
         self.errors = collections.Counter()
-        self.last_error = {}
+        self.backlogs = progress.Backlogs()
+        self.last_error = {}  # {client: (time, error)}
         self.errors_since_start = collections.defaultdict(collections.Counter)  # by client
         self.contradictions = []
 
     def take(self, report):
         """A report is a line of worker.py."""
         with self.lock:
+            now = time.monotonic()
             for name, error in report.get("errors", ()):
                 self.errors[error[:160]] += 1
-                self.last_error[name] = error
+                self.last_error[name] = now, error
                 if name in self.progress:  # Until its first success, a client may fail to start.
                     self.errors_since_start[name][error[:160]] += 1
+            for topic, partition, record in report.get("sent", ()):
+                self.backlogs.sent((topic, partition), record, now)
             for topic, partition, offset, record in report.get("acknowledged", ()):
+                self.backlogs.acknowledged((topic, partition), record, offset, now)
+                if offset < 0:  # The broker no longer knows the offset of a repeated batch.
+                    continue
                 if (first := self.acknowledged[topic, partition].setdefault(offset, record)) != record:
                     self.contradictions.append(f"lost: {first} and {record} were both acknowledged "
                                                f"at {topic}/{partition}/{offset}")
-            for group, topic, partition, offset in report.get("read", ()):
+            for name, group, topic, partition, offset in report.get("read", ()):
+                self.backlogs.read((topic, partition), name, offset, now)
                 marks = self.read[group, topic, partition]
                 marks.extend(bytes(max(0, offset + 1 - len(marks))))
                 marks[offset] = 1
             self.progress.update(report.get("progress", {}))
+
+    def restarted(self, names):
+        with self.lock:
+            for name in names:
+                self.progress.pop(name, None)
+
+    def partitions_without_progress(self, since):
+        with self.lock:
+            return self.backlogs.without_progress(since)
+
+    def before_end(self, stored):
+        """Returns a wait for each partition whose last record is unread."""
+        with self.lock:
+            return [progress.Wait(each.client, f"{topic}/{n}", each.waits_since or time.monotonic())
+                    for (topic, n), each in self.backlogs.unread.items()
+                    if self.backlogs.read_end[topic, n] < len(stored[topic, n])]
 
     def without_progress(self, names, since):
         with self.lock:

@@ -70,12 +70,18 @@ class Client:
     def __post_init__(self):
         self.password = PASSWORD.format(self.user)
 
+    def __str__(self):
+        details = [self.library, self.how, self.group and f"group {self.group}", self.rack]
+        return f"{self.name} ({', '.join(filter(None, details))})"
+
     @property
     def process(self):
         """Clients with the same value share a process. Those that give up after ANSWER_SECONDS have
-        their own: each step of a login would otherwise wait behind two hundred busy clients."""
-        gives_up = self.library == "franz-go" and (self.role == "poll" or self.how == "assign")
-        return self.library, gives_up
+        their own: each step of a login would otherwise wait behind two hundred busy clients.
+        So do the producers of franz-go: most clients use it, and need more than one CPU share."""
+        if self.library != "franz-go":
+            return self.library, ""
+        return self.library, "poll" if self.how == "assign" else self.role
 
 
 @dataclasses.dataclass

@@ -2,28 +2,23 @@
 
 import concurrent.futures
 import contextlib
-import dataclasses
-import json
-import os
 import signal
-import subprocess
-import sys
-import threading
 import time
 
 from tests.fault import cpu_limit, leaderships
-from tests.kafka import copy_job, tools
-from tests.soak import (election_budget, installation, ledger, machinery, plan, tables,
-                        with_librdkafka)
+from tests.kafka import copy_job
+from tests.soak import (election_budget, installation, journal, ledger, machinery, plan, progress,
+                        sessions, tables, with_librdkafka, workers)
 from tests.system.lib.waiting import Timeout, wait_for
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-TIMES = {"start": plan.START_SECONDS, "session": plan.SESSION_SECONDS, "life": plan.LIFE_SECONDS,
-         "rest": plan.REST_SECONDS, "poll": plan.POLL_SECONDS, "answer": plan.ANSWER_SECONDS,
-         "fetch_wait": plan.FETCH_WAIT_MS / 1000}
 PATIENCE = 300  # These seconds end a wait that has no promise of its own.
 NOTICE_SECONDS = 30  # Within them health and Metadata show a node that is down.
-SMALL_WORKER_CLIENTS = 100
+# A session that a fault has ended is in a node's log within this time after the fault.
+EXPIRY_SECONDS = plan.SESSION_SECONDS + 5
+# A fault may end an instance of a copy job. Its session and its transaction then have to time out.
+COPY_EXTRA_SECONDS = plan.SESSION_SECONDS + plan.TRANSACTION_SECONDS
+CHECK_SECONDS = 0.25  # Interval of the checks of progress.
+SHOWN_FINDINGS = 20  # Of each kind about records, where one bug causes thousands.
 SLOW_PROGRESS_SECONDS = 45  # Clients get at least so long with a CPU limit, slow disk or cut link.
 ONSET_SECONDS = 15  # One of these faults lasts so long before progress counts.
 CPU_SAMPLE_SECONDS = 10
@@ -34,71 +29,38 @@ class Broken(AssertionError):
     """A promise was not kept."""
 
 
-class Worker:
-    """A process of worker.py, or of its twin in Go."""
-
-    def __init__(self, clients, site, book):
-        self.clients, self.produced = clients, threading.Event()
-        if clients[0].library == "franz-go":
-            words, environment = tools.go_program("soak")
-            environment |= {"GOMAXPROCS": "1", "GOGC": "400"}  # The nodes need the CPUs.
-        else:
-            words = [sys.executable, "-B", os.path.join(HERE, "worker.py")]
-            environment = tools.python_environment()
-        # Clients have machines of their own in an installation. Here their hundreds of threads would
-        # leave the few of the nodes little CPU time. A small worker would starve behind the nodes, and
-        # miss its own deadlines. Its session gives it a share (sched(7), "The autogroup feature").
-        self.process = subprocess.Popen(["nice", "-n", "5", *words], text=True, stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, env=os.environ | environment,
-                                        start_new_session=len(clients) <= SMALL_WORKER_CLIENTS)
-        self.say({"servers": site.cluster.servers, "ca": site.ca, "tokens": site.tokens,
-                  "times": TIMES, "record_bytes": plan.RECORD_BYTES,
-                  "partitions": sum(site.plan.all_topics.values()),
-                  "clients": [dataclasses.asdict(each) for each in clients]})
-        threading.Thread(target=self.listen, args=(book,), daemon=True).start()
-
-    def say(self, what):
-        print(json.dumps(what), file=self.process.stdin, flush=True)
-
-    def listen(self, book):
-        for line in self.process.stdout:
-            if line.endswith("\n"):  # A killed worker may leave half a line.
-                book.take(report := json.loads(line))
-                if "produced" in report:
-                    self.produced.set()
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
-
 class Soak:
-    def __init__(self, planned, rng, progress_seconds, cores=None, machines=None):
+    def __init__(self, planned, rng, progress_seconds, cores=None, machines=None,
+                 judge_sessions=False):
         """Without `machines`, a machinery.Machinery, the faults that need root are left out."""
         self.plan, self.rng, self.progress_seconds = planned, rng, progress_seconds
         self.slow_progress_seconds = max(progress_seconds, SLOW_PROGRESS_SECONDS)
-        self.machines = machines
+        self.machines, self.judge_sessions = machines, judge_sessions
         self.site = installation.Installation(planned, cores, machines)
         self.cluster = self.site.cluster
         self.leaders = leaderships.Leaderships(self.cluster)
         self.budget = election_budget.ElectionBudget(sum(planned.all_topics.values()),
                                                      len(self.cluster.nodes))
-        self.judged_elections, self.election_findings = 0, []
-        self.book = ledger.Ledger()
-        self.tables = tables.Tables(self.site)
-        self.workers, self.vanishing = [], None
+        self.judged_elections = 0
+        self.sessions = sessions.Sessions({node.number: node.log_path for node in self.cluster})
+        self.journal, self.book = journal.Journal(), ledger.Ledger()
+        self.clients = {each.name: each for each in planned.clients + planned.vanishing}
+        self.member_of = {each.group: each for each in planned.clients if each.group}
+        for each in planned.applications:
+            self.book.backlogs.add(each.topics, f"{each.user}.producer",
+                                   self.member_of[each.group].name)
+        self.tables = tables.Tables(self.site, self.book)
+        self.workers = workers.Workers(self.site, self.book, self.journal)
         as_copier = with_librdkafka.settings(self.cluster.servers, self.site.ca, plan.COPY_USER,
                                              plan.PASSWORD.format(plan.COPY_USER))
         self.jobs = [copy_job.CopyJob(library, name, as_copier, 1000 * plan.SESSION_SECONDS,
                                       1000 * plan.TRANSACTION_SECONDS, plan.TRANSACTION_OPEN_MS)
                      for library, name in plan.COPY_JOBS.items()]
-        self.faults, self.slowest = 0, 0.0
-        self.last_waiting = []  # The last wait for progress ended with these clients.
-        self.late = []  # Progress that came too late is reported at the end.
-        self.began = time.monotonic()
+        self.faults, self.fault = 0, "the start"  # Number and description of the current fault.
+        self.longest = {"during": 0.0, "after": 0.0}  # Waits for progress, in seconds.
 
     def say(self, text):
-        print(f"{time.monotonic() - self.began:7.1f} s  {text}", flush=True)
+        self.journal.say(text)
 
     def wait_options(self, seconds=PATIENCE):
         """A probe looks at all partitions, so long waits pause longer where there are many."""
@@ -106,10 +68,7 @@ class Soak:
         return {"seconds": seconds, "every": pause}
 
     def start_clients(self):
-        for process in sorted({each.process for each in self.plan.clients}):
-            some = [each for each in self.plan.clients if each.process == process]
-            self.workers.append(Worker(some, self.site, self.book))
-        self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
+        self.workers.start()
         for job in self.jobs:
             job.start()
         self.tables.thread.start()
@@ -118,46 +77,114 @@ class Soak:
         with concurrent.futures.ThreadPoolExecutor() as threads:
             return list(threads.map(lambda job: step(job, *arguments), self.jobs))
 
-    def await_copies(self, since, allowed):
-        """A fault may end an instance. Its session and its transaction then have to time out."""
-        self.in_all_jobs(copy_job.CopyJob.wait_copied)
-        took = time.monotonic() - since
-        if took > allowed + plan.SESSION_SECONDS + plan.TRANSACTION_SECONDS:
-            self.late.append(f"the copy jobs took {took:.1f} s after fault {self.faults}")
-            self.say(self.late[-1])
-
     def supervise(self):
-        for each in self.workers:
-            if (code := each.process.poll()) is not None:
-                raise Broken(f"the process of {each.clients[0].name} has ended with {code}")
+        self.workers.supervise()
+        for job in self.jobs:
+            job.supervise()
 
-    def await_progress(self, allowed, absent=(), deaf=False, when="after"):
-        """Each client succeeds in something from now on. The deaf ones only have to log in once."""
-        since = time.monotonic()
-        names = [each.name for each in self.plan.clients + self.plan.vanishing
-                 if each not in absent and (deaf or each.role != "never_read")]
-        return self.await_success(names, since, allowed, when)
+    # -- progress ---------------------------------------------------------------------------------
 
-    def await_success(self, names, since, allowed, when="after"):
-        def waiting():
+    def describe(self, name, waits):
+        oldest = min(each.began for each in waits)
+        text = (f"{self.clients.get(name, name)} waits since {progress.wall_clock(oldest)} for "
+                f"{', '.join(each.what for each in waits)}")
+        if name in self.book.last_error:
+            when, error = self.book.last_error[name]
+            text += f"; its last error, at {progress.wall_clock(when)}: {error[:300]}"
+        return text
+
+    @staticmethod
+    def name_of(job):
+        return f"copy job {job.name} (group {job.settings['group']})"
+
+    def names(self, *roles):
+        return [name for name, each in self.clients.items() if each.role in roles]
+
+    def progress_probe(self, roles):
+        """Returns a function that lists what has made no progress from now on, and counts the idle
+        partitions. Clients with these roles must succeed too: no partition waits for a consumer
+        that has dropped out of its group, or for a producer that has ended."""
+        since, inputs = time.monotonic(), {job: job.fed for job in self.jobs}
+        pollers, others = self.names("poll"), self.names(*roles)
+
+        def probe():
+            waits, idle = self.book.partitions_without_progress(since)
+            waits += [progress.Wait(name, "any end offset", since)
+                      for name in self.book.without_progress(pollers, since)]
+            waits += [progress.Wait(name, "any success", since, has_limit=False)
+                      for name in self.book.without_progress(others, since)]
+            waits += [progress.Wait(self.name_of(job), place, since, COPY_EXTRA_SECONDS)
+                      for job, wanted in inputs.items() for place in job.lacking(wanted)]
+            return waits, idle
+
+        return probe
+
+    def watch(self, probe, allowed, when):
+        """Reports late clients at once. Returns the longest wait, and the stuck waits by client."""
+        deadline = progress.Deadline(time.monotonic(), allowed)
+        while True:
             self.supervise()
-            found = self.book.without_progress(names, since)
-            self.last_waiting = found or self.last_waiting
-            return found
+            now = time.monotonic()
+            waits, idle = probe()
+            for name, own in deadline.newly_late(waits, now).items():
+                self.journal.add_finding(
+                    f"late at {progress.wall_clock(now)}, {when} {self.fault}, with "
+                    f"{allowed + own[0].extra_seconds:g} s from "
+                    f"{progress.wall_clock(deadline.since)}: {self.describe(name, own)}")
+            if deadline.is_over(waits, idle, now):
+                break
+            time.sleep(CHECK_SECONDS)
+        stuck = progress.by_client(waits)
+        for name, last in deadline.late.items():
+            self.say(f"{name} {'still waits' if name in stuck else 'has resumed'} after "
+                     f"{last - deadline.since:.1f} s, at {progress.wall_clock(last)}")
+        return deadline.longest, stuck
 
-        def complaint():
-            return f"no progress of {len(waiting())} clients: " + "; ".join(
-                f"{name} ({self.book.last_error.get(name.removesuffix('.complete'))!r})"
-                for name in waiting()[:5])
+    def replace(self, stuck):
+        for name, waits in stuck.items():
+            self.journal.add_finding(f"stuck at {progress.wall_clock(time.monotonic())}, after "
+                                     f"{self.fault}: {self.describe(name, waits)}")
+        self.workers.replace(stuck)
+        for job in self.jobs:
+            if self.name_of(job) in stuck:
+                job.replace_instances()
 
+    def recover(self, stuck):
+        """Replaces stuck clients. The next fault must not be blamed for their start."""
+        if stuck:
+            self.replace(stuck)
+            time.sleep(EXPIRY_SECONDS)
+            self.watch(self.progress_probe(("produce", "consume")), self.slow_progress_seconds,
+                       "with the clients that were replaced after")
+            self.sessions.ended()
+
+    def await_progress(self, allowed, when, roles=()):
+        """Returns the stuck waits by client."""
+        (seconds, what), stuck = self.watch(self.progress_probe(roles), allowed, when)
+        self.longest[when] = max(self.longest[when], seconds)
+        self.say(f"longest wait {when} fault {self.faults}: {seconds:.1f} s ({what})")
+        return stuck
+
+    def await_pollers(self, since):
+        def probe():
+            return [progress.Wait(name, "all groups and end offsets", since)
+                    for name in self.names("poll")
+                    if self.book.without_progress([f"{name}.complete"], since)], 0
+
+        return self.watch(probe, self.progress_seconds, "in the healthy cluster after")[1]
+
+    def step_or_replace(self, job, step, *arguments):
+        """Returns the result of a step of a copy job, or None if the job was stuck."""
         try:
-            wait_for(lambda: not waiting(), seconds=allowed, every=0.2)
-        except Timeout:
-            self.late.append(f"{allowed} s {when} fault {self.faults + (when == 'into')}: "
-                             f"{complaint()}")
-            self.say(self.late[-1])
-            wait_for(lambda: not waiting(), show=complaint, **self.wait_options())
-        return time.monotonic() - since
+            return step(job, *arguments)
+        except Timeout as timeout:
+            self.journal.add_finding(
+                f"stuck at {progress.wall_clock(time.monotonic())}, in {step.__name__} with "
+                f"{self.fault}: {self.name_of(job)}: {timeout}")
+            job.replace_instances()
+            return None
+
+    # -- the cluster ------------------------------------------------------------------------------
 
     def await_health(self, code, seconds):
         wait_for(lambda: self.supervise() or {each.code for each in self.site.health()},
@@ -179,21 +206,40 @@ class Soak:
         self.judged_elections += elections
         self.say(f"{elections} elections")
         if finding := self.budget.spend(elections):
-            self.election_findings.append(f"with fault {self.faults}: {finding}")
-            self.say(self.election_findings[-1])
+            self.journal.add_finding(f"with {self.fault}: {finding}")
 
-    def fault_ended(self, what, allowed=None):
+    def note_sessions(self, must_last):
+        """Returns the number of sessions that have ended since the previous call."""
+        classic = {group for group, each in self.member_of.items() if each.how != "consumer"}
+        ended = self.sessions.ended(classic if must_last else ())
+        report = (self.journal.add_finding if must_last and self.judge_sessions
+                  else self.journal.write)
+        for group, text in ended:
+            member = self.member_of.get(group)
+            kind = f" ({member.library}, {member.how})" if member else ""
+            report(f"a session of {group}{kind} ended with {self.fault}: {text}")
+        if ended:
+            self.say(f"{len(ended)} sessions have ended")
+        return len(ended)
+
+    def fault_begins(self, what):
+        self.note_sessions(must_last=False)
         self.faults += 1
-        ended, allowed = time.monotonic(), allowed or self.progress_seconds
-        took = self.await_progress(allowed)
-        self.slowest = max(self.slowest, took)
-        self.say(f"{what}: all clients have made progress after {took:.1f} s; the last were "
-                 f"{', '.join(self.last_waiting[:3])}")
-        self.await_copies(ended, allowed)
+        self.fault = f"fault {self.faults} ({what})"
+        self.say(f"{self.fault} begins")
+
+    def fault_ended(self, sessions_last=False):
+        ended = time.monotonic()
+        self.say(f"fault {self.faults} has ended")
+        stuck = self.await_progress(self.progress_seconds, "after", ("produce", "consume"))
+        self.note_sessions(sessions_last)
+        self.recover(stuck)
         self.await_in_sync(set(self.cluster.nodes), PATIENCE)
         self.await_health(installation.HEALTHY, PATIENCE)
-        pollers = [f"{each.name}.complete" for each in self.plan.clients if each.role == "poll"]
-        self.await_success(pollers, ended, allowed)
+        stuck = self.await_pollers(ended)
+        time.sleep(max(0.0, ended + EXPIRY_SECONDS - time.monotonic()))
+        self.note_sessions(sessions_last)
+        self.recover(stuck)
         wait_for(lambda: self.supervise() or self.tables.are_small(),
                  what="the tables are compacted", show=self.tables.summary, **self.wait_options())
         self.judge_elections()
@@ -205,16 +251,19 @@ class Soak:
 
     def restart_in_turn(self):
         """The next node stops as soon as Metadata shows no partition as under-replicated."""
+        self.fault_begins("rolling restart")
         for node in self.cluster:
             self.await_in_sync(set(self.cluster.nodes), PATIENCE)
             self.before_hit(node)
+            self.say(f"node {node.number} stops")
             if (code := node.stop()) != 0:
                 raise Broken(f"SIGTERM ended node {node.number} with {code}")
             node.start()
-        self.fault_ended("the nodes were restarted in turn")
+        self.fault_ended(sessions_last=True)
 
     def kill_node(self, wipe=False):
         number = self.rng.choice(list(self.cluster.nodes))
+        self.fault_begins(f"{'rebuild' if wipe else 'kill'} of node {number}")
         self.before_hit(self.cluster[number])
         self.cluster.kill([number])
         notice = max(NOTICE_SECONDS, self.progress_seconds)
@@ -224,7 +273,7 @@ class Soak:
         if wipe:
             self.cluster.wipe(number)
         self.cluster.start([number])
-        self.fault_ended(f"node {number} was {'replaced by an empty one' if wipe else 'killed'}")
+        self.fault_ended(sessions_last=wipe)
 
     def replace_node(self):
         self.kill_node(wipe=True)
@@ -232,20 +281,26 @@ class Soak:
     def let_members_vanish(self):
         """Their connections stay open and silent, as after a power cut of their machine. The store
         is down meanwhile, which no client may notice."""
+        self.fault_begins("members of groups and the store vanish")
         self.site.store.kill()
-        self.vanishing.process.send_signal(signal.SIGSTOP)
+        vanishing = self.workers.running[workers.VANISHING]
+        vanishing.process.send_signal(signal.SIGSTOP)
         time.sleep(plan.SESSION_SECONDS)
-        self.await_progress(self.progress_seconds, absent=self.plan.vanishing, when="into")
+        self.await_progress(self.progress_seconds, "during")
+        if not self.note_sessions(must_last=False) and self.judge_sessions:
+            self.journal.add_finding(f"no node logs an ended session with {self.fault}, so the "
+                                     "check of sessions may be blind")
         self.site.store.start()
-        self.vanishing.kill()
-        self.vanishing = Worker(self.plan.vanishing, self.site, self.book)
-        self.fault_ended("members of groups and the store vanished")
+        vanishing.kill()
+        self.workers.restart(workers.VANISHING)
+        self.fault_ended()
 
     def disturb_copy_jobs(self):
+        self.fault_begins("instances of the copy jobs are killed, paused and fenced")
         job = copy_job.CopyJob
         for fault in (job.kill_instance, job.pause_instance, job.fence_instance):
-            self.in_all_jobs(fault, self.rng.randrange(copy_job.INSTANCES))
-        self.fault_ended("instances of the copy jobs were killed, paused and fenced")
+            self.in_all_jobs(self.step_or_replace, fault, self.rng.randrange(copy_job.INSTANCES))
+        self.fault_ended()
 
     def kill_under_cpu_limits(self):
         def cpu_seconds():
@@ -256,6 +311,7 @@ class Soak:
         used = max(now - then for then, now in zip(before, cpu_seconds(), strict=True))
         cpus = CPU_HEADROOM * used / CPU_SAMPLE_SECONDS
         killed = self.rng.choice(list(self.cluster))
+        self.fault_begins(f"kill of node {killed.number} while each node has {cpus:.2f} CPUs")
         with contextlib.ExitStack() as limits:
             for node in self.cluster:
                 limits.enter_context(self.machines.cpu_limit(node, cpus))
@@ -264,28 +320,67 @@ class Soak:
             time.sleep(5)
             killed.start()
             time.sleep(ONSET_SECONDS)
-            self.await_progress(self.slow_progress_seconds, when="into")
-        self.fault_ended(f"node {killed.number} was killed while each node had {cpus:.2f} CPUs",
-                         self.slow_progress_seconds)
+            self.await_progress(self.slow_progress_seconds, "during")
+        self.fault_ended()
 
     def endure(self, node, fault, what):
         """A majority is healthy, so the clients make progress while the fault lasts, too."""
+        self.fault_begins(what)
         self.before_hit(node)
         with fault:
             time.sleep(ONSET_SECONDS)
-            self.await_progress(self.slow_progress_seconds, when="into")
-        self.fault_ended(what, self.slow_progress_seconds)
+            self.await_progress(self.slow_progress_seconds, "during")
+        self.fault_ended()
 
     def slow_disk(self):
         node = self.cluster[machinery.SLOW_NODE]
-        self.endure(node, self.machines.slow_disk(node), f"the disk of node {node.number} was slow")
+        self.endure(node, self.machines.slow_disk(node), f"slow disk of node {node.number}")
 
     def cut_link(self):
         source, target = self.rng.sample(list(self.cluster.nodes), 2)
         self.endure(self.cluster[source], self.machines.cut_link(source, target),
-                    f"the link from node {source} to node {target} was cut")
+                    f"cut link from node {source} to node {target}")
 
     # -- the whole --------------------------------------------------------------------------------
+
+    def finish_job(self, job):
+        """Returns the findings about its records. A stuck job gets a second attempt."""
+        for _ in range(2):
+            if (found := self.step_or_replace(job, copy_job.CopyJob.finish)) is not None:
+                return found
+        return [f"the records of {self.name_of(job)} are not checked"]
+
+    def finish_producers(self):
+        self.workers.stop_producing()
+        try:
+            wait_for(lambda: self.workers.supervise() or self.workers.unfinished_producers(),
+                     equals=[], **self.wait_options())
+        except Timeout as timeout:
+            self.journal.add_finding(f"one of these producers does not end: {timeout.last}")
+            waits, _ = self.book.partitions_without_progress(time.monotonic())
+            self.replace(progress.by_client(each for each in waits if each.client in timeout.last))
+            self.workers.replace(self.workers.unfinished_producers())
+
+    def finish_consumers(self, stored):
+        """Waits until the groups have reached these ends. Stuck ones get a second attempt."""
+        def remaining():
+            try:
+                return wait_for(lambda: self.workers.supervise() or self.book.before_end(stored),
+                                equals=[], every=1.0,
+                                seconds=max(progress.STUCK_SECONDS, self.progress_seconds))
+            except Timeout as timeout:
+                return timeout.last
+
+        if waits := remaining():
+            self.replace(progress.by_client(waits))
+            remaining()
+
+    def add_findings(self, found):
+        for each in found[:SHOWN_FINDINGS]:
+            self.journal.add_finding(each)
+        if more := found[SHOWN_FINDINGS:]:
+            self.journal.add_finding(f"{len(more)} more of this kind are in soak.log")
+            self.journal.write(*more)
 
     def judge(self):
         self.tables.stop()
@@ -293,39 +388,47 @@ class Soak:
         wait_for(lambda: self.supervise() or self.site.without_remote_part(),
                  lambda topics: not topics, what="each tiered topic has a remote part",
                  **self.wait_options())
-        of_jobs = [each for found in self.in_all_jobs(copy_job.CopyJob.finish) for each in found]
-        for job in self.jobs:
+        for job, found in zip(self.jobs, self.in_all_jobs(self.finish_job), strict=True):
+            self.add_findings(found)
             self.say(job.summary())
-        for each in self.workers:
-            each.say("stop producing")
-        wait_for(lambda: self.supervise() or all(each.produced.is_set() for each in self.workers),
-                 what="the producers have all acknowledgements", **self.wait_options())
+        self.finish_producers()
         stored = self.site.stored()
-        groups = {topic: each.group for each in self.plan.applications for topic in each.topics}
-        with contextlib.suppress(Timeout):  # Unread records are among the findings below.
-            wait_for(lambda: not self.book.unread(groups, stored),
-                     seconds=max(60, self.progress_seconds), every=1.0)
+        self.finish_consumers(stored)
         self.site.note_memory()
         self.judge_elections()
-        for error, count in self.book.errors.most_common(8):
+        with self.book.lock:
+            errors = self.book.errors.most_common(8)
+        for error, count in errors:
             self.say(f"clients saw {count} times: {error}")
-        self.say(f"{self.faults} faults, {sum(map(len, stored.values()))} records, progress after "
-                 f"{self.slowest:.1f} s at most, peak memory in MiB: "
+        self.say(f"{sum(map(len, stored.values()))} records, peak memory in MiB: "
                  f"{[each >> 20 for each in self.site.peak_bytes.values()]}")
-        found = self.book.judge_log(stored) + self.book.unread(groups, stored) + of_jobs + self.late
-        found += self.election_findings + self.book.judge_producers(
-            each.name for each in self.plan.clients if each.role == "produce")
+        groups = {topic: each.group for each in self.plan.applications for topic in each.topics}
+        self.add_findings(self.book.judge_log(stored))
+        self.add_findings(self.book.unread(groups, stored))
+        self.add_findings(self.book.judge_producers(self.names("produce")))
         # The last passes may still be due. No pass repairs a lost or a revived key.
         try:
             wait_for(self.tables.judge, lambda findings: not findings, seconds=PATIENCE, every=5.0)
         except Timeout as timeout:
-            found += timeout.last
+            self.add_findings(timeout.last)
         self.say(self.tables.summary())
-        found += [f"node {number} has taken {peak} bytes of memory"
-                  for number, peak in self.site.peak_bytes.items()
-                  if peak > installation.MEMORY_BYTES]
-        if found:
-            raise Broken("\n".join([f"{len(found)} findings:", *found[:20]]))
+        self.add_findings([f"node {number} has taken {peak} bytes of memory"
+                           for number, peak in self.site.peak_bytes.items()
+                           if peak > installation.MEMORY_BYTES])
+
+    def inject_faults(self, kinds, ends):
+        idle_in_all = journal.IdleCpu()
+        try:
+            while self.faults < len(kinds) or time.monotonic() < ends:
+                if self.faults % len(kinds) == 0:
+                    self.rng.shuffle(kinds)
+                idle = journal.IdleCpu()
+                kinds[self.faults % len(kinds)]()
+                self.say(f"{idle} with fault {self.faults}")
+        finally:
+            self.say(f"{self.faults} faults, {idle_in_all}; longest wait for progress: "
+                     f"{self.longest['after']:.1f} s after a fault, "
+                     f"{self.longest['during']:.1f} s during one")
 
     def run(self, seconds):
         """Each kind of fault comes at least once, however short the time is."""
@@ -337,20 +440,20 @@ class Soak:
             self.site.set_up()
             self.say(f"{len(self.plan.topics)} topics with {sum(self.plan.topics.values())} "
                      f"partitions; {len(self.plan.clients + self.plan.vanishing)} clients start")
+            probe = self.progress_probe(("produce", "consume", "never_read"))
             self.start_clients()
             ends = time.monotonic() + seconds
-            self.await_progress(PATIENCE, deaf=True)
+            self.recover(self.watch(probe, PATIENCE, "after")[1])
             self.judged_elections = self.leaders.changes().elections
-            while self.faults < len(kinds) or time.monotonic() < ends:
-                if self.faults % len(kinds) == 0:
-                    self.rng.shuffle(kinds)
-                kinds[self.faults % len(kinds)]()
+            self.inject_faults(kinds, ends)
             self.judge()
         finally:
+            self.say("\n".join([f"{len(self.journal.findings)} findings", *self.journal.findings]))
             self.tables.ending.set()
-            for each in filter(None, [*self.workers, self.vanishing]):
-                each.kill()
+            self.workers.kill()
             for job in self.jobs:
                 job.close()
             self.cluster.kill()
             self.site.store.kill()
+        if found := self.journal.findings:
+            raise Broken(f"{len(found)} findings are listed above; the first one: {found[0]}")

@@ -19,7 +19,7 @@ from tests.soak import election_budget, ledger, machinery, plan
 from tests.system.lib import harness, s3_server
 
 SHORT = {"scale": 0.1, "minutes": 2, "progress_seconds": 120, "cores": None, "rate": 500,
-         "compacted": None, "no_root": True}
+         "compacted": None, "no_root": True, "judge_sessions": False}
 
 
 class Judgement(harness.Test):
@@ -27,8 +27,10 @@ class Judgement(harness.Test):
 
     def setUp(self):
         self.book = ledger.Ledger()
+        self.book.backlogs.add({"t": 1}, "one", "m")
         self.book.take({"acknowledged": [("t", 0, 0, "a"), ("t", 0, 2, "c")],
-                        "read": [("g", "t", 0, 0), ("g", "t", 0, 2)], "progress": {"one": 5.0}})
+                        "read": [("m", "g", "t", 0, 0), ("m", "g", "t", 0, 2)],
+                        "progress": {"one": 5.0}})
 
     def test_lost_moved_and_doubled_records(self):
         self.assertEqual(self.book.judge_log({("t", 0): ["a", "b", "c"]}), [])
@@ -40,7 +42,7 @@ class Judgement(harness.Test):
 
     def test_skipped_and_unread_records(self):
         self.assertEqual(self.book.unread({"t": "g"}, {("t", 0): "abc"}), ["skipped: t/0/1 by g"])
-        self.book.take({"read": [("g", "t", 0, 1)]})
+        self.book.take({"read": [("m", "g", "t", 0, 1)]})
         self.assertEqual(self.book.unread({"t": "g"}, {("t", 0): "abc"}), [])
         self.assertEqual(self.book.unread({"t": "g"}, {("t", 0): "abcd"}), ["never read: t/0/3 by g"])
 
@@ -95,7 +97,7 @@ class Installation(harness.Test):
             machines = None if size["no_root"] else machinery.Machinery(stack)
             soak.Soak(plan.Plan(size["scale"], size["rate"], size["compacted"]),
                       random.Random(harness.seed()), size["progress_seconds"], size["cores"],
-                      machines).run(60 * size["minutes"])
+                      machines, size["judge_sessions"]).run(60 * size["minutes"])
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 """The soak's compacted topics: their producer, their size on each node, and the verdict on their keys."""
 
 import contextlib
+import functools
 import glob
 import itertools
 import os
@@ -20,7 +21,9 @@ PARTITION_BYTES = 2 * plan.TABLE_BATCHES_PER_PASS * STEADY_KEYS * VALUE_BYTES
 
 
 class Tables:
-    def __init__(self, site):
+    def __init__(self, site, book):
+        self.book = book
+        book.backlogs.add(site.plan.tables, "the producer of the compacted topics (librdkafka)")
         self.site, self.ending = site, threading.Event()
         self.expected = {(topic, n): {} for topic, count in site.plan.tables.items() for n in range(count)}
         self.failures, self.written_bytes = [], 0
@@ -34,16 +37,25 @@ class Tables:
         keys = [b"steady %d" % number for number in range(turn > 0, STEADY_KEYS)] + [b"passing %d" % turn]
         return [(b"passing %d" % (turn - 1), None), *((key, random.randbytes(VALUE_BYTES)) for key in keys)]
 
+    def delivered(self, batch, error, record):
+        """The ledger judges only the progress of these records, so it gets no offset."""
+        if error:
+            self.failures.append(f"a keyed record has failed: {error}")
+        else:
+            place = record.topic(), record.partition()
+            self.book.take({"acknowledged": [(*place, -1, (batch, record.key()))]})
+
     def produce(self):
-        producer = Producer(self.site.as_root | {
-            "enable.idempotence": True, "compression.type": "snappy", "delivery.report.only.error": True,
-            "on_delivery": lambda error, _: self.failures.append(f"a keyed record has failed: {error}")})
+        producer = Producer(self.site.as_root | {"enable.idempotence": True,
+                                                 "compression.type": "snappy"})
         for number, (topic, partition) in enumerate(itertools.cycle(self.expected)):
             if self.ending.wait(1 / self.site.plan.table_batches_per_second):
                 break
             table = self.expected[topic, partition]
             for key, value in self.batch(number // len(self.expected)):
-                producer.produce(topic, value, key, partition)
+                self.book.take({"sent": [(topic, partition, (number, key))]})
+                producer.produce(topic, value, key, partition,
+                                 on_delivery=functools.partial(self.delivered, number))
                 table.pop(key, None)
                 if value is not None:
                     table[key] = value

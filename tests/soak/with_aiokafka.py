@@ -44,6 +44,7 @@ async def send_all(reporter, client):
                                 ) as producer:
         for topic, partition, value, seconds in reporter.records(client):
             await asyncio.sleep(seconds)
+            reporter.sending(topic, partition, value)
             sent = await producer.send(topic, value, partition=partition)
             sent.add_done_callback(functools.partial(delivered, value))
 

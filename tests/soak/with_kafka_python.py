@@ -55,6 +55,7 @@ def produce(reporter, client):
                              compression_type=None if client.how == "none" else client.how)
     for topic, partition, value, seconds in reporter.records(client):
         time.sleep(seconds)
+        reporter.sending(topic, partition, value)
         sent = producer.send(topic, value, partition=partition)
         sent.add_callback(functools.partial(delivered, value))
         sent.add_errback(functools.partial(reporter.failed, client))

@@ -43,6 +43,7 @@ def produce(reporter, client):
         "enable.idempotence": True, "compression.type": client.how, "on_delivery": delivered})
     for topic, partition, value, seconds in reporter.records(client):
         time.sleep(seconds)
+        reporter.sending(topic, partition, value)
         producer.produce(topic, value, partition=partition)
         producer.poll(0)
     producer.flush()

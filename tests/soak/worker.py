@@ -22,7 +22,8 @@ MODULES = {"librdkafka": "with_librdkafka", "aiokafka": "with_aiokafka",
 class Reporter:
     """What the clients of this process share."""
 
-    def __init__(self, servers, ca, tokens):
+    def __init__(self, servers, ca, tokens, number):
+        self.number = number
         self.servers, self.ca, self.tokens = servers, ca, tokens
         self.stop_producing, self.stop = threading.Event(), threading.Event()
         self.lock = threading.Lock()
@@ -39,15 +40,16 @@ class Reporter:
             self.progress[client.name] = time.monotonic()
             self.started.add(client.name)
 
+    def sending(self, topic, partition, value):
+        self.add("sent", topic, partition, value.partition(b"|")[0].decode())
+
     def acknowledged(self, client, topic, partition, offset, value):
-        # The offset is -1 for a repeated batch whose place the broker does not know any more.
-        if offset >= 0:
-            self.add("acknowledged", topic, partition, offset, value.partition(b"|")[0].decode())
+        self.add("acknowledged", topic, partition, offset, value.partition(b"|")[0].decode())
         self.succeeded(client)
 
     def read(self, client, places):
         for place in places:
-            self.add("read", client.group, *place)
+            self.add("read", client.name, client.group, *place)
         self.succeeded(client)
         self.flush()
 
@@ -65,7 +67,7 @@ class Reporter:
         places = [(topic, n) for topic, count in client.topics.items() for n in range(count)]
         began, number = time.monotonic(), 0
         while not self.stop_producing.is_set():
-            name = f"{client.name} {next(self.numbers[client.name])}|"
+            name = f"{client.name} {self.number}.{next(self.numbers[client.name])}|"
             value = name.encode().ljust(plan.RECORD_BYTES, b"x")
             yield *places[number % len(places)], value, max(
                 0.0, began + number / client.rate - time.monotonic())
@@ -86,7 +88,7 @@ def run_client(reporter, client, role):
 
 def main():
     given = json.loads(sys.stdin.readline())
-    reporter = Reporter(given["servers"], given["ca"], given["tokens"])
+    reporter = Reporter(given["servers"], given["ca"], given["tokens"], given["number"])
     producers = []
     for client in (plan.Client(**each) for each in given["clients"]):
         role = getattr(importlib.import_module(f"tests.soak.{MODULES[client.library]}"), client.role)

@@ -36,6 +36,7 @@ type times struct {
 type worker struct {
 	Servers, CA string
 	RecordBytes int `json:"record_bytes"`
+	Number      int // Part of each record id, so that a replacement repeats none.
 	Partitions  int
 	Times       times
 	Clients     []client
@@ -72,6 +73,7 @@ func main() {
 	story.Must(err)
 	w.roots.AppendCertsFromPEM(pem)
 
+	defer w.finish()
 	go func() {
 		for range time.Tick(200 * time.Millisecond) {
 			w.flush()

@@ -13,6 +13,7 @@ import (
 
 // A reporter collects what clients do, and prints it as lines of JSON for ledger.py.
 type reporter struct {
+	printing sync.Mutex // Locked before guard.
 	guard    sync.Mutex
 	lists    map[string][][]any
 	progress map[string]float64
@@ -51,10 +52,9 @@ func (r *reporter) failed(c client, err error) {
 	r.add("errors", c.Name, fmt.Sprintf("franz-go %s: %v", c.Role, err))
 }
 
-// flush may run in one goroutine only.
-func (r *reporter) flush() {
+// take needs the guard.
+func (r *reporter) take() map[string]any {
 	report := map[string]any{}
-	r.guard.Lock()
 	for kind, entries := range r.lists {
 		report[kind] = entries
 	}
@@ -62,6 +62,21 @@ func (r *reporter) flush() {
 		report["progress"] = r.progress
 	}
 	r.lists, r.progress = nil, nil
+	return report
+}
+
+func (r *reporter) flush() {
+	r.printing.Lock()
+	defer r.printing.Unlock()
+	r.guard.Lock()
+	report := r.take()
 	r.guard.Unlock()
 	story.Must(json.NewEncoder(os.Stdout).Encode(report))
+}
+
+// finish prints the last report. It keeps the locks, so no consumer commits an unreported record.
+func (r *reporter) finish() {
+	r.printing.Lock()
+	r.guard.Lock()
+	story.Must(json.NewEncoder(os.Stdout).Encode(r.take()))
 }

@@ -38,18 +38,16 @@ func (w *worker) produce(c client) {
 			return
 		case <-time.After(time.Until(began.Add(seconds(float64(number) / c.Rate)))):
 		}
-		id := fmt.Sprintf("%s %d", c.Name, number)
+		id := fmt.Sprintf("%s %d.%d", c.Name, w.Number, number)
 		record := places[number%len(places)]
 		record.Value = []byte(id + "|" + strings.Repeat("x", w.RecordBytes-len(id)-1))
+		w.add("sent", record.Topic, record.Partition, id)
 		producer.Produce(context.Background(), &record, func(stored *kgo.Record, err error) {
 			if err != nil {
 				w.failed(c, err)
 				return
 			}
-			// The offset is -1 for a repeated batch whose place the broker does not know any more.
-			if stored.Offset >= 0 {
-				w.add("acknowledged", stored.Topic, stored.Partition, stored.Offset, id)
-			}
+			w.add("acknowledged", stored.Topic, stored.Partition, stored.Offset, id)
 			w.succeeded(c)
 		})
 	}
@@ -64,7 +62,7 @@ func (w *worker) read(ctx context.Context, c client, consumer *kgo.Client) kgo.F
 		}
 	})
 	fetches.EachRecord(func(record *kgo.Record) {
-		w.add("read", c.Group, record.Topic, record.Partition, record.Offset)
+		w.add("read", c.Name, c.Group, record.Topic, record.Partition, record.Offset)
 	})
 	if !fetches.Empty() {
 		w.succeeded(c)
