@@ -59,6 +59,8 @@ lance_fault_test("cluster, wiped nodes" SCRIPT cluster_kill_test.py ARGS Cluster
 lance_fault_test("one node becomes three" SCRIPT growth_test.py)
 lance_fault_test("cluster, stopped nodes" SCRIPT cluster_stop_test.py ARGS ClusterStop)
 lance_fault_test("cluster, frozen leaders" SCRIPT cluster_stop_test.py ARGS ClusterFrozen)
+lance_fault_test("the bound on losses in L1" SCRIPT cluster_l1_test.py ARGS Bound)
+lance_fault_test("cluster, deposed leaders in L1" SCRIPT cluster_l1_test.py ARGS ClusterDeposed)
 lance_fault_test("cluster, rolling restart" SCRIPT cluster_stop_test.py ARGS ClusterRoll)
 lance_fault_test("cluster, other settings" SCRIPT cluster_settings_test.py)
 lance_fault_test("cluster, power cuts" SCRIPT cluster_power_test.py ARGS ClusterPower)

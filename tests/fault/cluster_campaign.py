@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import time
 
-from tests.fault import campaign
+from tests.fault import campaign, l1_probe
 from tests.system.lib import clusters, harness
 
 TOPIC = "kept"
@@ -85,7 +85,7 @@ class Run:
         self.cycles, self.extra = 0, {}
         self.waits = []  # seconds without an acknowledgement, as acknowledges() saw them
         self.root = harness.temp_dir()
-        self.load = None
+        self.load = self.probe = None
         self.started = time.monotonic()
         test.addCleanup(self._end)
         self.prefix = prefix
@@ -95,8 +95,12 @@ class Run:
         self.cluster.start()
         self.load = Load(self.cluster.servers, self.seed, os.path.join(self.root, "history"),
                          self.mode, prefix)
+        if self.mode == "L1":  # The workload's history has no times, and tolerates any such loss.
+            self.probe = l1_probe.Probe(self.cluster)
 
     def _end(self):
+        if self.probe is not None:
+            self.probe.close()
         if self.load is not None:
             self.load.kill()
         self.cluster.kill()
@@ -133,6 +137,10 @@ class Run:
         return self.guarded(self._judge)
 
     def _judge(self):
+        if self.probe is not None:
+            lost, findings = self.probe.finish()
+            self.count("lost_by_l1_probe", lost)
+            self.test.assertEqual(findings, [])
         told = self.load.finish()
         self.test.assertEqual(told["anomalies"], 0, told["examples"])
         self.test.assertEqual(told["unread"] + told["behind"], [], "not every node shows all")

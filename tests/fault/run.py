@@ -46,6 +46,7 @@ CLUSTER_KINDS = {
     "grow": ("growth_test.py", "Growth"),
     "stop": ("cluster_stop_test.py", "ClusterStop"),
     "frozen": ("cluster_stop_test.py", "ClusterFrozen"),
+    "deposed": ("cluster_l1_test.py", "ClusterDeposed"),
     "roll": ("cluster_stop_test.py", "ClusterRoll"),
     "settings": ("cluster_settings_test.py", "ClusterSettings"),
     "power": ("cluster_power_test.py", "ClusterPower"),

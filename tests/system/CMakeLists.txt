@@ -64,6 +64,7 @@ lance_system_test("cluster administration" SCRIPT cluster/cluster_admin_test.py
 lance_system_test("cluster administration, growth" SCRIPT cluster/cluster_admin_test.py
   ARGS Growth Nodes)
 lance_system_test("waiting, and the barrier" SCRIPT cluster/barrier_test.py)
+lance_system_test("a deposed leader in L1" SCRIPT cluster/deposed_leader_test.py)
 lance_system_test("founders" SCRIPT cluster/founders_test.py)
 lance_system_test("lost nodes" SCRIPT cluster/lost_nodes_test.py ARGS One Two)
 lance_system_test("lost nodes of larger clusters" SCRIPT cluster/lost_nodes_test.py
