@@ -125,8 +125,10 @@ def killed_rows(rounds: Sequence[Round], partitions: int) -> Iterator[Row]:
 
 
 def paused_rows(rounds: Sequence[Round], partitions: int) -> Iterator[Row]:
+    yield Row("leader paused: elections, s", partitions,
+              median(rounds, "paused", partitions, LANCE, "elections_s"), Goal(False, 5))
     yield Row("leader paused: no ack, s", partitions,
-              median(rounds, "paused", partitions, LANCE, "longest_wait_s"), Goal(False, 5))
+              median(rounds, "paused", partitions, LANCE, "longest_wait_s"))
 
 
 def restart_rows(rounds: Sequence[Round], partitions: int) -> Iterator[Row]:

@@ -5,6 +5,7 @@ import contextlib
 import dataclasses
 import functools
 import os
+import pathlib
 import signal
 import sys
 import tempfile
@@ -14,6 +15,7 @@ from collections.abc import Callable, Iterator
 from borrowed import wait_for
 from broker import program
 from partition_conditions import BARE_LOOP, KAFKA, LANCE, OTHER_BUILD, Round
+from partition_elections import last_succession
 from partition_load import Figures, Load, Loader, Target, apache_kafka
 from scale import PATIENCE_SECONDS, Nodes
 
@@ -121,9 +123,20 @@ class PartitionQuestions:
             victims = [each for each in nodes.brokers if each.facts["lwp"] == leader]
             if not victims:
                 sys.exit(f"the leader {leader} is none of the nodes {target_of(nodes).servers}")
+            began = time.time()
             victims[0].process.send_signal(FAULTS[part])
             next_line()
-            return {"longest_wait_s": next_line()["longest_wait_s"]}
+            figures = {"longest_wait_s": next_line()["longest_wait_s"]}
+
+            def elections_ended() -> float:
+                logs = {each: pathlib.Path(each.log_path).read_text("utf-8", "replace")
+                        for each in nodes.brokers}
+                return last_succession(logs.pop(victims[0]), list(logs.values())) or 0.0
+
+            if part == "paused" and not other_build:
+                figures["elections_s"] = wait_for(
+                    elections_ended, what="each log of the paused node has a new leader") - began
+            return figures
 
     def _restart(self, partitions: int) -> Figures:
         """A single node is killed at full load, and started again."""

@@ -11,6 +11,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "bench"))
 import count_requests
 import partition_conditions as conditions
+import partition_elections
 import partition_plot
 import partitions
 from partition_conditions import (
@@ -80,10 +81,19 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(said(0.30, 0.31, 0.32), [MISSED])
         self.assertEqual(said(0.30), [""])  # One round does not show the noise.
 
+    def test_elections_end_with_the_first_successor_of_the_last_log(self):
+        line = "time=1970-01-01T00:00:0{}.000000Z level=info event=leadership_{} log={} term={}\n"
+        paused = "".join(line.format(1, "gained", log, 2) for log in (1, 2, 3))
+        paused += line.format(2, "lost", 3, 2)
+        others = [line.format(0, "gained", 2, 1), line.format(4, "gained", 1, 3)]
+        self.assertIsNone(partition_elections.last_succession(paused, others))
+        others += [line.format(9, "gained", 2, 4), line.format(5, "gained", 2, 3)]
+        self.assertEqual(partition_elections.last_succession(paused, others), 5)
+
     def test_times_have_absolute_conditions(self):
-        measured = (rounds("paused", 1, LANCE, "longest_wait_s", 5.1) +
+        measured = (rounds("paused", 1, LANCE, "elections_s", 5.1) +
                     rounds("restart", 1_000, LANCE, "ready_s", 1.9))
-        self.assertEqual(verdicts(measured, "leader paused"), [MISSED])
+        self.assertEqual(verdicts(measured, "leader paused: elections"), [MISSED])
         self.assertEqual(verdicts(measured, "ready"), [MET])
 
     def test_other_loads_have_no_conditions(self):

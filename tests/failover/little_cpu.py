@@ -153,8 +153,8 @@ def mixed(given: trial.Given) -> trial.Row:
             wait_for(lambda node=on.cluster[number]: on.leaders.led_by(node),
                      what=f"node {number} leads again", seconds=stage.SET_UP_SECONDS, every=1.0)
             on.settle()
-        # An earlier producer would keep its old leaders, and they would forward a third of the
-        # load. The run of 0.4.0 has no such work.
+        # An earlier producer would keep sending to the node of 0.4.0, which forwards batches for
+        # the logs that it has handed back. The run of 0.4.0 alone has no such work.
         load = on.offer(given.rate)
         limit(on, load, old.cpus)
         new = kill_and_return(on, load, old.cpus, given.seconds)
