@@ -78,7 +78,7 @@ class Barrier(clusters.Test):
         self.between = proxy.Proxy()
         self.cluster = clusters.Cluster(more=clusters.PATIENT, way=self.between.way)
         self.addCleanup(self.cluster.kill)
-        self.cluster.start().wait_whole()
+        self.cluster.with_alone_ports().start().wait_whole()
         self.leader = self.cluster.wait_leader(clusters.META)
         self.prompt, self.lagging = (node for node in self.cluster if node is not self.leader)
         self.line = self.between.line(self.leader.number, self.lagging.number)
@@ -93,7 +93,7 @@ class Barrier(clusters.Test):
             return partition_count(node, topic)
 
         def produce(node):
-            return kafka.produce(node.client_address, topic, batch([bytes(2000)], -1))[0]
+            return kafka.produce(node.alone_address, topic, batch([bytes(2000)], -1))[0]
 
         self.assertEqual(kafka.create_topics(address, [kafka.new_topic(topic)])[0][1], 0)
         self.assert_after_barrier(count, 1)

@@ -81,7 +81,8 @@ class OneNode(harness.Test):
 
     def produce(self, records):
         body = pack("hhi", -1, -1, 20_000) + self.in_partition(pack("i", len(records)) + records)
-        return self.readers[0].ask_leader(self.name, 0, (0, 8, body), "isii")[0]
+        client = self.closing(Reader(self.broker.servers))
+        return client.ask_leader(self.name, 0, (0, 8, body), "isii")[0]
 
     def write_and_compact(self):
         """The records 3, 6, 7 and 8 stay. They have the timestamps 4, 8, 5 and 6 seconds."""

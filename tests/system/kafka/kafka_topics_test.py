@@ -31,7 +31,7 @@ class Topics(harness.Test):
     def setUpClass(cls):
         cls.broker = brokers.Lance(cls.NODES, patient=cls.NODES > 1)
         cls.addClassCleanup(cls.broker.kill)
-        cls.broker.start()
+        cls.broker.cluster.with_alone_ports().start()
         cls.addresses = [(host, int(port)) for host, port in
                          (each.rsplit(":", 1) for each in cls.broker.servers.split(","))]
         cls.address = cls.addresses[0]
@@ -247,10 +247,10 @@ class LogAppendTime(Topics):
         self.broker.cluster.wait_whole()
         before, times = now_ms(), []
         # Two of the nodes forward their batch, and the large one arrives in several buffers.
-        for address, sent in zip(self.addresses, (
+        for node, sent in zip(self.broker.cluster, (
                 batch([b"a", b"b"], [5, 6]), batch([b"c"], before + DAY_MS, zipped=True),
                 batch([b"d" * 300_000], -1)), strict=True):
-            error, append_time, _ = kafka.produce(address, "stamped", sent)
+            error, append_time, _ = kafka.produce(node.alone_address, "stamped", sent)
             self.assertEqual(error, 0)
             self.assertTrue(before <= append_time <= now_ms())
             times.append(append_time)

@@ -174,6 +174,15 @@ class Cluster:
     def running(self):
         return [node for node in self if node.running()]
 
+    def with_alone_ports(self):
+        """Gives each node an `alone_address` from its next start on. There it is the only broker
+        that Kafka's clients see, so it forwards their Produce requests to the leaders."""
+        for node, port in zip(self, free_ports(len(self.nodes)), strict=True):
+            node.alone_address = (node.client_address[0], port)
+            address = "%s:%d" % node.alone_address
+            node.env = node.env | {"LANCE_KAFKA_BIND": address, "LANCE_KAFKA_ALONE": address}
+        return self
+
     def launch(self, numbers=None):
         """Starts processes and waits for none."""
         if set(numbers or self.nodes) == set(self.nodes):

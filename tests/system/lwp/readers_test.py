@@ -545,9 +545,10 @@ class Times(Test):
 
 class Forwarded(Test):
     def test_a_crowd_reads_through_one_node_what_others_lead(self):
-        with clusters.Cluster(3, more=clusters.PATIENT) as cluster:
+        with clusters.Cluster(3, more=clusters.PATIENT).with_alone_ports() as cluster:
             node = cluster[1]
-            client = self.line(node)
+            client = Line(node.alone_address)
+            self.addCleanup(client.close)
             client.create("t", 6, 1)
             client.produce("t", range(6), batch(bytes(100_000)), 4)
             self.crowd_reads(node, 100, "t", 6, 4)

@@ -14,7 +14,7 @@ from tests.kafka.raw import listed, text
 from tests.kafka.raw_line import few, pack
 from tests.kafka.raw_transactions import (GROUP_KEY, UNSTABLE_OFFSET_COMMIT, Producer, Reader,
                                           compact)
-from tests.system.lib import clusters, harness, lwp
+from tests.system.lib import harness, lwp
 from tests.system.lib.mirror_pair import Pair, numbered
 from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
@@ -141,9 +141,7 @@ class ThreeNodes(harness.Test):
     @classmethod
     def setUpClass(cls):
         cls.source, cls.site = Site(3, secure=True), Site()
-        cls.alone = [f"127.0.0.1:{port}" for port in clusters.free_ports(3)]
-        for node, address in zip(cls.source.cluster, cls.alone, strict=True):
-            node.env |= {"LANCE_KAFKA_BIND": address, "LANCE_KAFKA_ALONE": address}
+        cls.alone = ["%s:%d" % node.alone_address for node in cls.source.cluster.with_alone_ports()]
         for each in (cls.source, cls.site):
             cls.addClassCleanup(each.kill)
             each.start()
@@ -168,7 +166,7 @@ class ThreeNodes(harness.Test):
             writers.append(Producer(self.source.servers, None, connect=self.source.connect,
                                     seconds=HANG_SECONDS))
             self.addCleanup(writers[-1].close)
-            writers[-1].start().node = node.client_address
+            writers[-1].start().node = node.alone_address
             self.source.write(topic, [b"kafka"], producer=writers[-1])
         self.site.follow("fenced", self.source, topic)
         self.site.wait_copied("fenced")

@@ -81,6 +81,7 @@ class SharedNodes(Partition):
     def setUpClass(cls):
         cls.lance = brokers.Lance(cls.NODES, patient=True)
         cls.addClassCleanup(cls.lance.kill)
+        cls.lance.cluster.with_alone_ports()
         cls.cluster, cls.servers = cls.lance.start().cluster, cls.lance.servers
 
     def setUp(self):
@@ -219,7 +220,7 @@ class ThreeNodes(SharedNodes):
 
     def test_a_follower_forwards_batches_and_their_errors(self):
         producer = self.producer()
-        producer.node = self.followers[0].client_address
+        producer.node = self.followers[0].alone_address
         self.assertEqual(producer.produce(self.name, [b"no"], version=10), kafka.INVALID_TXN_STATE)
         self.send(producer, b"a")
         self.assertEqual(self.active_producers(node=producer.node),

@@ -2,6 +2,7 @@
 
 upgrade_test.py calls this. ACLs need authentication, so class Upgrade of acl_test.py has them."""
 
+import itertools
 import os
 import struct
 import time
@@ -94,8 +95,9 @@ class Level4Features(upgrade_feature.Feature):
         """Returns the error code and the append time."""
         line = f"record {len(self.lines)}"
         sent = batch([line.encode()], time.time_ns() // 1_000_000 + ahead_ms)
+        addresses = itertools.cycle(self.addresses)  # Only the leader takes the batch.
         # A topic is unknown (3) to a node until that has heard of its creation.
-        error, append_time, _ = wait_for(lambda: kafka.produce(self.address, topic, sent),
+        error, append_time, _ = wait_for(lambda: kafka.produce(next(addresses), topic, sent),
                                          lambda answer: answer[0] not in (3, *RETRIED), every=0.2)
         if error == 0 and topic == TOPIC:
             self.lines.append(line)
