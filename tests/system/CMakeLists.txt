@@ -105,6 +105,7 @@ lance_system_test("Kafka's clients, three nodes" SCRIPT kafka/kafka_clients_test
 lance_system_test("Kafka's topics and their settings" SCRIPT kafka/kafka_topics_test.py)
 lance_system_test("Kafka's leader epochs" SCRIPT kafka/kafka_epochs_test.py QUICK)
 lance_system_test("the state that Kafka's clients see" SCRIPT kafka/kafka_state_test.py)
+lance_system_test("Kafka's leader hints and intervals" SCRIPT kafka/kafka_timing_test.py)
 lance_system_test("reads from the own rack" SCRIPT kafka/rack_reads_test.py)
 
 lance_system_test("memory" SCRIPT limits/memory_test.py)
@@ -175,6 +176,11 @@ lance_system_test("write-ahead log" SCRIPT storage/wal_test.py ARGS Starts Tools
 lance_system_test("write-ahead log in a cluster" SCRIPT storage/wal_test.py ARGS Cluster)
 lance_system_test("bit rot" SCRIPT storage/bit_rot_test.py)
 lance_system_test("full disk" SCRIPT storage/disk_full_test.py)
+lance_system_test("DeleteRecords on a full disk" SCRIPT storage/delete_on_full_disk_test.py)
+lance_system_test("lanes use no files" SCRIPT storage/lane_disk_test.py ARGS Calls Delays)
+lance_system_test("lanes use no files, epoll" SCRIPT storage/lane_disk_test.py
+  ARGS CallsWithEpoll DelaysWithEpoll)
+lance_system_test("hanging disk" SCRIPT storage/lane_disk_test.py ALONE ARGS Hang HangWithEpoll)
 lance_system_test("disk with large blocks" SCRIPT storage/block_size_test.py)
 lance_system_test("data directory" SCRIPT storage/data_dir_test.py)
 lance_system_test("files deleted by other programs" SCRIPT storage/missing_files_test.py)
