@@ -231,6 +231,7 @@ std::vector<storage::segment_facts> tiering_plan::find_backlog(const turn& now,
 void tiering_plan::begin_upload(turn& now, const storage::segment_facts& segment) {
   auto& tried = attempts_[segment.id.first];
   auto source = now.files.source_of_object(segment.id.first);
+  tried.running = source.has_value();
   if (storage::is_loading(source))
     return now.look_again_at(now.now_ns + storage::load_retry_ns);
   if (!source) {
@@ -239,7 +240,6 @@ void tiering_plan::begin_upload(turn& now, const storage::segment_facts& segment
   }
   source->piece_bytes = options_.piece_bytes;
   source->accepts_lost = now.facts.only_replica && tried.failures >= failures_before_loss;
-  tried.running = true;
   now.steps.jobs.push_back({segment_work::upload, std::move(*source), {segment}});
 }
 

@@ -102,6 +102,8 @@ struct tiering_scene {
   }
 
   sim::sim_disk files{1};
+  storage::testing::patient_helper index_thread;
+  storage::background_loads index_loads{index_thread};
   storage::testing::log_bench bench{files, lone(), [this] { return files.step(); }};
   storage::piece_cache cache{files, bench.clock, "data/remote-cache", 1 * MiB};
   testing::memory_store store;
@@ -126,6 +128,19 @@ segment_job upload_of_log(std::uint32_t log) {
 }
 
 } // namespace
+
+TEST_CASE("tiering: an upload that waits for the previous segment's index is no failure") {
+  tiering_scene scene{2};
+  scene.bench.stop();
+  scene.bench.environment().loads = &scene.index_loads;
+  REQUIRE(scene.bench.open());
+  scene.pass(s_in_ns);
+  CHECK(scene.store.objects.size() == 1);
+  CHECK_FALSE(scene.plan.backlog().problem);
+  while (scene.index_thread.run_next())
+    scene.pass(s_in_ns);
+  CHECK(scene.store.objects.size() == 2);
+}
 
 TEST_CASE("tiering: a leader uploads final segments once, and its successor fills the holes") {
   tiering_scene scene{8};
