@@ -7,7 +7,9 @@
 // takes these commands:
 //
 //   off                   every read, write and sync fails from now on
-//   on <seed> <percent>   the power is back, and each cached sector has survived with this chance
+//   on <seed> <percent> <sectors>
+//                         the power is back, and each cached block of so many sectors has survived
+//                         with this chance
 //
 // The program runs in the foreground and on one thread, until SIGTERM or the end of its parent.
 #define FUSE_USE_VERSION 31
@@ -72,7 +74,7 @@ class cached_disk {
   int flush() {
     if (!powered_)
       return -EIO;
-    empty_cache(0, 100);
+    empty_cache(0, 100, 1);
     return 0;
   }
 
@@ -81,14 +83,15 @@ class cached_disk {
     std::string verb;
     std::uint32_t seed = 0;
     std::uint32_t percent = 0;
+    std::size_t sectors = 0;
     words >> verb;
     if (verb == "off") {
       powered_ = false;
       return true;
     }
-    if (verb != "on" || !(words >> seed >> percent))
+    if (verb != "on" || !(words >> seed >> percent >> sectors) || sectors == 0)
       return false;
-    empty_cache(seed, percent);
+    empty_cache(seed, percent, sectors);
     powered_ = true;
     return true;
   }
@@ -103,10 +106,15 @@ class cached_disk {
     return stored == medium_.end() ? zeros : stored->second;
   }
 
-  void empty_cache(std::uint32_t seed, std::uint32_t percent) {
+  void empty_cache(std::uint32_t seed, std::uint32_t percent, std::size_t block_sectors) {
     std::minstd_rand chance{seed};
+    auto block = ~std::size_t{0};
+    bool survives = false;
     for (const auto& [number, content] : cache_) {
-      if (chance() % 100 >= percent)
+      if (number / block_sectors != block)
+        survives = chance() % 100 < percent;
+      block = number / block_sectors;
+      if (!survives)
         continue;
       if (content == zeros)
         medium_.erase(number);

@@ -14,6 +14,8 @@ from tests.system.lib.waiting import Timeout, wait_for
 MEGABYTES = 4096
 MKFS = {"ext4": ("-b", "4096", "-m", "0", "-E", "nodiscard,assume_storage_prezeroed=1"),
         "xfs": ("-K",)}
+# XFS may refuse to mount if a power cut has torn one of its metadata blocks of 4 KiB.
+ATOMIC_SECTORS = {"ext4": 1, "xfs": 8}
 
 
 class CommandFailed(AssertionError):
@@ -106,7 +108,7 @@ class RealFs:
 
     def revive(self) -> None:
         self.unmount()
-        self.control(f"on {self.survivors}")
+        self.control(f"on {self.survivors} {ATOMIC_SECTORS[self.kind]}")
         self.mount()
 
     def close(self) -> None:
