@@ -21,6 +21,7 @@ LANE = "lance-lane0"
 TOOL_SECONDS = 60  # of a tool that hangs
 _LANE = "lance::runtime::lane::run()"
 _ACTORS = "lance::runtime::lane::work_once()"
+_COMPLETIONS = "lance::runtime::blocking_thread::deliver()"
 _ALLOCATES = re.compile(r"(malloc|calloc|realloc|aligned_alloc|memalign|posix_memalign)(@.*)?")
 _CALL = re.compile(r"(\d+\.\d+) \w+\(")
 _SETTLE_SECONDS = 0.001  # The calls that follow a reply count for its request.
@@ -135,7 +136,8 @@ class Callgrind:
 def counts_of(dump: str) -> tuple[int, int]:
     """Instructions of a lane's actors, and its calls of malloc and its relatives, in callgrind's
     output for the lane's thread. What the lane does between its actors depends on time: it expires
-    timers, and looks around more often while others keep it waiting."""
+    timers, and looks around more often while others keep it waiting. The completions of file
+    operations do not count, whether the lane or a storage actor delivers them."""
     names: dict[str, str] = {}  # given where a function is mentioned first
     instructions = allocations = 0
     caller = called = ""
@@ -155,4 +157,6 @@ def counts_of(dump: str) -> tuple[int, int]:
                 allocations += int(line[6:].split()[0])
             elif (caller, called) == (_LANE, _ACTORS):
                 instructions += cost
+            elif called == _COMPLETIONS and caller != _LANE:
+                instructions -= cost
     return instructions, allocations

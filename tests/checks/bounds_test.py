@@ -89,6 +89,11 @@ class BoundsOfFigures(unittest.TestCase):
     def test_a_dump_has_the_work_of_actors_and_each_call_of_malloc(self):
         self.assertEqual(counters.counts_of(DUMP), (100, 4))
 
+    def test_completions_count_neither_in_the_lane_nor_in_an_actor(self):
+        completions = "cfn=(7) lance::runtime::blocking_thread::deliver()\ncalls=1 0\n0 30\n"
+        self.assertEqual(counters.counts_of(DUMP + completions), (100, 4))
+        self.assertEqual(counters.counts_of(f"{DUMP}fn=(8) poll()\n{completions}"), (70, 4))
+
     def test_a_call_counts_for_the_request_during_which_it_began(self):
         trace = ["0.900000 futex(0x1) = 0", "1.100000 io_uring_enter(0x5) = 0x1",
                  "1.200000 --- SIGURG {si_signo=SIGURG} ---", "1.900000 sendmsg(0x9) = 0x40",
