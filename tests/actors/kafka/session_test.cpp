@@ -914,7 +914,8 @@ TEST_CASE("DescribeTopicPartitions: answers each name once, in order", "[kafka]"
   CHECK(topics[2].name == "z");
 }
 
-TEST_CASE("OffsetFetch: omits an epoch that the log has not reached, and asks no leader", "[kafka]") {
+TEST_CASE("OffsetFetch: omits an epoch that the log has not reached, and asks no leader",
+          "[kafka]") {
   for (const std::uint32_t leaders : {2U, 7U}) {
     kafka_bench client;
     client.it.leaders.led(log_id{orders.value}, term{leaders}, node_id{1}, true);
