@@ -30,6 +30,24 @@ constexpr std::uint64_t commit_wait_ns = 300 * ms_in_ns;
 /// Clients probably wait for a log that has grown within this time, so it gets a leader first.
 constexpr std::uint64_t busy_log_ns = 15 * s_in_ns;
 
+// In L1 the previous leader may have acknowledged batches that its full followers have dropped, and
+// a full leader would take no records anyway. So a full replica campaigns only when all voters have
+// had the time to do so first. Transactions and compaction cannot wait for a node that is down.
+bool leaves_election_to_others(const shard_context& shard, const shard_log& log) {
+  constexpr std::uint64_t head_start_elections = 5;
+  if (log.config.group.mode != ack_mode::l1 || log.files == nullptr ||
+      log.files->state() != storage::log_state::no_space || log.config.policy.compaction ||
+      log.files->producers().holds_readers())
+    return false;
+  const auto& groups = shard.options.groups;
+  return std::ranges::any_of(log.replica.core().members().voters, [&](node_id node) {
+    const auto* link = shard.peers.links_of(log.id).find(node);
+    return node != groups.self &&
+           (link == nullptr || !link->connected ||
+            shard.now_ns() < link->since_ns + head_start_elections * groups.raft.election_ns);
+  });
+}
+
 cluster::message as_urgent(cluster::message what) {
   std::get<cluster::append>(what.body).urgent = true;
   return what;
@@ -260,7 +278,8 @@ void log_replica::peer_changed(node_id peer, bool connected) {
 bool log_replica::campaign() {
   if (core().stage() != cluster::campaign_stage::waiting)
     return false;
-  if (shard_.impairment.judge().may_campaign(log_.id, core()))
+  if (shard_.impairment.judge().may_campaign(log_.id, core()) &&
+      !leaves_election_to_others(shard_, log_))
     replica_->permit_campaign(shard_.now());
   else
     replica_->postpone_campaign(shard_.now());

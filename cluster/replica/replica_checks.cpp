@@ -35,9 +35,18 @@ bool replica::has_space_for(const append& sent) {
     exception_ = {};
     return true;
   }
+  // The voter that has helped to commit may be down by now. A backlog that fits into one message
+  // then counts as uncommitted. The longer backlogs of many logs would fill the rest of the disk.
+  const auto is_down = [this](node_id node) {
+    const auto* links = shared_.chosen.links;
+    return node != who_.self && links != nullptr && !links->is_up(node);
+  };
+  const bool catches_up = sent.urgent && sent.end >= sent.committed_end &&
+                          std::ranges::any_of(core_->members().voters, is_down);
   urgent_ = copies_->state() == log_state::no_space && sent.from <= copies_->next_number() &&
             exception_.admits(
-                incoming_.beside, copies_->next_number(), sent.committed_end,
+                incoming_.beside, copies_->next_number(),
+                catches_up ? batch_number{} : sent.committed_end,
                 sent.urgent || log_->producers().holds_readers() || policy_.compaction, at_.now_ns);
   return urgent_;
 }

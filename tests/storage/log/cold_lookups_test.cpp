@@ -161,7 +161,7 @@ TEST_CASE("cold lookups: a log may end while its loads run") {
 TEST_CASE("background loads: both the loads and the cache are bounded") {
   patient_helper thread;
   background_loads loads{thread};
-  const std::vector<std::byte> page(background_loads::page_bytes);
+  std::vector<std::byte> page(background_loads::page_bytes);
   for (std::uint64_t number = 0; number < 100; ++number)
     CHECK(loads.load({1, number / 2}, [&] { return page; }).code == errc::loading);
   std::size_t ran = 0;

@@ -6,6 +6,7 @@ The tests need the right to mount."""
 
 import os
 import shutil
+import time
 
 from tests.kafka import raw
 from tests.kafka.mirror_sites import NOT_READY
@@ -112,6 +113,37 @@ class ThreeNodes(OneNode):
         self.topic.written |= enumerate(tail, self.topic.end)
         self.topic.verify(1)
         self.assert_full(*followers)
+
+    def test_a_full_follower_takes_a_short_backlog_when_the_other_one_is_down(self):
+        self.fill(self.cluster[2])
+        self.topic.write(20, 1000)
+        self.cluster.kill([3])
+        self.assert_deletes(1)
+
+
+class ModeL1(FullDisks):
+    NODES = 3
+
+    def setUp(self):
+        super().setUp()
+        told = harness.lnc("topic", "set", "orders", "--mode", "L1", server=self.cluster.servers)
+        self.assertEqual(told.code, 0, told)
+        self.cluster.barrier()
+
+    def test_full_followers_wait_for_the_leader_that_has_acknowledged_more(self):
+        leader, *followers = self.cluster
+        self.fill(*followers)
+        self.site.end("orders")  # The followers confirm the leader, which then acknowledges alone.
+        self.topic.write(1, 10)
+        self.cluster.kill([leader.number])
+        time.sleep(6)  # Followers with space would have elected one of them.
+        self.cluster.start([leader.number])
+        self.site.disconnect()
+        wait_for(lambda: self.site.end("orders"), equals=self.topic.end)
+
+        self.fill(leader)
+        self.restart()
+        self.assert_deletes(1)
 
 
 if __name__ == "__main__":
