@@ -24,7 +24,7 @@ namespace lance::actors {
 namespace {
 
 /// A slow disk may take a second or two.
-constexpr std::uint64_t disk_patience_ns = 5 * s_in_ns;
+constexpr std::uint64_t disk_hang_timeout_ns = 5 * s_in_ns;
 
 storage::watermark_limits watermark_limits(const config::config& values,
                                            const storage::options& chosen) {
@@ -185,7 +185,7 @@ bool node_disk::answers(std::uint64_t now_ns) {
   auto since_ns = now_ns;
   for (const auto& each : pulses)
     since_ns = std::min(since_ns, each.waiting_since_ns().value_or(now_ns));
-  const bool now = now_ns < since_ns + disk_patience_ns;
+  const bool now = now_ns < since_ns + disk_hang_timeout_ns;
   if (std::exchange(answered_, now) == now)
     return now;
   if (now)

@@ -68,10 +68,10 @@ void log_compaction::configure(shard_log& log) {
 void log_compaction::settled(shard_log& log) {
   if (runs_on(log) && pass_->needs_log())
     shard_.turn_again();
-  const bool has_news = log.replica.take_compaction_news() || log.retention.is_due;
+  const bool has_changed = log.replica.take_compaction_news() || log.retention.is_due;
   // The delays differ, so that no tick has to check all logs.
   const auto delay_ns = (5 + log.id.value % 11) * 100 * ms_in_ns;
-  check_at(log, log.compaction->only_grows && !has_news ? shard_.recent_ns() + delay_ns : 0);
+  check_at(log, log.compaction->only_grows && !has_changed ? shard_.recent_ns() + delay_ns : 0);
 }
 
 void log_compaction::forget(shard_log& log) {

@@ -16,7 +16,7 @@ using runtime::counter;
 namespace {
 
 /// A leader that cannot show that it still leads does not hold up what others have for longer.
-constexpr std::uint64_t confirm_patience_ns = 500 * ms_in_ns;
+constexpr std::uint64_t leader_confirmation_timeout_ns = 500 * ms_in_ns;
 
 /// An answer that lacks less than this part of its limit is full. Clients that have a backlog in
 /// thousands of partitions would pay for a look at each of them with every answer.
@@ -217,7 +217,7 @@ void log_readers::end(const end_watch& what) {
 bool log_readers::waits_in_vain(const log_watches::watch& fetch) {
   const auto lookup_ns = fetch.waits ? 0 : 3 * shard_.options.groups.raft.election_ns;
   return shard_.now_ns() >
-         std::max(fetch.now.began_ns + confirm_patience_ns, fetch.since_ns + lookup_ns);
+         std::max(fetch.now.began_ns + leader_confirmation_timeout_ns, fetch.since_ns + lookup_ns);
 }
 
 // The log may have grown since the refusal, so its start decides.
