@@ -28,6 +28,8 @@ SECONDS_QUICK, SECONDS = 1, 2
 LOG_BYTES = 1024 * MIB  # of what is read from disk
 PRODUCER_MOST_MB_S = 100  # a producer beside readers asks for half of it, with either build
 PARTITIONS = 4
+HANDSHAKES = 400
+DEAD_TARGET_SECONDS = 12
 
 # What is compared, whether more is better, and the figure's names in the answers: the first that is
 # there counts.
@@ -65,11 +67,11 @@ PLAN: list[tuple[str, bool, str, str, tuple[object, ...]]] = [
     ("beside", False, "a producer beside one reader", "beside_reads", (1,)),
     ("beside", False, "a producer beside ten readers", "beside_reads", (READERS,)),
     ("tls", False, "TLS, 64 records a batch", "tls.cost", ()),
-    ("tls", False, "TLS, handshakes", "tls.handshake", ()),
+    ("tls", False, "TLS, handshakes", "tls.broker_handshakes", (HANDSHAKES,)),
     ("cluster", True, "three nodes, 128 records a batch", "cluster.ingest", LARGE),
     ("cluster", True, "three nodes, one batch in flight", "cluster.ingest", ONE),
     ("metrics", False, "a scrape of 1,000 partitions", "metrics.scrape", ()),
-    ("tee", False, "ingest while a tee's target is dead", "tee.dead_target", ()),
+    ("tee", False, "ingest while a tee's target is dead", "tee.dead_target", (DEAD_TARGET_SECONDS,)),
 ]
 WORDS = sorted({row[0] for row in PLAN})
 

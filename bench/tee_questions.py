@@ -17,7 +17,7 @@ class TeeQuestions:
         self._dead = socket.socket()
         self._dead.bind(("127.0.0.1", 0))
 
-    def dead_target(self):
+    def dead_target(self, seconds=DEAD_SECONDS):
         """Two topics alike, one of them with a tee, take turns."""
         lnc = self._broker.lnc
         self._topics += 1
@@ -31,7 +31,7 @@ class TeeQuestions:
         for turn in range(2 * TURNS):
             # one other, other one: so that what drifts does not favour one of them
             name = names[(turn + turn // 2) % 2]
-            got = self._questions.load("--seconds", DEAD_SECONDS / (2 * TURNS), "ingest", "--log", logs[name],
+            got = self._questions.load("--seconds", seconds / (2 * TURNS), "ingest", "--log", logs[name],
                                        "--batch", 1, "--window", 16)
             acks[name].append(got["ack"])
         for name in names:

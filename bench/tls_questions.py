@@ -66,15 +66,18 @@ class TlsQuestions:
         numbers["ratio"] = numbers["tls_cpu_s_per_gb"] / numbers["plain_cpu_s_per_gb"]
         return numbers
 
-    def handshake(self):
+    def broker_handshakes(self, count):
         self._begin()
-        got = self._load("handshakes", "--count", HANDSHAKES)
+        got = self._load("handshakes", "--count", count)
+        return {"broker_us": got["broker_cpu_s"] / count * 1e6,
+                "handshakes_s": count / got["seconds"]}
+
+    def handshake(self):
+        numbers = self.broker_handshakes(HANDSHAKES)
         bare = self._plain.floor("handshakes", "--count", HANDSHAKES, "--cert",
                                  self._path("server.crt"), "--key", self._path("server.key"),
                                  "--ca", self._path("ca.crt"))
-        numbers = {"broker_us": got["broker_cpu_s"] / HANDSHAKES * 1e6,
-                   "floor_us": bare["server_cpu_s"] / HANDSHAKES * 1e6,
-                   "handshakes_s": HANDSHAKES / got["seconds"]}
+        numbers["floor_us"] = bare["server_cpu_s"] / HANDSHAKES * 1e6
         numbers["ratio"] = numbers["broker_us"] / numbers["floor_us"]
         return numbers
 
