@@ -932,6 +932,25 @@ TEST_CASE("OffsetFetch: omits an epoch that the log has not reached, and asks no
   }
 }
 
+TEST_CASE("OffsetFetch: a member that must retry also gets STALE_MEMBER_EPOCH for its partitions",
+          "[kafka]") {
+  for (const std::int32_t member_epoch : {-1, 3}) {
+    kafka_bench client;
+    client.it.tables = tables_status::behind;
+    offset_fetch_request request;
+    request.groups.push_back({.group_id = "g", .member_epoch = member_epoch});
+    request.groups[0].topics->push_back({.name = "just-created", .partition_indexes = {0}});
+    client.send(request, 9);
+    const auto group = client.hear<offset_fetch_response>(9).groups.at(0);
+    CHECK(group.error_code == number_of(error_code::coordinator_load_in_progress));
+    if (member_epoch < 0)
+      CHECK(group.topics.empty());
+    else
+      CHECK(group.topics.at(0).partitions.at(0).error_code ==
+            number_of(error_code::stale_member_epoch));
+  }
+}
+
 TEST_CASE("kafka session: who has not shown a token is served nothing but the way to do so",
           "[kafka]") {
   kafka_bench client;
