@@ -264,6 +264,10 @@ task<> session::serve() {
     co_await fetch();
   } else {
     auto response = co_await respond();
+    if (waits_for_link(host_.view(), head_)) { // The link has ended while other connections ran.
+      co_await wait_for_tables();
+      response = co_await respond();
+    }
     if (!response)
       co_await end("the request does not have the layout of its version");
     count_answered(head_.key, connection_.request_ns());

@@ -50,7 +50,20 @@ bool all_coordinators_known(const node_view& view) {
   return true;
 }
 
+bool all_leaders_known(const node_view& view) {
+  return std::ranges::all_of(view.topics.names(), [&](const auto& named) {
+    return std::ranges::all_of(view.topics.find(named.second)->logs,
+                               [&](log_id log) { return find_leader(view, log).node.has_value(); });
+  });
+}
+
 } // namespace
+
+bool waits_for_link(const node_view& view, const request_head& head) {
+  const bool names_leaders = head.key == metadata_request::api.key ||
+                             head.key == describe_topic_partitions_request::api.key;
+  return view.awaits_link && names_leaders && !all_leaders_known(view);
+}
 
 tables_verdict judge_by_tables(const node_view& view, const request_head& head, byte_view body,
                                std::uint64_t now_ns) {
@@ -60,7 +73,7 @@ tables_verdict judge_by_tables(const node_view& view, const request_head& head, 
     return tables_verdict::wait;
   if (view.tables == tables_status::current ||
       std::ranges::count(keys_without_tables, head.key) > 0)
-    return tables_verdict::answer;
+    return waits_for_link(view, head) ? tables_verdict::wait : tables_verdict::answer;
   // A client has to leave a node that is cut off, but NOT_COORDINATOR crashes librdkafka's admin
   // client, and stops its consumers.
   const bool cut_off = head.key == offset_fetch_request::api.key && !knows_who_is_down(view) &&
@@ -68,6 +81,8 @@ tables_verdict judge_by_tables(const node_view& view, const request_head& head, 
   if (view.tables == tables_status::incomplete || cut_off ||
       (lists_all_topics(head, body) && !may_list_topics(view.tables, view.leaders)))
     return tables_verdict::wait_or_close;
+  if (waits_for_link(view, head))
+    return tables_verdict::wait;
   // A node that stays behind, as with a full disk, must not delay every request.
   const auto& lease = view.topics.lease();
   const bool recent = now_ns >= lease.until_ns || now_ns < lease.since_ns + tables_wait_ns;

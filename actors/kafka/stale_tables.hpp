@@ -27,6 +27,9 @@ enum class tables_verdict : std::uint8_t {
                                              const wire::kafka::request_head& head, byte_view body,
                                              std::uint64_t now_ns);
 
+/// Returns true if the response might lack leaders only because a flapping link has just ended.
+[[nodiscard]] bool waits_for_link(const node_view& view, const wire::kafka::request_head& head);
+
 /// Returns the error for a topic or partition that this node's tables lack: `missing` if they are
 /// current, else `retry`, which is a code that clients of this request retry.
 [[nodiscard]] constexpr wire::kafka::error_code code_of_missing(

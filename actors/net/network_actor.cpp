@@ -156,7 +156,7 @@ caf::behavior network_actor::make_behavior() {
           leaders_.led(what.log, what.in_term, what.leader, what.here);
       },
       [this](const log_placed& what) { leaders_.placed(what.log, what.replicas); },
-      [this](const leaders_reported& what) { leaders_.take(what); },
+      [this](const leaders_reported& what) { take(what); },
       [this](const tables_lease& lease) { renew(lease); },
       [this](const metadata_charge& what) { leaders_.knows_all(what.here); },
       [this](const groups_placed& what) {
@@ -467,6 +467,8 @@ void network_actor::see_nodes(nodes_seen& what) {
                   {"remedy", "set kafka.idle_timeout_ms to 600000 as in Kafka, or to 0"}});
   leaders_.set_relayed(what.relayed_nodes());
   nodes_ = std::move(what);
+  if (flapping_.awaits_return(now_ns_))
+    activate_all();
 }
 
 void network_actor::begin_drain() {
@@ -840,9 +842,21 @@ void network_actor::renew(const tables_lease& lease) {
   const bool changed = lease.status(now_ns_) != topics_.lease().status(now_ns_);
   topics_.set_lease(lease);
   if (changed)
-    for (const auto& each : connections_)
-      if (each->open())
-        activate(*each);
+    activate_all();
+}
+
+void network_actor::take(const leaders_reported& what) {
+  leaders_.take(what);
+  if (what.unlinked)
+    flapping_.ended(what.node, home_lane().time().steady_ns());
+  if (flapping_.awaits_return(now_ns_))
+    activate_all();
+}
+
+void network_actor::activate_all() {
+  for (const auto& each : connections_)
+    if (each->open())
+      activate(*each);
 }
 
 // The leader of `__meta` refuses a log that it does not know, but only while its tables are

@@ -23,6 +23,7 @@
 #include "actors/net/batch_post.hpp"
 #include "actors/net/client_logins.hpp"
 #include "actors/net/connection.hpp"
+#include "actors/net/flapping_links.hpp"
 #include "actors/net/inner_line.hpp"
 #include "actors/net/lwp_protocol.hpp"
 #include "actors/net/partition_fetches.hpp"
@@ -135,7 +136,13 @@ class network_actor final : public runtime::resident_actor<>,
   void wants_memory(connection& which) override;
   void wants_assembly(connection& which) override;
   [[nodiscard]] node_view view() const override {
-    return {options_.node, topics_, nodes_, leaders_, group_logs_, topics_.lease().status(now_ns_)};
+    return {options_.node,
+            topics_,
+            nodes_,
+            leaders_,
+            group_logs_,
+            topics_.lease().status(now_ns_),
+            flapping_.awaits_return(now_ns_)};
   }
   [[nodiscard]] bool knows(connection& which) override { return logins_.knows(which); }
   [[nodiscard]] authorizer rights_of(connection& which) override;
@@ -182,6 +189,8 @@ class network_actor final : public runtime::resident_actor<>,
   void see_nodes(nodes_seen& what);
   void close_idle_kafka_clients();
   void renew(const tables_lease& lease);
+  void take(const leaders_reported& what);
+  void activate_all();
   [[nodiscard]] whereabouts way_to(log_id log) const;
   bool send_away(connection& from, const client_frame& frame, byte_view payload, bool& waits);
   void take(forward_replies& replies);
@@ -332,6 +341,7 @@ class network_actor final : public runtime::resident_actor<>,
   topic_directory topics_;
   nodes_seen nodes_;
   silent_clients silent_{options_.kafka_idle_ns};
+  flapping_links flapping_;
   forward_requests forwarding_;                                      // this turn's
   std::unordered_map<std::uint16_t, std::uint64_t> forwarded_bytes_; // under way, by node
   std::uint64_t answers_wanted_until_ns_ = 0;                        // there was no room for one

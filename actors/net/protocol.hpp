@@ -52,6 +52,7 @@ struct node_view {
   const leader_map& leaders;
   std::uint32_t group_logs = 0; ///< that consumer groups are spread over; 0: there are none yet
   tables_status tables = tables_status::current; ///< It holds for all of the above.
+  bool awaits_link = false; ///< A flapping link to another node has just ended.
 };
 
 /// What the network actor does for the protocols of its connections. Its thread.

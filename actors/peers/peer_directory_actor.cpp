@@ -460,8 +460,7 @@ void peer_directory_actor::take(const peer_ended& ended) {
     return quit();
   if (gone.dialled) {
     learn_from(gone, ended);
-    redial_.broke(*gone.dialled, clock_.steady_ns(), random_(),
-                  ended.silent ? link_watch::base_timeout_ns(options_.election_ns) : 0);
+    redial_.broke(*gone.dialled, clock_.steady_ns(), random_());
     dial();
   }
 }

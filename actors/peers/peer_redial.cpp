@@ -60,8 +60,7 @@ void peer_redial::held(line which, std::uint64_t now_ns) noexcept {
     found->second.held_since_ns = now_ns;
 }
 
-void peer_redial::broke(line which, std::uint64_t now_ns, std::uint64_t chance,
-                        std::uint64_t silence_ns) noexcept {
+void peer_redial::broke(line which, std::uint64_t now_ns, std::uint64_t chance) noexcept {
   const auto found = lines_.find(which);
   if (found == lines_.end())
     return;
@@ -70,7 +69,7 @@ void peer_redial::broke(line which, std::uint64_t now_ns, std::uint64_t chance,
     lines_.erase(found);
     return;
   }
-  if (what.held_since_ns && now_ns - *what.held_since_ns > redial_most_ns + silence_ns)
+  if (what.held_since_ns && now_ns - *what.held_since_ns > redial_most_ns)
     what.pause_ns = redial_first_ns;
   // Half of the pause is chance: nodes that lost the same one do not all come back at once.
   const auto half = what.pause_ns / 2;

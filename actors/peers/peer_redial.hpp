@@ -43,10 +43,8 @@ class peer_redial {
   /// It was dialled and greeted.
   void held(line which, std::uint64_t now_ns) noexcept;
   /// It could not be dialled, was refused, or is gone. The pause begins anew for a line that had
-  /// held for longer than the longest: who greets and hangs up is not dialled in a circle. The
-  /// silence in which a line has ended does not count as held.
-  void broke(line which, std::uint64_t now_ns, std::uint64_t chance,
-             std::uint64_t silence_ns = 0) noexcept;
+  /// held for longer than the longest: who greets and hangs up is not dialled in a circle.
+  void broke(line which, std::uint64_t now_ns, std::uint64_t chance) noexcept;
 
  private:
   struct state {

@@ -23,6 +23,7 @@ RESETS = 3
 SERVED_AGAIN_SECONDS = 30
 WATCHED_SECONDS = 50  # The records of this time after the beginning of a fault are judged.
 LATE_SECONDS = 2  # A record is late if it takes so much longer than the slowest before the fault.
+RECONNECTIONS_SECONDS = 20  # A link that loses long packets ends several times in this time.
 CUT_SECONDS = 15
 TRANSACTION_IDS = 100  # So many ids are enough to find one for each coordinator.
 SHORT_PAUSE_SECONDS = 2.5  # The cluster does not give a node up for a pause of this length.
@@ -134,7 +135,11 @@ def long_packets(given: trial.Given, spare_control: bool = False) -> trial.Row:
         row = served_again(on, given.rate, lambda: on.network.lose_long_packets(1, spared))
         if not on.network.lost_long_packets(1):
             raise AssertionError("no packet was lost")
-        return row
+        missing, end = 0, time.monotonic() + RECONNECTIONS_SECONDS
+        while time.monotonic() < end:
+            missing = max(missing, without_leader(on.cluster[1], on.places))
+        return trial.Row(f"{row.figure}; its Metadata lacks {missing} leaders",
+                         f"{row.condition}, and 0", row.passed and not missing)
 
 
 def without_leader(node: clusters.Node, places: list[traffic.Place]) -> int:

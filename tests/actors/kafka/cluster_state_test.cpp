@@ -5,6 +5,7 @@
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
+#include "actors/net/flapping_links.hpp"
 
 namespace lance::actors::kafka {
 namespace {
@@ -175,6 +176,50 @@ TEST_CASE("stale tables: which requests are answered, wait, or lose their connec
   now_ns += tables_wait_ns;
   CHECK(judge(metadata) == tables_verdict::answer);
   CHECK(judge(metadata, true) == tables_verdict::wait_or_close);
+}
+
+TEST_CASE("Metadata: waits briefly for the leaders at the other end of a flapping link",
+          "[kafka]") {
+  seen_cluster node{4};
+  node.leaders.placed(node.log, std::vector{node_id{1}});
+  node.topics.take(topics_seen{.list = {{topic_id{7}, "orders", {node.log}}}});
+  node.report(1, 5, {1});
+  flapping_links links;
+  links.ended(node_id{1}, 0);
+  links.ended(node_id{2}, 0);
+  const auto waits = [&](std::uint64_t now_ns) {
+    auto view = node.view();
+    view.awaits_link = links.awaits_return(now_ns);
+    return judge_by_tables(view, {.key = wire::kafka::metadata_request::api.key}, {}, now_ns) ==
+           tables_verdict::wait;
+  };
+  const auto lose = [&](std::uint16_t id, std::uint64_t now_ns) {
+    node.lose(id);
+    links.ended(node_id{id}, now_ns);
+  };
+  constexpr auto soon_ns = 3 * s_in_ns;
+  CHECK_FALSE(waits(0));
+  SECTION("the link returns") {
+    lose(1, soon_ns);
+    CHECK(waits(soon_ns));
+    node.nodes.list[0].connected = true;
+    CHECK(waits(soon_ns + 1));
+    node.report(1, 5, {1});
+    CHECK_FALSE(waits(soon_ns + 2));
+  }
+  SECTION("the link stays down") {
+    lose(1, soon_ns);
+    CHECK(waits(soon_ns));
+    CHECK_FALSE(waits(soon_ns + flapping_links::return_ns));
+  }
+  SECTION("the link was stable") {
+    lose(1, flapping_links::period_max_ns);
+    CHECK_FALSE(waits(flapping_links::period_max_ns));
+  }
+  SECTION("the other node leads nothing") {
+    lose(2, soon_ns);
+    CHECK_FALSE(waits(soon_ns));
+  }
 }
 
 TEST_CASE("stale tables: ListGroups waits while a log of groups has no leader", "[kafka]") {

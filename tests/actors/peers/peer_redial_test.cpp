@@ -47,24 +47,6 @@ TEST_CASE("pauses begin anew only after a connection that held") {
   CHECK(pause_after(redial_most_ns) == 4 * redial_first_ns);
 }
 
-TEST_CASE("a connection that is silent from its beginning keeps the backoff") {
-  peer_redial given;
-  given.want({node_id{2}});
-  const redial_line control{node_id{2}, peer_lane::control};
-  std::uint64_t now_ns = 0;
-  const auto pause_after = [&](std::uint64_t seconds) {
-    static_cast<void>(given.take_due(now_ns));
-    given.held(control, now_ns);
-    const auto ended_ns = now_ns + seconds * s_in_ns;
-    given.broke(control, ended_ns, 0, 3 * s_in_ns);
-    now_ns = given.next_due_ns().value();
-    return now_ns - ended_ns;
-  };
-  const auto first_ns = pause_after(3);
-  CHECK(pause_after(3) == 2 * first_ns);
-  CHECK(pause_after(60) == first_ns);
-}
-
 TEST_CASE("the pairs for shards are dialled until they are given up") {
   peer_redial given;
   given.want({node_id{2}});
