@@ -8,7 +8,6 @@ import contextlib
 import os
 import pathlib
 import subprocess
-import threading
 from collections.abc import Iterator
 
 from tests.fault import loop_disk
@@ -44,21 +43,17 @@ class HangingDisk:
         command("mount", "-o", "remount", self.root)
         command("blockdev", "--flushbufs", f"/dev/{self._device.resolve().name}")
 
-    def _write(self) -> None:
-        with open(os.path.join(self.root, "probe"), "ab", buffering=0) as file:
-            file.write(b"x")
-            os.fsync(file.fileno())
-
     @contextlib.contextmanager
     def hang(self) -> Iterator[None]:
         """The calling thread must not touch the disk meanwhile."""
-        writer = threading.Thread(target=self._write)
         with subprocess.Popen(["sh", "-c", _FREEZE, self._lower], stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, start_new_session=True) as freezer:
             assert freezer.stdout.readline(), "fsfreeze has failed"
-            writer.start()
+            # A blocked thread would keep a killed test, and so the freezer's input, open for ever.
+            writer = subprocess.Popen(["dd", "if=/dev/zero", f"of={self.root}/probe", "count=1",
+                                       "oflag=append", "conv=notrunc,fsync", "status=none"])
             wait_for(lambda: int((self._device / "inflight").read_text().split()[1]),
                      what="a write waits in the device")
             yield
-            assert writer.is_alive(), "the disk has completed a flush"
-        writer.join()
+            assert writer.poll() is None, "the disk has completed a flush"
+        writer.wait()
