@@ -110,19 +110,16 @@ whereabouts leader_map::where_without_relays(log_id log) const {
   const auto& known = found->second;
   if (known.heard && known.here)
     return {place::here, self_};
-  if (const auto* report = known.elsewhere ? report_of(log) : nullptr;
-      report != nullptr && report->leads() && report->leader != self_)
+  // The replica here follows a new leader only when its disk has saved the term, and has truncated
+  // the log if necessary. On a slow disk the leader's report comes long before that.
+  if (const auto* report = report_of(log);
+      report != nullptr && report->leads() && report->leader != self_ &&
+      (known.elsewhere || (report->in_term > known.led_in && report->in_term >= known.in_term)))
     return {place::node, report->leader};
   if (known.heard && known.leader && *known.leader != self_)
     return {place::node, *known.leader};
   if (known.elsewhere)
     return {place::node, known.replicas.front()};
-  // The replica here follows a new leader only when its disk has saved the term, and a node with a
-  // slow disk has many such logs after it has resigned them.
-  if (const auto* report = report_of(log); report != nullptr && report->leads() &&
-                                           report->leader != self_ &&
-                                           report->in_term > known.in_term)
-    return {place::node, report->leader};
   return {place::leaderless, {}};
 }
 

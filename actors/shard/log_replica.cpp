@@ -573,7 +573,7 @@ void log_replica::follow(cluster::replica& who) {
       end_leading{log_.id, ended.in_term, ended.alone ? errc::log_opening : errc::not_leader});
   report_leader(
       {.log = log_.id,
-       .in_term = who.core().current_term(),
+       .in_term = ended.in_term, // told() reports a newer term when it is saved.
        .deposed = lost == counter::raft_lost_newer_term || lost == counter::raft_lost_lost_majority,
        .resigned = lost == counter::raft_lost_resigned});
   log_.acks.fail_all(log_.id, errc::outcome_unknown, shard_.answers);

@@ -22,6 +22,9 @@ bool replica::perform() {
     break;
   case step::persist:
     send_resignations(out_.resignations);
+    // Clients must find the successor even if this disk takes minutes to save the new term.
+    if (out_.changed)
+      stop_leading();
     if (!do_persist() || skips_to_start())
       return false;
     take_appender_back();
@@ -91,7 +94,6 @@ void replica::take_appender_back() {
   const auto start = log_->continuation();
   if (!start || start->next_number != (out_.write ? out_.write->from : core_->log().terms.end()))
     return;
-  stop_leading();
   feed_.forget();
   if (compaction_)
     stop_leading_compaction();
@@ -106,7 +108,6 @@ bool replica::do_reopen() {
   if (!out_.begin_at && !out_.truncate_to && !lost && !job_log_)
     return true;
   if (!job_log_) {
-    stop_leading();
     if (!let_log_go())
       return false;
     job_state_ = state_of(policy_.log, core_->log(), core_->log().terms.start());

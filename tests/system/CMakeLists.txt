@@ -180,7 +180,8 @@ lance_system_test("DeleteRecords on a full disk" SCRIPT storage/delete_on_full_d
 lance_system_test("lanes use no files" SCRIPT storage/lane_disk_test.py ARGS Calls Delays)
 lance_system_test("lanes use no files, epoll" SCRIPT storage/lane_disk_test.py
   ARGS CallsWithEpoll DelaysWithEpoll)
-lance_system_test("hanging disk" SCRIPT storage/lane_disk_test.py ALONE ARGS Hang HangWithEpoll)
+lance_system_test("hanging disk" SCRIPT storage/lane_disk_test.py ALONE
+  ARGS Hang HangWithEpoll HangAtLeaderChange)
 lance_system_test("disk with large blocks" SCRIPT storage/block_size_test.py)
 lance_system_test("data directory" SCRIPT storage/data_dir_test.py)
 lance_system_test("files deleted by other programs" SCRIPT storage/missing_files_test.py)

@@ -171,6 +171,17 @@ TEST_CASE("a replica that waits for its disk does not hide the next leader", "[l
   CHECK(map.where(orders).at == place::leaderless);
 }
 
+TEST_CASE("a follower that waits for its disk does not keep the previous leader", "[leader_map]") {
+  leader_map map{us};
+  map.led(orders, term{9}, three, false);
+  if (GENERATE(false, true)) // It has saved its vote, and waits for a truncation.
+    map.led(orders, term{10}, std::nullopt, false);
+  map.take({two, {{orders, term{10}, {two, three}}}});
+  CHECK(map.where(orders) == whereabouts{place::node, two});
+  map.led(orders, term{11}, std::nullopt, false);
+  CHECK(map.where(orders).at == place::leaderless);
+}
+
 TEST_CASE("a leader behind a cut link is believed while it is relayed", "[leader_map]") {
   leader_map map{us};
   map.ask_leader_of(log_id{1});

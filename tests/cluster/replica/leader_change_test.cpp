@@ -87,6 +87,22 @@ TEST_CASE("leader change: a former leader answers before its disk has written it
   CHECK(here.one->log()->durable_records() == record_number{3});
 }
 
+TEST_CASE("leader change: the leadership ends before the disk has saved the new term") {
+  replica_bench here{both};
+  here.start();
+  here.be_elected();
+  here.append(100);
+  here.hold_votes = true;
+  here.receive(beat{batch_number{1}, 1}, 8);
+  CHECK_FALSE(here.ingestion);
+  CHECK(here.last<beat_reply>() == nullptr);
+
+  here.one->persisted(here.asked, {});
+  here.settle();
+  CHECK(here.last<beat_reply>() != nullptr);
+  CHECK(here.one->counts().reopened == 0);
+}
+
 TEST_CASE("leader change: a log without batches stays open") {
   replica_bench here{both};
   here.start();

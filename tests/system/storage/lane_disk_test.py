@@ -14,7 +14,8 @@ import struct
 import threading
 import time
 
-from tests.kafka import raw
+from tests.kafka import raw, topic_requests
+from tests.kafka.differ.records import batch
 from tests.system.lib import disk_work, harness, lwp, s3_server
 from tests.system.lib.disk_work import MIB, DiskWork, RollingTopic
 from tests.system.lib.hanging_disk import HangingDisk
@@ -22,7 +23,7 @@ from tests.system.lib.system_calls import Trace
 from tests.system.lib.tiered_sites import TieredSite, TieredTopic
 from tests.system.lib.waiting import wait_for
 
-API_VERSIONS = 18
+API_VERSIONS, NOT_LEADER_OR_FOLLOWER = 18, 6
 RECENT_BATCHES = 8192  # An active index drops the pages before so many batches from memory.
 HANG_SECONDS, RESPONSE_SECONDS = 1.6, 1.0
 DELAY_SECONDS = 30  # Such a delay ends early, with the trace.
@@ -31,10 +32,10 @@ DELAY_SECONDS = 30  # Such a delay ends early, with the trace.
 class Lanes(harness.Test):
     EPOLL = False
 
-    def start(self, nodes=1, remote="", data_dir=None):
+    def start(self, nodes=1, remote="", data_dir=None, **env):
         self.site = TieredSite(remote, nodes, {
             "LANCE_IO_BACKEND": "pwritev" if self.EPOLL else "auto",
-            "LANCE_IO_TAIL_CACHE_BYTES": "1MiB", "LANCE_GROUPS_PARTITIONS": "1"})
+            "LANCE_IO_TAIL_CACHE_BYTES": "1MiB", "LANCE_GROUPS_PARTITIONS": "1"} | env)
         self.addCleanup(self.site.kill)
         self.cluster, self.node = self.site.cluster, self.site.cluster[1]
         self.node.data_dir = os.path.realpath(data_dir or self.node.data_dir)
@@ -249,6 +250,25 @@ class Hang(Lanes):
         self.site.lnc("topic", "set", work.limited.name, "--max-bytes", "1GB")
         work.limited.write(1)
         work.limited.verify(self.site.start_of(work.limited.name))
+
+
+class HangAtLeaderChange(Lanes):
+    def test_a_node_that_cannot_save_a_term_sends_producers_to_the_new_leader(self):
+        disk = HangingDisk(self.enterContext(contextlib.ExitStack()))
+        self.start(3, data_dir=os.path.join(disk.root, "data"), LANCE_CLUSTER_ELECTION_MS="2000")
+        topic = RollingTopic(self.site, "moved")
+        topic.write(1, 100)
+        self.cluster.wait_whole()
+        own, other = self.node.client_address, self.cluster[2].client_address
+        harness.freeze(self.node.process)
+        wait_for(lambda: raw.leader(other, topic.name)[0] in (2, 3), what="another node leads")
+        with disk.hang():
+            self.node.process.send_signal(signal.SIGCONT)
+            wait_for(lambda: raw.leader(own, topic.name) == raw.leader(other, topic.name),
+                     what="node 1 names the new leader")
+            error, *_ = topic_requests.produce(own, topic.name, batch([b"value"], 0))
+            self.assertEqual(error, NOT_LEADER_OR_FOLLOWER)
+            topic.write(1, 100)  # Node 1 forwards LWP.
 
 
 class CallsWithEpoll(Calls):
