@@ -30,6 +30,19 @@ std::optional<node_id> reachable(request_context& host, std::optional<node_id> l
   return leader && host.address_of(*leader).host.empty() ? host.view().self : leader;
 }
 
+// Any node has the logs of groups created when the first member comes.
+//
+// During an election this node names itself, and forwards to the winner. After three responses with
+// COORDINATOR_NOT_AVAILABLE, which take 0.3 s, librdkafka's producer and admin client ask again
+// only when a connection changes (rdkafka_coord.c). A node without a majority cannot forward.
+std::optional<node_id> coordinator_for(request_context& host, std::string_view key) {
+  const auto node = host.view();
+  if (node.group_logs == 0)
+    return node.self;
+  const auto leader = leader_of(host, log_of_group(key, node.group_logs));
+  return !leader && knows_who_is_down(node) ? node.self : leader;
+}
+
 } // namespace
 
 std::vector<std::string_view> shown_topics(request_context& host) {
@@ -393,9 +406,7 @@ task<find_coordinator_response> handle_find_coordinator(request_context& host,
       stored_id = stored_transactional_id(key);
       key = stored_id;
     }
-    // Without logs of groups any node has them made when the first member comes.
-    const auto leader = node.group_logs == 0 ? std::optional{node.self}
-                                             : leader_of(host, log_of_group(key, node.group_logs));
+    const auto leader = coordinator_for(host, key);
     const auto at = leader ? address_of(*leader) : request_context::endpoint{};
     if (at.host.empty())
       return {.error = error_code::coordinator_not_available};

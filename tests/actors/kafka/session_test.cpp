@@ -717,6 +717,23 @@ TEST_CASE("OffsetCommit: asks no leader in a cluster whose upgrade is finished",
   }
 }
 
+TEST_CASE("FindCoordinator: a node with a majority names itself during an election", "[kafka]") {
+  kafka_bench client;
+  client.it.nodes.list.push_back({.id = node_id{2}, .address = "two:9092"});
+  client.it.group_logs = 1;
+  const auto found = [&] {
+    client.send(find_coordinator_request{.key = "shop"}, 2);
+    return client.hear<find_coordinator_response>(2);
+  };
+  client.it.leaders.led(log_of_group("shop", 1), term{1}, node_id{2}, false);
+  CHECK(found().node_id == 2);
+  client.it.leaders.led(log_of_group("shop", 1), term{2}, std::nullopt, false);
+  client.it.tables = tables_status::unconfirmed; // `__meta` may elect a leader at the same time.
+  CHECK(found().node_id == 1);
+  client.it.nodes.list[1].connected = false;
+  CHECK(found().error_code == number_of(error_code::coordinator_not_available));
+}
+
 TEST_CASE("kafka session: a node without a replica names no leader that is down", "[kafka]") {
   kafka_bench client;
   // The replicas run an older version, which does not report the leader.
