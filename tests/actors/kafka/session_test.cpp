@@ -8,6 +8,7 @@
 
 #include "actors/kafka/request_table.hpp"
 #include "actors/kafka/response_errors.hpp"
+#include "actors/messages/group_logs.hpp"
 #include "runtime/released_formats.hpp"
 #include "tests/actors/kafka/kafka_bench.hpp"
 #include "tests/wire/random.hpp"
