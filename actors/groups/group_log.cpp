@@ -217,6 +217,9 @@ void group_log::planned_is_settled(const std::string& group, const journal_write
 
 void group_log::rebalanced(const std::string& group, const cluster::rebalance_event& what) {
   past_subscriptions_.note(table_.find(group), topics_, now_ns_);
+  // A consumer that crashes at once joins and leaves between two calls of forget_unused_groups().
+  if (const auto unused = unused_since_ns_.find(group); unused != unused_since_ns_.end())
+    unused->second = now_ns_;
   host_.rebalanced(group, what);
 }
 

@@ -268,6 +268,20 @@ TEST_CASE("groups that nobody reads for and that have no offsets are forgotten a
   CHECK(here.core.list().size() == 1);
 }
 
+TEST_CASE("a group without offsets stays while its members join and leave between two ticks") {
+  replicated_log disk;
+  node here{disk};
+  here.take_charge();
+  for (int restart = 0; restart < 30; ++restart) {
+    const wire::leave_group_request leave{"readers", here.join("a").member};
+    REQUIRE(node::code(here.ask(command::leave_group, encode(leave))) == errc{});
+    here.now += second;
+    here.core.tick(here.now);
+    here.settle();
+    REQUIRE(here.core.list().size() == 1);
+  }
+}
+
 TEST_CASE("record numbers are written when all nodes read them, and byte offsets always count") {
   for (const std::uint32_t level : {1U, 2U}) {
     replicated_log disk;
