@@ -6,7 +6,9 @@ another node can notice.
 
 from tests.fault import cluster_campaign
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
+EXIT_UNAVAILABLE = 5
 SETTINGS = {
     "IO_SEGMENT_BYTES": ("32MiB", "64MiB", "256MiB"),
     "IO_BATCH_SIZE": ("64KiB", "256KiB", "1MiB"),
@@ -39,7 +41,10 @@ class ClusterSettings(harness.Test):
         """So much that segments end, at the size that their leader has chosen."""
         words = ("bench", "produce", "--topic", "filler", "--size", "60KiB", "--batch", "10",
                  "--window", "100", "--seconds", "1")
-        self.assertEqual(harness.lnc(*words, server=run.cluster.servers).code, 0)
+        # The benchmark does not retry, and leadership returns to the restarted node at any time.
+        outcome = wait_for(lambda: harness.lnc(*words, server=run.cluster.servers),
+                           lambda ended: ended.code != EXIT_UNAVAILABLE, what="one leader takes the load")
+        self.assertEqual(outcome.code, 0, outcome)
 
     def change_each(self, run):
         if run.cycles == 0:
