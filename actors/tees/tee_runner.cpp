@@ -175,7 +175,9 @@ void tee_runner::watch_tombstones(const tee_load& load, const wire::batch_entry&
   const auto offset = load.from.offset;
   if (!tombstones_) {
     tombstones_.emplace();
-    if (offset > bounds.first_offset)
+    // A tee at the log start offset is not always new: a deletion may have caught up with it.
+    const auto& saved = task_.row.cursor;
+    if (offset > bounds.first_offset || saved.epoch > 0 || saved.sequence > 0)
       tombstones_->resume();
   }
   const auto reached =

@@ -47,6 +47,7 @@ std::optional<T> number(std::string_view text) {
 cluster::tee_cursor behind(const tee_load& load) {
   auto cursor = load.from;
   cursor.offset = load.next;
+  ++cursor.sequence; // A restarted tee sees from this that the target has records.
   return cursor;
 }
 

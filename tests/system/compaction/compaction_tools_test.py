@@ -68,12 +68,12 @@ class Tools(harness.Test):
         (partition,) = self.json("topic", "describe", "t")[0]["partitions"]
         self.topic.wait_clean(end=partition["first_record"] + partition["records"])
 
-    def erase(self, key):
+    def erase(self, key, log_start=0):
         """Deletes the key, and waits until its tombstone is gone too."""
         self.lnc("produce", "-t", "t", "--key", key, "--tombstone")
         self.produce("z")
         self.compact(NO_TOMBSTONES)
-        wait_for(lambda: key.encode() not in [each[1] for each in self.topic.records()])
+        wait_for(lambda: key.encode() not in [each[1] for each in self.topic.records(offset=log_start)])
 
     def consumed(self, *words, topic="t", **options):
         outcome = self.lnc("--json", "consume", "-t", topic, *words, **options)
@@ -292,6 +292,26 @@ class Tees(Tools):
         wait_for(lambda: self.consumed(topic="copy"), equals=[(0, "a", "1"), (2, "z", "1")])
         self.assert_logged("tee_tombstones_missed", self.broker)
         wait_for(lambda: "may keep deleted keys" in self.lnc("tee", "list").text)
+
+    def test_a_missed_tombstone_is_reported_after_a_deletion_has_reached_the_tee(self):
+        sink = socket.create_server(("127.0.0.1", 0))
+        self.addCleanup(sink.close)
+        self.produce("a")
+        self.lnc("tee", "create", "t", "--to", "copy")
+        self.lnc("tee", "create", "t", "--to", f"tcp://127.0.0.1:{sink.getsockname()[1]}?answers=no")
+        wait_for(lambda: all(each["offset"] > 0 for each in self.json("tee", "list")))
+        for tee in "12":
+            self.lnc("tee", "pause", tee)
+        wait_for(lambda: self.broker.log().count("event=tee_stopped"), equals=2)
+        self.produce("bc")
+        self.lnc("topic", "delete-records", "t", "--partition", "0", "--before", "2", "--yes")
+        self.erase("a", log_start=2)
+        self.lnc("tee", "create", "t", "--to", "new")
+        wait_for(lambda: [each[1] for each in self.consumed(topic="new")], equals=["c", "z"])
+        for tee in "12":
+            self.lnc("tee", "resume", tee)
+            self.assert_logged(f"tee_tombstones_missed tee={tee}", self.broker)
+        self.assertNotIn("tee_tombstones_missed tee=3", self.broker.log())
 
     def test_a_tee_that_repeats_fewer_batches_loses_none(self):
         self.broker.kill()
