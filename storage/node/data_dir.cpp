@@ -46,6 +46,18 @@ void tell_missing_identity(disk& door, const std::string& path) {
                              "node or its disk"}});
 }
 
+// An earlier start, or the operator, may have made the directories without syncing their names. A
+// directory that this process cannot sync, for example without the permission, is not its own.
+result<> sync_parents(disk& door, std::string path) {
+  for (auto above = layout::parent(path); above != path; above = layout::parent(path)) {
+    if (const auto synced = door.sync_directory(above);
+        !synced && (synced.error().system == EIO || passes(synced.error())))
+      return synced;
+    path = above;
+  }
+  return {};
+}
+
 // The server of this name that is written in Rust has such a file for each topic, and no node.json.
 bool is_of_rust_server(disk& door, const std::string& path) {
   const auto segments = layout::join(path, layout::segments_name);
@@ -137,6 +149,8 @@ result<std::unique_ptr<data_dir>> data_dir::open(disk& door, const std::string& 
     opened->identity_ = std::move(*known);
   } else {
     tell_missing_identity(door, path);
+    if (const auto synced = sync_parents(door, path); !synced)
+      return give_up(synced.error(), "cannot sync the directories above " + path);
   }
   opened->formats_.set(opened->identity_.formats);
   opened->shared_ = door.exists(layout::join(path, layout::cluster_name));

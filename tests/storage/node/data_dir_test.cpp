@@ -1,5 +1,6 @@
 #include "storage/disk/small_files.hpp"
 #include "storage/node/data_dir.hpp"
+#include "storage/segments/segment_files.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -293,4 +294,24 @@ TEST_CASE("two logs that are removed at the same time do not get in each other's
   REQUIRE(door.given.size() == 2);
   CHECK(door.given[0] != door.given[1]); // a real disk refuses to put one into the other's place
   CHECK(door.list("data/trash")->empty());
+}
+
+TEST_CASE("directories whose first sync was interrupted outlast a power cut", "[data_dir]") {
+  sim::sim_disk disk;
+  const auto make_unsynced = [&](const std::string& path) {
+    disk.die_in(1);
+    REQUIRE_FALSE(disk.make_directories(path));
+    disk.kill();
+    REQUIRE(disk.exists(path));
+  };
+  std::string explanation;
+  make_unsynced("data");
+  REQUIRE(data_dir::open(disk, "data", fresh(), explanation));
+  make_unsynced("data/segments");
+  REQUIRE(make_log_directory(disk, "data/segments/t/0"));
+
+  disk.crash();
+
+  CHECK(disk.exists("data/node.json"));
+  CHECK(disk.exists("data/segments/t/0"));
 }
