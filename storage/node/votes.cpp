@@ -85,21 +85,19 @@ result<> vote_book::save(std::span<const vote_row> rows) {
   return store(std::move(next));
 }
 
+// No other node has heard of a row whose save failed, and its replica has forgotten it. If that row
+// stayed, save() would reject each row of the replica until a later term.
 result<> vote_book::reopen() {
-  auto fresh = open(*door_, path_.substr(0, path_.rfind('/')));
-  if (!fresh)
-    return tl::unexpected(fresh.error());
-  *this = std::move(*fresh);
-  return {};
+  failure_.reset();
+  return store(rows_);
 }
 
 result<> vote_book::forget(log_id log) {
-  auto next = rows_;
-  const auto at = place_of(next, log);
-  if (at == next.end() || at->log != log)
+  const auto at = place_of(rows_, log);
+  if (at == rows_.end() || at->log != log)
     return {};
-  next.erase(at);
-  return store(std::move(next));
+  rows_.erase(at);
+  return store(rows_);
 }
 
 result<> vote_book::store(std::vector<vote_row> rows) {

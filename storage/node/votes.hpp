@@ -62,11 +62,11 @@ class vote_book {
   /// promised again before the file was opened anew.
   result<> save(std::span<const vote_row> rows);
   /// Of a log that is deleted for good: its id is never used again. Durable on return; errors as
-  /// save().
+  /// save(), but the row is gone from rows() in any case.
   result<> forget(log_id log);
   [[nodiscard]] bool failed() const noexcept { return failure_.has_value(); }
-  /// After a failure: reads again what is there, whichever that is. Errors: as of open(); nothing
-  /// changes then.
+  /// After a failure: writes rows() again, which undoes a failed save() that has reached the file.
+  /// Error: io_failed.
   result<> reopen();
 
  private:

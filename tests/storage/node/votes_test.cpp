@@ -220,3 +220,21 @@ TEST_CASE("a book whose disk failed goes on with what is there once it is well",
   CHECK(book->find(log_id{1})->current >= term{3});
   REQUIRE(book->save({&second, 1}));
 }
+
+TEST_CASE("votes: a failed save that has reached the file does not block its term", "[votes]") {
+  sim_disk door;
+  REQUIRE(door.make_directories(home));
+  auto book = vote_book::open(door, home);
+  REQUIRE(save(*book, row(7, 5, 2)));
+  door.on_rename = [&](const auto&, const auto&) { door.rates.cold_failed = 1'000'000; };
+  REQUIRE_FALSE(save(*book, row(7, 6, 3))); // The sync of the directory fails.
+  REQUIRE(decode_votes(door.content(path)) == std::vector{row(7, 6, 3)});
+  REQUIRE_FALSE(book->reopen());
+  CHECK(book->failed());
+
+  door.on_rename = nullptr;
+  door.rates = {};
+  REQUIRE(book->reopen());
+  CHECK_FALSE(save(*book, row(7, 5, 3))); // The vote that was answered stays.
+  CHECK(save(*book, row(7, 6)));          // The replica follows the winner of the term.
+}
