@@ -46,10 +46,18 @@ void segment_closer::push(std::shared_ptr<segment> which, std::size_t indexed) {
 void segment_closer::go_on(bool again) {
   if (busy() || waiting_.empty() || gave_up_ || (failed_ && !again))
     return;
+  // A close takes five flushes, and at a stop all logs wait for one helper thread. Their batches
+  // are durable, so the last logs leave their segments to recovery, and the node stops in time.
+  constexpr std::uint64_t wait_ns_max = 10 * s_in_ns;
+  const auto until_ns = shared_.environment.clock->steady_ns() + wait_ns_max;
   // The job has a copy: segments that end meanwhile may move the others in the ring.
-  const auto close = [this, closing = waiting_.front(), repeats = failed_] {
+  const auto close = [this, closing = waiting_.front(), repeats = failed_, ends = ending_,
+                      until_ns] {
     const auto& environment = shared_.environment;
     const auto& policy = shared_.policy;
+    skipped_ = ends && environment.clock->steady_ns() > until_ns;
+    if (skipped_)
+      return;
     save_outcomes(shared_, closing.which->facts(), closing.outcomes);
     const auto noted = note(shared_, closing.producers, closing.which->facts().end_number());
     outcome_ =
@@ -64,6 +72,10 @@ void segment_closer::go_on(bool again) {
 }
 
 void segment_closer::ended() {
+  if (skipped_) {
+    gave_up_ = true;
+    return shared_.host.go_on();
+  }
   auto outcome = std::exchange(outcome_, {});
   if (!outcome) {
     if (!shared_.host.waits_out(outcome.error()))

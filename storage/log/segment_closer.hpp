@@ -35,7 +35,7 @@ class segment_closer {
   /// The memory of an index, from a closed segment if there is one.
   [[nodiscard]] std::unique_ptr<active_index> take_index();
   void release_memory() noexcept { index_memory_.reset(); }
-  /// The log ends: what finds no room now is closed by the next start.
+  /// The log ends: what finds no room now, or waits too long, is closed by the next start.
   void end() noexcept { ending_ = true; }
   /// That has happened.
   [[nodiscard]] bool gave_up() const noexcept { return gave_up_; }
@@ -75,6 +75,7 @@ class segment_closer {
   ring<closing_segment> waiting_;
   cold_job job_;
   result<std::unique_ptr<mapping>> outcome_;
+  bool skipped_ = false; // The job got its turn too late, and has no outcome.
   std::uint64_t closed_ = 0;
   std::unique_ptr<active_index> index_memory_; // of a closed segment, used again
   bool failed_ = false;
