@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/check.hpp"
+#include "wire/peer.hpp"
 
 namespace lance::cluster {
 
@@ -19,6 +20,28 @@ std::uint64_t backlog_room(storage::log& log, const fetch_request& what) {
   const auto payloads = log.durable_end().value - first->entry.offset.value;
   const auto headers = (log.durable_next().value - what.from.value) * storage::batch_header_bytes;
   return std::min<std::uint64_t>(what.bytes_max, 2 * (payloads + headers) + margin_bytes);
+}
+
+// Returns the size of a buffer that holds the batches of an append. These may lie in more segments
+// than the log keeps open, so a segment whose index is not loaded counts with its whole size.
+std::uint64_t append_room(storage::log& log, const append& what) {
+  std::uint64_t bytes = 0;
+  for (auto at = log.segment_count(); at > 0; --at) {
+    const auto segment = log.segment_at(at - 1);
+    if (segment.end_number() <= what.from)
+      break;
+    if (segment.id.first >= what.end)
+      continue;
+    const auto position = [&](batch_number number, std::uint64_t otherwise) -> std::uint64_t {
+      if (number <= segment.id.first || number >= segment.end_number())
+        return otherwise;
+      const auto found = log.find_number(number);
+      return found ? found->entry.position : otherwise;
+    };
+    const auto begin = position(what.from, 0);
+    bytes += position(what.end, segment.file_bytes) - begin;
+  }
+  return std::min<std::uint64_t>(bytes, wire::peer_bulk_bytes_max);
 }
 
 } // namespace
@@ -125,15 +148,10 @@ replica_feed::reading& replica_feed::begin(storage::log& log, batch_number from,
 bool replica_feed::read_late(storage::log& log, const message& what) {
   const auto& sent = std::get<append>(what.body);
   const auto waiting = std::ranges::count_if(reads_, [](const auto& one) { return !!one->late; });
-  const auto last = log.find_number(batch_number{sent.end.value - 1});
-  const auto first = log.find_number(sent.from);
-  if (waiting >= static_cast<std::ptrdiff_t>(late_reads_max) || !first || !last)
+  if (waiting >= static_cast<std::ptrdiff_t>(late_reads_max) || sent.from < log.start_number() ||
+      sent.end > log.durable_next())
     return false;
-  std::uint64_t bytes = 0;
-  for (auto number = sent.from; number < sent.end; ++number.value)
-    if (const auto found = log.find_number(number); found)
-      bytes += found->entry.file_end() - found->entry.position;
-  auto& one = begin(log, sent.from, sent.end, bytes);
+  auto& one = begin(log, sent.from, sent.end, append_room(log, sent));
   one.late = what;
   one.start();
   return true;
