@@ -134,6 +134,11 @@ caf::behavior network_actor::make_behavior() {
   now_ns_ = home_lane().time().steady_ns();
   set_default_handler(caf::drop);
   return {
+      [this](runtime::message_ref<outcomes>& settled) { take(*settled); },
+      [this](runtime::message_ref<read_reply>& reply) { fetches_.take(std::move(reply), now_ns_); },
+      [this](const logs_changed& news) { fetches_.take(news, now_ns_); },
+      [this](control_reply& reply) { take(reply); },
+      [this](forward_replies& replies) { take(replies); },
       [this](network_routes& routes) {
         routes_ = std::move(routes);
         batches_.begin(home_lane(), routes_.ingestion);
@@ -144,11 +149,6 @@ caf::behavior network_actor::make_behavior() {
           serve_node(each);
         home_lane().arm(*this, now_ns_ + sweep_every_ns);
       },
-      [this](runtime::message_ref<outcomes>& settled) { take(*settled); },
-      [this](runtime::message_ref<read_reply>& reply) { fetches_.take(std::move(reply), now_ns_); },
-      [this](const logs_changed& news) { fetches_.take(news, now_ns_); },
-      [this](control_reply& reply) { take(reply); },
-      [this](forward_replies& replies) { take(replies); },
       [this](const log_led& what) {
         if (what.alone)
           leaders_.led_alone(what.log, what.in_term);
