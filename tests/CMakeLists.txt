@@ -24,9 +24,18 @@ endif()
 
 # In the release build, optimising test code takes longer than it saves. The product that the tests
 # link stays optimised.
+# Clang compiles such code in a third of the time. The simulators stay with the product's compiler: the
+# two evaluate arguments in different orders, and a seed must repeat in ./dev sim.
+find_program(LANCE_TEST_CLANG clang++-19 DOC "Compiles the unit tests of an optimised build, or OFF")
 function(lance_unoptimized target)
-  if(CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT LANCE_PLANTS AND NOT LANCE_SANITIZE)
-    target_compile_options(${target} PRIVATE -O0 -g0)
+  if(NOT CMAKE_BUILD_TYPE MATCHES "^Rel" OR LANCE_PLANTS OR LANCE_SANITIZE)
+    return()
+  endif()
+  target_compile_options(${target} PRIVATE -O0 -g0)
+  if(LANCE_TEST_CLANG AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT CMAKE_CROSSCOMPILING
+      AND target MATCHES "^(test|fuzz)_")
+    set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER
+      "${PROJECT_SOURCE_DIR}/tests/with_clang.sh" ${CMAKE_CXX_COMPILER_LAUNCHER} "${LANCE_TEST_CLANG}" --)
   endif()
 endfunction()
 

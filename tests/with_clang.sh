@@ -1,0 +1,10 @@
+#!/usr/bin/env bash
+# with_clang.sh [CCACHE] CLANG -- GCC OPTION...
+# Runs a compile command of g++ with clang. CMake has one compiler for all targets of a build, but a
+# launcher for each.
+set -eu
+clang=()
+until [ "$1" = -- ]; do clang+=("$1") && shift; done
+# Clang's groups of warnings are wider than those of g++ with the same names.
+exec "${clang[@]}" "${@:3}" -Qunused-arguments -Wno-unknown-warning-option -Wno-sign-conversion \
+  -Wno-missing-field-initializers -Wno-deprecated-declarations
