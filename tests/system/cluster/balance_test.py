@@ -8,6 +8,7 @@ import collections
 import concurrent.futures
 import json
 import os
+import shutil
 import subprocess
 import threading
 import time
@@ -16,6 +17,7 @@ from tests.kafka import raw, topic_requests as kafka
 from tests.kafka.raw_line import after, few, pack, short
 from tests.system.lib import clusters, harness
 from tests.system.lib.waiting import wait_for
+from tests.system.storage.disk_full_test import mount_small_disk
 
 UNAVAILABLE = 5
 ALTER_REASSIGNMENTS = 45
@@ -26,6 +28,13 @@ class Balancing(clusters.Test):
         """`keys` are further lines of the section [cluster]."""
         self.cluster = clusters.Cluster(count, keys + clusters.PATIENT,
                                         each=lambda number: {"env": environment(number)})
+        # A balance keeps a tenth of each disk free. Mounting needs root, so the nodes get a file
+        # system of their own only if the machine's is near that limit. Its image is sparse.
+        usage = shutil.disk_usage(self.cluster[1].root)
+        if usage.free < 0.15 * (usage.used + usage.free):
+            disk = mount_small_disk(harness.temp_dir(), self.addCleanup, 16 * 1024 * harness.MIB)
+            for node in self.cluster:
+                node.data_dir = os.path.join(disk, str(node.number))
         self.addCleanup(self.cluster.kill)
         for node in self.cluster:
             node.peers = node.peers[:founders]
@@ -67,7 +76,8 @@ class Balancing(clusters.Test):
         self.assertEqual(shown(), {rate})
 
     def assert_even(self, nodes):
-        logs = self.logs()
+        # A new controller knows the voters of a log only from its leader's next report.
+        logs = wait_for(self.logs, lambda found: all(log["voters"] for log in found), every=0.2)
         for counts in (collections.Counter(node for log in logs for node in log["voters"] + log["learners"]),
                        collections.Counter(log["replicas"][0] for log in logs)):
             self.assertEqual(sorted(counts), nodes)

@@ -21,6 +21,7 @@ BACKLOG_BYTES = max(7_200_000, 50_000 * PARTITIONS)
 LINE_BYTES_PER_SECOND = 1_000_000  # from each of two nodes: 16 Mbit/s in all
 LINES = [str(number) for number in range(100)]
 GROUPS = [f"readers-{number}" for number in range(6)]
+JOBS = [f"job-{number}" for number in range(16)]
 MOVE = re.compile(r"lnc (cluster move \S+ [\d,]+ --lost \d+(?:,\d+)*)")
 # Each of these events is a step of the repair of a replaced disk.
 STEP = re.compile(r"event=(?:node_identity_changed|replicas_changed)")
@@ -197,7 +198,7 @@ class SecondDisk(Repair):
 
     def test_the_logs_of_consumer_groups_and_the_default_topic_are_recovered(self):
         self.begin()
-        earlier = self.transactional_producer()
+        earlier = {name: self.transactional_producer(name) for name in JOBS}
         third = self.cluster[3]
         third.kill()
         self.cluster.wipe(3)
@@ -232,10 +233,15 @@ class SecondDisk(Repair):
         self.assertNotIn("new-cluster", done)
         self.assert_nothing_is_missing()
         # The id's row may have gone back, and then an epoch of the same producer would be used twice.
-        self.assertNotEqual(self.transactional_producer(), earlier)
+        # A log that node 2 still leads when node 3 returns loses nothing, and needs no move.
+        recovered = [name for name in JOBS if f"cluster move __groups/{earlier[name] & 0xff} " in done]
+        self.assertTrue(recovered, done)
+        for name in recovered:
+            self.assertNotEqual(self.transactional_producer(name), earlier[name], name)
 
-    def transactional_producer(self):
-        with contextlib.closing(raw_transactions.Producer(self.cluster[2].ready["lwp"], "job")) as job:
+    def transactional_producer(self, name):
+        """Returns the producer id, whose low byte is the number of its coordinator's log."""
+        with contextlib.closing(raw_transactions.Producer(self.cluster[2].ready["lwp"], name)) as job:
             return job.start().producer_id
 
     def test_a_new_cluster_copies_partitions_whose_replicas_had_changed(self):
